@@ -20,5 +20,6 @@ pub mod item_op;
 pub mod key;
 pub mod number;
 pub mod shape;
+pub mod time;
 pub mod value;
 pub mod wire;
