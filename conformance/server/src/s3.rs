@@ -11,10 +11,8 @@
 //! - `folder`: objects as ordinary files;
 //! - [`refusal`]: why an object cannot be had, and which FailureCode that is;
 //! - [`export`]: the files of one export; [`import`]: the items of one import; both stream, so that memory stays bounded;
-//! - [`office`]: does what has come due in the model;
-//! - [`connector`]: HTTP to an S3 endpoint.
+//! - [`office`]: does what has come due in the model.
 
-mod connector;
 mod etags;
 pub mod export;
 pub(crate) mod folder;
@@ -26,8 +24,8 @@ pub mod refusal;
 pub mod store;
 mod upload;
 
-pub use connector::Connector;
 pub use etags::of_parts as etag_of_parts;
+pub use lookback_client::s3::Connector;
 pub use office::{Office, is_due, work_off};
 pub use place::Place;
 pub use refusal::Refusal;

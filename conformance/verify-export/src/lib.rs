@@ -21,7 +21,6 @@ mod keys;
 mod locate;
 mod overlap;
 mod reformatted;
-mod slash;
 
 pub mod compare;
 pub mod finding;

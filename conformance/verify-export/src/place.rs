@@ -2,19 +2,14 @@
 
 use std::path::Path as FilePath;
 use std::sync::Arc;
-use std::time::Duration;
 
-use object_store::aws::{AmazonS3Builder, AwsCredentialProvider};
+use lookback_client::s3::{BucketReader, KeyRoot};
+use lookback_command::{NotMade, quote};
+use object_store::aws::{AwsCredential, AwsCredentialProvider};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{ObjectStore, RetryConfig};
-
-use crate::slash::BelowSlash;
-use lookback_command::{NotMade, quote};
-use lookback_server::s3::{Connector, Place as Buckets};
-
-/// Until when a request that failed is sent again: once more after an endpoint was silent.
-const RETRIED_FOR: Duration = Duration::from_secs(45);
+use object_store::{ObjectStore, StaticCredentialProvider};
+use url::Url;
 
 /// Who is asked for objects in S3.
 #[derive(Clone, Debug, Default)]
@@ -40,10 +35,10 @@ pub struct Place {
     pub bucket: Option<String>,
 }
 
-/// The address of an endpoint, without a slash at its end: the client of S3 panics where it is none.
-fn endpoint_url(text: &str) -> Result<String, NotMade> {
-    match text.parse::<Buckets>() {
-        Ok(Buckets::Endpoint(url)) => Ok(url.as_str().trim_end_matches('/').to_owned()),
+/// Validates an endpoint early, because `object_store` panics on an invalid one.
+fn endpoint_url(text: &str) -> Result<Url, NotMade> {
+    match Url::parse(text) {
+        Ok(url) if matches!(url.scheme(), "http" | "https") => Ok(url),
         _ => Err(NotMade(format!(
             "the S3 endpoint {text:?} is no URL; give --s3-endpoint or AWS_ENDPOINT_URL one such as \
              http://127.0.0.1:9000"
@@ -70,7 +65,7 @@ impl Place {
         renewed: Option<&AwsCredentialProvider>,
     ) -> Result<Self, NotMade> {
         match text.split_once("://") {
-            Some(("s3", rest)) => Self::in_s3(text, rest, s3, renewed, false),
+            Some(("s3", rest)) => Self::in_s3(text, rest, s3, renewed, KeyRoot::Bucket),
             Some((scheme, _)) => Err(NotMade(format!(
                 "{text}: objects are not read through {scheme}; give a folder or s3://BUCKET/PREFIX"
             ))),
@@ -93,7 +88,7 @@ impl Place {
     ) -> Result<Vec<Self>, NotMade> {
         let mut places = vec![Self::find_as(text, s3, renewed)?];
         if let Some(rest) = text.strip_prefix("s3://") {
-            places.push(Self::in_s3(text, rest, s3, renewed, true)?);
+            places.push(Self::in_s3(text, rest, s3, renewed, KeyRoot::LeadingSlash)?);
             if rest.contains("//") {
                 places.reverse();
             }
@@ -138,7 +133,7 @@ impl Place {
         rest: &str,
         s3: &S3,
         renewed: Option<&AwsCredentialProvider>,
-        below_slash: bool,
+        root: KeyRoot,
     ) -> Result<Self, NotMade> {
         let wrong = |why: &dyn std::fmt::Display| {
             NotMade(format!("{text}: {why}; give s3://BUCKET/PREFIX"))
@@ -152,48 +147,20 @@ impl Place {
             .or_else(|| folder.strip_suffix("manifest-files.json"))
             .unwrap_or(folder);
         let folder = Path::parse(folder).map_err(|error| wrong(&error))?;
-        let retry = RetryConfig {
-            max_retries: 4,
-            retry_timeout: RETRIED_FOR,
-            ..RetryConfig::default()
-        };
-        let mut builder = AmazonS3Builder::new()
-            .with_bucket_name(bucket)
-            .with_region(&s3.region)
-            .with_allow_http(true)
-            .with_retry(retry)
-            .with_http_connector(Connector);
-        if let Some(endpoint) = &s3.endpoint {
-            builder = builder
-                .with_endpoint(endpoint_url(endpoint)?)
-                .with_virtual_hosted_style_request(false);
-        }
-        builder = match (renewed, &s3.credentials) {
-            (Some(renewed), _) => builder.with_credentials(renewed.clone()),
-            (None, None) => builder.with_skip_signature(true),
-            (None, Some((key, secret, token))) => {
-                let signed = builder
-                    .with_access_key_id(key)
-                    .with_secret_access_key(secret);
-                match token {
-                    Some(token) => signed.with_token(token),
-                    None => signed,
-                }
-            }
-        };
-        let (store, slash): (Arc<dyn ObjectStore>, _) = if below_slash {
-            let store = BelowSlash::new(builder, bucket).map_err(|error| wrong(&error))?;
-            (Arc::new(store), "/")
-        } else {
-            (
-                Arc::new(builder.build().map_err(|error| wrong(&error))?),
-                "",
-            )
-        };
+        let endpoint = s3.endpoint.as_deref().map(endpoint_url).transpose()?;
+        let credentials = renewed.cloned().or_else(|| {
+            let (key_id, secret_key, token) = s3.credentials.clone()?;
+            Some(Arc::new(StaticCredentialProvider::new(AwsCredential {
+                key_id,
+                secret_key,
+                token,
+            })))
+        });
+        let store = BucketReader::open(endpoint.as_ref(), &s3.region, credentials, bucket, root);
         Ok(Self {
-            store,
+            store: Arc::new(store.map_err(|error| wrong(&error))?),
             folder: folder.to_string(),
-            shown: format!("s3://{bucket}/{slash}"),
+            shown: format!("s3://{bucket}/{}", root.prefix()),
             bucket: Some(bucket.to_owned()),
         })
     }

@@ -1,9 +1,8 @@
 //! Buckets and their objects.
 //!
-//! - [`buckets`]: which there are, and where their objects lie; [`endpoint`]: those at an S3 endpoint.
+//! - [`buckets`]: which there are, and where their objects lie.
 
 mod buckets;
-mod endpoint;
 
 use std::io::{self, Write};
 use std::path::PathBuf;

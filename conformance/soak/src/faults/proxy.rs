@@ -12,9 +12,8 @@ use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::service::service_fn;
 use hyper::{Request, Response};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::rt::TokioIo;
+use lookback_client::transport::Transport;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
@@ -46,7 +45,7 @@ impl Drop for Proxy {
 struct Way {
     upstream: String,
     seed: u64,
-    client: Client<HttpConnector, Full<Bytes>>,
+    client: Transport,
     recorder: Mutex<Option<Arc<Recorder>>>,
     /// Requests that have not been answered by the target yet.
     pending: AtomicU64,
@@ -72,7 +71,7 @@ impl Proxy {
         let way = Arc::new(Way {
             upstream: upstream.trim_end_matches('/').to_owned(),
             seed,
-            client: Client::builder(TokioExecutor::new()).build_http(),
+            client: Transport::default(),
             recorder: Mutex::default(),
             pending: AtomicU64::new(0),
         });
@@ -213,7 +212,7 @@ impl Way {
         let mut request = Request::builder()
             .method(head.method.clone())
             .uri(format!("{}{path}", self.upstream))
-            .body(Full::new(body))
+            .body(body)
             .map_err(|error| error.to_string())?;
         for (name, value) in &head.headers {
             if !is_of_the_connection(name.as_str()) {
@@ -222,16 +221,11 @@ impl Way {
         }
         let answer = self
             .client
-            .request(request)
+            .fetch(request)
             .await
             .map_err(|error| error.to_string())?;
         let (head, body) = answer.into_parts();
-        let body = http_body_util::Limited::new(body, BODY_BYTES_MAX)
-            .collect()
-            .await
-            .map_err(|error| error.to_string())?
-            .to_bytes();
-        let mut answer = Response::new(Full::new(body));
+        let mut answer = Response::new(Full::from(body));
         *answer.status_mut() = head.status;
         for (name, value) in &head.headers {
             if !is_of_the_connection(name.as_str()) {

@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
 use futures::TryStreamExt;
+use lookback_client::s3::S3Endpoint;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{ObjectMeta, ObjectStore};
 
 use super::OpenError;
-use super::endpoint::Endpoint;
 use crate::s3::folder::{BucketFolder, FolderStore};
 use crate::s3::keys;
 use crate::s3::place::Place;
@@ -49,7 +49,7 @@ enum Root {
     Objects(Arc<dyn ObjectStore>),
     /// A folder below this one for each bucket.
     Folder(Arc<dyn ObjectStore>, PathBuf),
-    Endpoint(Endpoint),
+    Endpoint(S3Endpoint),
 }
 
 impl Buckets {
@@ -65,7 +65,7 @@ impl Buckets {
                 let files = FolderStore(folder.canonicalize().map_err(|error| refuse(&error))?);
                 Root::Folder(Arc::new(files), folder.clone())
             }
-            Place::Endpoint(url) => Root::Endpoint(Endpoint::new(url.clone())),
+            Place::Endpoint(url) => Root::Endpoint(S3Endpoint::new(url.clone())),
         };
         Ok(Self::of(root))
     }
@@ -175,7 +175,9 @@ impl Buckets {
             Root::Objects(root) | Root::Folder(root, _) => {
                 Ok((Arc::clone(root), keys::path(Some(bucket), key)))
             }
-            Root::Endpoint(endpoint) => endpoint.place(bucket, key),
+            Root::Endpoint(endpoint) => endpoint
+                .locate(bucket, key)
+                .map_err(|error| Refusal::of(bucket, key, &error)),
         }
     }
 
@@ -188,7 +190,10 @@ impl Buckets {
         self.get(bucket)?;
         let root = match &self.root {
             Root::Objects(root) | Root::Folder(root, _) => root,
-            Root::Endpoint(endpoint) => return endpoint.list(bucket, prefix).await,
+            Root::Endpoint(endpoint) => {
+                let listed = endpoint.list(bucket, prefix).await;
+                return listed.map_err(|error| Refusal::of_bucket(bucket, prefix, &error));
+            }
         };
         // A store lists folders: what stands before the last slash is one.
         let folder = prefix

@@ -1,0 +1,14 @@
+//! The limits that keep a broken service from hanging a command or exhausting its memory.
+
+/// Connect timeout, in seconds.
+pub const CONNECT_S_MAX: u64 = 5;
+/// Response timeout, in seconds. A streamed S3 object may take longer, as long as it never stalls for this long.
+pub const ANSWER_S_MAX: u64 = 30;
+/// The largest response that is read into memory. DynamoDB's largest response holds 16 MB of items.
+pub const BODY_BYTES_MAX: usize = 64 << 20;
+/// The slowest expected upload. It extends the response timeout of large uploads.
+pub(crate) const UPLOAD_BYTES_PER_S_MIN: u64 = 50_000;
+/// The most pages of one listing.
+pub(crate) const LISTING_PAGES_MAX: usize = 10_000;
+/// The most entries of one listing.
+pub(crate) const LISTING_ENTRIES_MAX: usize = 2_000_000;

@@ -1,0 +1,93 @@
+//! Detects paginated listings that would never end.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, RandomState};
+
+use crate::limits::{LISTING_ENTRIES_MAX, LISTING_PAGES_MAX};
+
+/// Why a listing was abandoned. The text continues "the listing returns".
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum EndlessListing {
+    /// The page with this number, counted from 1, repeats a cursor.
+    #[error("the cursor of an earlier page again on page {0}")]
+    RepeatedCursor(usize),
+    /// The page limit is exceeded.
+    #[error("more than the limit of {LISTING_PAGES_MAX} pages")]
+    TooManyPages,
+    /// The entry limit is exceeded.
+    #[error("more than the limit of {LISTING_ENTRIES_MAX} entries")]
+    TooManyEntries,
+}
+
+/// The cursors (continuation tokens) that one listing has returned so far.
+#[derive(Debug, Default)]
+pub struct Cursors {
+    /// Hashes, because the service chooses the length of a cursor.
+    seen: BTreeSet<u64>,
+    hasher: RandomState,
+}
+
+impl Cursors {
+    /// Records the cursor of the next page, for callers that have a page limit of their own.
+    ///
+    /// # Errors
+    /// An earlier page had the same cursor.
+    pub fn advance(&mut self, cursor: &impl ToString) -> Result<(), EndlessListing> {
+        if self.seen.insert(self.hasher.hash_one(cursor.to_string())) {
+            return Ok(());
+        }
+        Err(EndlessListing::RepeatedCursor(self.seen.len() + 1))
+    }
+
+    /// Records the cursor of the next page, after a total of `entries` were listed.
+    ///
+    /// # Errors
+    /// An earlier page had the same cursor, or the listing is too long.
+    pub fn advance_within_limits(
+        &mut self,
+        cursor: &impl ToString,
+        entries: usize,
+    ) -> Result<(), EndlessListing> {
+        self.advance(cursor)?;
+        if self.seen.len() >= LISTING_PAGES_MAX {
+            Err(EndlessListing::TooManyPages)
+        } else if entries > LISTING_ENTRIES_MAX {
+            Err(EndlessListing::TooManyEntries)
+        } else {
+            Ok(())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn first_error(cycle: usize, page_size: usize) -> Option<EndlessListing> {
+        let mut cursors = Cursors::default();
+        (1..=LISTING_PAGES_MAX).find_map(|page| {
+            cursors
+                .advance_within_limits(&(page % cycle), page * page_size)
+                .err()
+        })
+    }
+
+    #[test]
+    fn a_cycle_of_any_length_is_detected() {
+        assert_eq!(first_error(1, 1), Some(EndlessListing::RepeatedCursor(2)));
+        assert_eq!(first_error(7, 1), Some(EndlessListing::RepeatedCursor(8)));
+    }
+
+    #[test]
+    fn endless_fresh_cursors_reach_a_limit() {
+        assert_eq!(
+            first_error(usize::MAX, 0),
+            Some(EndlessListing::TooManyPages)
+        );
+        assert_eq!(
+            first_error(usize::MAX, 1000),
+            Some(EndlessListing::TooManyEntries)
+        );
+    }
+}

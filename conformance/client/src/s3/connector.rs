@@ -1,0 +1,112 @@
+//! Adapts the shared transport to `object_store`.
+
+use async_trait::async_trait;
+use futures::{StreamExt, TryStreamExt};
+use http_body_util::StreamBody;
+use hyper::body::Frame;
+use object_store::ClientOptions;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse,
+    HttpResponseBody, HttpService,
+};
+
+use crate::limits::BODY_BYTES_MAX;
+use crate::transport::{Transport, TransportError};
+
+/// Makes `object_store` send its requests through a [`Transport`].
+#[derive(Clone, Copy, Debug)]
+pub struct Connector;
+
+impl HttpConnector for Connector {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(Transport::default()))
+    }
+}
+
+/// `object_store` decides by the kind whether to retry.
+fn http_error(error: TransportError) -> HttpError {
+    let kind = match error {
+        TransportError::Connect(_) => HttpErrorKind::Connect,
+        TransportError::Interrupted(_) => HttpErrorKind::Interrupted,
+        TransportError::Timeout(_) => HttpErrorKind::Timeout,
+        TransportError::TooLarge(_) => HttpErrorKind::Decode,
+    };
+    HttpError::new(kind, error)
+}
+
+#[async_trait]
+impl HttpService for Transport {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let reads_an_object = request.method() == "GET" && request.uri().query().is_none();
+        let (head, body) = self.send(request).await.map_err(http_error)?.into_parts();
+        // Objects are streamed and may have any declared length. All other responses end up in memory.
+        let declared = head.headers.get("content-length");
+        let declared = declared.and_then(|length| length.to_str().ok()?.parse().ok());
+        let object_bytes = declared.filter(|_| reads_an_object && head.status.is_success());
+        let chunks = self.chunks(body, object_bytes.unwrap_or(BODY_BYTES_MAX));
+        // Fused, because `object_store` polls an empty body again after its end.
+        let frames = chunks.map_ok(Frame::data).map_err(http_error).fuse();
+        Ok(HttpResponse::from_parts(
+            head,
+            HttpResponseBody::new(StreamBody::new(frames)),
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use hyper::Request;
+    use object_store::client::HttpRequestBody;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Sends a GET to a server that writes these bytes and then stalls.
+    async fn get(written: &'static [u8], stall_max: Duration) -> Result<Vec<u8>, HttpError> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let endpoint = tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            stream.read_u8().await.unwrap();
+            stream.write_all(written).await.unwrap();
+            std::future::pending::<()>().await;
+        });
+        let http = Transport::new(stall_max);
+        let request = Request::get(format!("http://{address}/")).body(HttpRequestBody::empty());
+        let answer = http.call(request.unwrap()).await;
+        let read = match answer {
+            Ok(answer) => answer.into_body().bytes().await.map(|bytes| bytes.to_vec()),
+            Err(error) => Err(error),
+        };
+        endpoint.abort();
+        read
+    }
+
+    #[tokio::test]
+    async fn an_endless_answer_is_rejected_for_its_size() {
+        let written = [
+            b"HTTP/1.1 200 OK\r\n\r\n".to_vec(),
+            vec![0; BODY_BYTES_MAX + 1],
+        ]
+        .concat();
+        let error = get(written.leak(), Duration::from_secs(60))
+            .await
+            .unwrap_err();
+        assert_eq!(error.kind(), HttpErrorKind::Decode, "{error:?}");
+    }
+
+    #[tokio::test]
+    async fn a_stalled_endpoint_times_out() {
+        for written in ["", "HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nab"] {
+            let error = get(written.as_bytes(), Duration::from_millis(100))
+                .await
+                .unwrap_err();
+            assert_eq!(error.kind(), HttpErrorKind::Timeout, "{written}: {error:?}");
+        }
+        let whole = b"HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nabcd";
+        assert_eq!(get(whole, Duration::from_secs(60)).await.unwrap(), b"abcd");
+    }
+}

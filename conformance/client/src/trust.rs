@@ -1,0 +1,54 @@
+//! Which certificate authorities this process trusts: the system's, or those of a file.
+
+use std::path::Path;
+use std::sync::{LazyLock, OnceLock};
+
+use rustls::RootCertStore;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+
+/// The file that is trusted instead of the system's authorities.
+static TRUSTED: OnceLock<Trusted> = OnceLock::new();
+
+/// Certificate authorities, in both forms that HTTP clients take.
+#[derive(Debug)]
+pub struct Trusted {
+    /// The PEM text.
+    pub pem: Vec<u8>,
+    /// The parsed certificates.
+    pub roots: RootCertStore,
+}
+
+/// From now on this process trusts the certificate authorities of a PEM file, and no others; later calls change nothing.
+///
+/// # Errors
+/// It cannot be read, or holds no certificate of an authority.
+pub fn trust(path: &Path) -> Result<(), String> {
+    let pem = std::fs::read(path).map_err(|error| error.to_string())?;
+    let mut roots = RootCertStore::empty();
+    for certificate in CertificateDer::pem_slice_iter(&pem) {
+        let certificate = certificate.map_err(|error| error.to_string())?;
+        let added = roots.add(certificate);
+        added.map_err(|error| error.to_string())?;
+    }
+    if roots.is_empty() {
+        return Err("there is no certificate in it".to_owned());
+    }
+    TRUSTED.get_or_init(|| Trusted { pem, roots });
+    Ok(())
+}
+
+/// The authorities of the file; none where the system's are trusted.
+pub fn trusted() -> Option<&'static Trusted> {
+    TRUSTED.get()
+}
+
+/// The trusted authorities: the file's, else the system's.
+pub(crate) fn roots() -> RootCertStore {
+    static SYSTEM: LazyLock<RootCertStore> = LazyLock::new(|| {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        roots
+    });
+    trusted().map_or_else(|| SYSTEM.clone(), |trusted| trusted.roots.clone())
+}
