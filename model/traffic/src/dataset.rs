@@ -9,6 +9,7 @@
 mod contents;
 mod documents;
 mod items;
+mod mixed;
 mod operations;
 mod rounds;
 mod schema;
@@ -42,6 +43,8 @@ pub enum Kind {
     Many,
     /// Many versions of one item, and invalid writes.
     History,
+    /// Random writes of every form, in a table with random keys and indexes.
+    Mixed,
 }
 
 impl Kind {
@@ -55,6 +58,7 @@ impl Kind {
             Self::Large => "items up to the size limit",
             Self::Many => "many items",
             Self::History => "long histories and rejected writes",
+            Self::Mixed => "random writes",
         }
     }
 
@@ -65,6 +69,7 @@ impl Kind {
             Self::Large => (4, 1_000),
             Self::Many => (10_243, 1_000_000),
             Self::History => (35, 100_000),
+            Self::Mixed => (300, 100_000),
         }
     }
 }
@@ -79,6 +84,9 @@ pub struct Dataset {
     /// The number of drawn values, items or versions, according to the kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     count: Option<usize>,
+    /// The seed of the keys and indexes of a mixed dataset. Without it, the table has one key and no index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    layout: Option<u64>,
     /// Whether the first round leaves only what CSV can hold.
     #[serde(default)]
     flat: bool,
@@ -108,6 +116,58 @@ pub enum Activity {
 }
 
 impl Dataset {
+    pub(crate) fn new(kind: Kind, seed: u64) -> Self {
+        Self {
+            kind,
+            seed,
+            count: None,
+            layout: None,
+            flat: false,
+            rounds: Vec::new(),
+        }
+    }
+
+    pub(crate) fn with_count(self, count: usize) -> Self {
+        Self {
+            count: Some(count),
+            ..self
+        }
+    }
+
+    pub(crate) fn with_layout(self, layout: u64) -> Self {
+        Self {
+            layout: Some(layout),
+            ..self
+        }
+    }
+
+    pub(crate) fn flattened(self) -> Self {
+        Self { flat: true, ..self }
+    }
+
+    /// Datasets with fewer items or a plainer table, the smallest first.
+    pub(crate) fn simplifications(&self) -> Vec<Self> {
+        let smallest = if self.flat {
+            Self::new(Kind::Many, 0).with_count(1).flattened()
+        } else {
+            Self::new(Kind::Mixed, 0).with_count(0)
+        };
+        let mut simpler = vec![smallest];
+        if self.kind != Kind::Mixed && !self.flat {
+            simpler.push(Self::new(Kind::Mixed, self.seed).with_count(12));
+        }
+        let counts = [0, self.count() / 2]
+            .into_iter()
+            .filter(|count| *count < self.count());
+        simpler.extend(counts.map(|count| self.clone().with_count(count)));
+        simpler.push(Self {
+            layout: None,
+            ..self.clone()
+        });
+        simpler.retain(|it| it != self && it.problem().is_none());
+        simpler
+    }
+
     /// What is hard about it.
     pub fn kind(&self) -> Kind {
         self.kind
@@ -115,7 +175,8 @@ impl Dataset {
 
     /// The keys and indexes of its table.
     pub fn schema(&self) -> Schema {
-        Schema::of(self.kind)
+        self.layout
+            .map_or_else(|| Schema::of(self.kind), Schema::drawn)
     }
 
     /// The same kind of data from another seed.
@@ -134,6 +195,10 @@ impl Dataset {
             Some(format!("`count` is at most {limit} for this kind"))
         } else if self.flat && self.kind == Kind::Bytes {
             Some("binary keys cannot be flat".to_owned())
+        } else if self.flat && self.kind == Kind::Mixed {
+            Some("random writes cannot be flat".to_owned())
+        } else if self.layout.is_some() && self.kind != Kind::Mixed {
+            Some("only the kind mixed has a `layout`".to_owned())
         } else if self.kind == Kind::Many && self.count() == 0 {
             Some("`count` is at least 1 for this kind".to_owned())
         } else {
@@ -153,7 +218,19 @@ impl Dataset {
 
     /// The writes of the next round.
     pub fn next_writes(&self, activity: Activity) -> Vec<Write> {
-        rounds::writes(self, &items::base(self), self.rounds.len(), activity)
+        // Only random writes depend on the items before them.
+        let before = if self.kind == Kind::Mixed {
+            self.contents()
+        } else {
+            Contents::default()
+        };
+        rounds::writes(
+            self,
+            &items::base(self),
+            &before,
+            self.rounds.len(),
+            activity,
+        )
     }
 
     /// The dataset after the next round. `deviations` numbers the effects whose write was not answered as [`Expected`].
@@ -169,7 +246,16 @@ impl Dataset {
 
     /// The items that the acknowledged writes leave.
     pub fn contents(&self) -> Contents {
-        Contents::of(self)
+        Contents::of(self, |_, _| {})
+    }
+
+    /// The acknowledged effects of the writes from a round on, in order.
+    pub fn effects_since(&self, round: usize) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        Contents::of(self, |number, effect| {
+            effects.extend((number >= round).then(|| effect.clone()))
+        });
+        effects
     }
 
     fn count(&self) -> usize {

@@ -35,6 +35,7 @@ mod op;
 mod page;
 mod profile;
 pub mod program;
+pub mod recovery;
 mod step;
 mod swarm;
 mod table;

@@ -5,21 +5,22 @@ use std::sync::Arc;
 
 use lookback_protocol::value::Item;
 
-use super::{Dataset, Key, items, rounds};
+use super::{Dataset, Effect, Key, items, rounds};
 
 /// The expected state of a table.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Contents {
     /// For each key that was ever written: the round of its last write, and its item unless it is deleted.
     entries: BTreeMap<Key, (usize, Option<Arc<Item>>)>,
 }
 
 impl Contents {
-    pub(super) fn of(dataset: &Dataset) -> Self {
+    /// Replays the rounds. `observe` gets each acknowledged effect with the number of its round.
+    pub(super) fn of(dataset: &Dataset, mut observe: impl FnMut(usize, &Effect)) -> Self {
         let base = items::base(dataset);
-        let mut entries = BTreeMap::new();
+        let mut contents = Self::default();
         for (number, round) in dataset.rounds.iter().enumerate() {
-            let writes = rounds::writes(dataset, &base, number, round.activity);
+            let writes = rounds::writes(dataset, &base, &contents, number, round.activity);
             let effects = writes.into_iter().flat_map(|write| {
                 let is_valid = write.expected.is_accepted();
                 write
@@ -27,13 +28,25 @@ impl Contents {
                     .into_iter()
                     .map(move |effect| (is_valid, effect))
             });
-            for (position, (is_valid, (key, item))) in effects.enumerate() {
+            for (position, (is_valid, effect)) in effects.enumerate() {
                 if is_valid != round.deviations.contains(&position) {
-                    entries.insert(key, (number, item));
+                    observe(number, &effect);
+                    contents.entries.insert(effect.0, (number, effect.1));
                 }
             }
         }
-        Self { entries }
+        contents
+    }
+
+    /// Drops the items that lack an attribute.
+    pub fn retain_having(&mut self, name: &str) {
+        self.entries
+            .retain(|_, (_, item)| item.as_ref().is_some_and(|item| item.contains_key(name)));
+    }
+
+    /// Replaces or deletes an item.
+    pub fn apply(&mut self, (key, item): Effect) {
+        self.entries.entry(key).or_default().1 = item;
     }
 
     /// The items in key order.

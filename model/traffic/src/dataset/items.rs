@@ -56,6 +56,7 @@ pub(super) fn base(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
         Kind::Documents => documents::items(schema, draws, count),
         Kind::Large => large(schema, draws, count),
         Kind::Many => many(draws, count),
+        Kind::Mixed => Vec::new(),
         Kind::History => {
             let keys = values::numbers()
                 .into_iter()

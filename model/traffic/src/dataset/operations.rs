@@ -86,7 +86,17 @@ impl Write {
         }
     }
 
-    fn expecting(self, expected: Expected) -> Self {
+    /// Whether a condition expression can be added: it has none, and no legacy parameter.
+    pub(super) fn can_be_guarded(&self) -> bool {
+        self.members.iter().all(|members| {
+            members
+                .get("ConditionExpression")
+                .or(members.get("AttributeUpdates"))
+                .is_none()
+        })
+    }
+
+    pub(super) fn expecting(self, expected: Expected) -> Self {
         Self { expected, ..self }
     }
 
@@ -379,7 +389,7 @@ pub(super) fn expression(text: &str, name: &str, operand: Option<&AttributeValue
     always.into_iter().chain(values).collect()
 }
 
-fn guarded(mut write: Write, condition: &str) -> Write {
+pub(super) fn guarded(mut write: Write, condition: &str) -> Write {
     for members in write.members.iter_mut().filter_map(Value::as_object_mut) {
         members.insert("ConditionExpression".to_owned(), json!(condition));
     }

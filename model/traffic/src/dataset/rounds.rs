@@ -9,7 +9,7 @@ use lookback_protocol::value::{Item, item_size_bytes};
 use super::items::{attributes, number, text};
 use super::operations::{Operations, SUBJECTS, expression, put, subject};
 use super::schema::VALUE;
-use super::{Activity, Dataset, Effect, Key, Kind, Schema, Write, values};
+use super::{Activity, Contents, Dataset, Effect, Key, Kind, Schema, Write, mixed, values};
 use crate::draws::Draws;
 
 /// The limits of a batch (ITEM-016). Escapes can multiply its bytes by six on the wire.
@@ -32,6 +32,7 @@ const EXPIRING: usize = 30;
 pub(super) fn writes(
     dataset: &Dataset,
     base: &[(Key, Arc<Item>)],
+    before: &Contents,
     round: usize,
     activity: Activity,
 ) -> Vec<Write> {
@@ -41,6 +42,7 @@ pub(super) fn writes(
         Activity::Expire => {
             batches((0..EXPIRING).map(|it| (schema.plain_key(EXPIRING_KEYS + it), None)))
         }
+        Activity::Write if dataset.kind == Kind::Mixed => mixed::writes(dataset, before, round),
         Activity::Write => {
             let earlier = dataset.rounds.iter().take(round);
             let round = earlier.filter(|it| it.activity == Activity::Write).count();
@@ -108,7 +110,7 @@ fn hard_value(kind: Kind, draws: &mut Draws) -> AttributeValue {
         Kind::Bytes => B([&[0, 0xff, 0xfb][..], &drawn.to_le_bytes()].concat()),
         Kind::Documents => M(values::mixed_attributes(draws)),
         Kind::Large => S(format!("{drawn:010}").repeat(900)),
-        Kind::Many | Kind::History => S(drawn.to_string()),
+        Kind::Many | Kind::History | Kind::Mixed => S(drawn.to_string()),
     }
 }
 

@@ -7,6 +7,7 @@ use lookback_protocol::value::{AttributeValue, Item};
 use serde_json::{Map, Value, json};
 
 use super::Kind;
+use crate::draws::Draws;
 
 /// Index key with few distinct values.
 pub(super) const GROUP: &str = "group";
@@ -89,7 +90,7 @@ impl Schema {
             Kind::Text => ("pk", "S", Some("sk"), "S"),
             // These names need quoting, and the sort key comes first in the alphabet.
             Kind::Bytes => ("user-id", "B", Some("Order"), "B"),
-            Kind::Documents | Kind::Large => ("pk", "S", None, "S"),
+            Kind::Mixed | Kind::Documents | Kind::Large => ("pk", "S", None, "S"),
             Kind::Many => ("pk", "S", Some("sk"), "N"),
             Kind::History => ("id", "N", None, "S"),
         };
@@ -113,6 +114,7 @@ impl Schema {
             Kind::Documents | Kind::Large => vec![by_group],
             Kind::History => vec![by_group, including],
             Kind::Many => vec![by_rank],
+            Kind::Mixed => Vec::new(),
         };
         Self {
             hash,
@@ -120,6 +122,54 @@ impl Schema {
             indexes,
             hash_type,
             other_type,
+        }
+    }
+
+    /// Random key names and types, and up to five indexes with random keys and projections.
+    pub(super) fn drawn(seed: u64) -> Self {
+        let draws = &mut Draws::new(seed, u64::MAX);
+        let hash = draws.pick("pk", &["PK", "name", "user.id"]);
+        let range = draws.pick(None, &[Some("sk"), Some("Order"), Some("créé le")]);
+        let mut shapes = vec![
+            ("by-group", GROUP, Some(RANK)),
+            ("by-rank", RANK, None),
+            ("by-group.key", GROUP, Some(range.unwrap_or(hash))),
+            ("same-partition", hash, Some(GROUP)),
+        ];
+        if let Some(range) = range {
+            shapes.extend([
+                ("inverted", range, Some(hash)),
+                ("by-sort-key", range, None),
+                ("local", hash, Some(RANK)),
+                ("local-group", hash, Some(GROUP)),
+            ]);
+        }
+        shapes.retain(|_| draws.chance(500));
+        let indexes = shapes
+            .into_iter()
+            .rev()
+            .take(5)
+            .rev()
+            .map(|(name, hash, range)| Index {
+                name,
+                hash,
+                range,
+                is_local: name.starts_with("local"),
+                projected: draws.pick(
+                    None,
+                    &[
+                        Some(&[][..]),
+                        Some(&[VALUE, "m"][..]),
+                        Some(&["n", "l", "tags"][..]),
+                    ],
+                ),
+            });
+        Self {
+            hash,
+            range,
+            indexes: indexes.collect(),
+            hash_type: draws.pick("S", &["N", "B"]),
+            other_type: draws.pick("S", &["N", "B"]),
         }
     }
 
@@ -234,7 +284,7 @@ impl Schema {
         }
     }
 
-    fn type_of(&self, name: &str) -> &'static str {
+    pub(super) fn type_of(&self, name: &str) -> &'static str {
         if name == self.hash {
             self.hash_type
         } else {

@@ -6,6 +6,7 @@ use lookback_protocol::number::Number;
 use lookback_protocol::value::{AttributeValue, Item};
 use serde_json::{Map, Value, json};
 
+use super::Scalar;
 use crate::draws::Draws;
 
 #[rustfmt::skip]
@@ -102,6 +103,32 @@ pub(super) fn mixed_attributes(draws: &mut Draws) -> Item {
         ("hard_bytes".to_owned(), B(binary(draws))),
         (format!("hard {}", text(draws)), nested),
     ])
+}
+
+/// A hard value of a key type.
+pub(super) fn scalar(descriptor: &str, draws: &mut Draws) -> Scalar {
+    match descriptor {
+        "N" => Scalar::N(listed_number(draws)),
+        "B" => Scalar::B(listed_bytes(draws)),
+        _ => Scalar::S(listed_text(draws)),
+    }
+}
+
+pub(super) fn listed_text(draws: &mut Draws) -> String {
+    draws.pick("a", TEXTS).to_owned()
+}
+
+pub(super) fn listed_bytes(draws: &mut Draws) -> Vec<u8> {
+    draws.pick(&b"a"[..], BYTES).to_vec()
+}
+
+pub(super) fn listed_number(draws: &mut Draws) -> Number {
+    let number = Number::parse(draws.pick("3", MAGNITUDES)).unwrap_or_else(|_| Number::from(0_u64));
+    if draws.chance(300) {
+        number.negate()
+    } else {
+        number
+    }
 }
 
 /// A number with any sign, precision and exponent.

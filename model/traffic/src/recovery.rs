@@ -1,0 +1,60 @@
+//! Random recovery programs: writes, backups, restores, exports and imports over weeks of time.
+//!
+//! [`Programs`] is a proptest strategy. It draws each [`Step`] from a state machine, so that artefacts and restored tables are
+//! inputs of later steps. A [`Program`] can be interpreted step by step, as the simulation does, or turned into a [`Script`]:
+//! the steps of a case that expects only what the contract fixes.
+//!
+//! proptest-state-machine is not used because it cannot remove a step together with the steps that depend on it, and tries
+//! one candidate at a time. On a real clock, candidates have to share their waits.
+
+mod generate;
+mod script;
+mod shrink;
+mod state;
+mod step;
+mod timeline;
+
+pub use generate::Programs;
+pub use script::{Origin, Script};
+pub use shrink::RecoveryValueTree;
+pub use step::{Burst, Change, Feature, Format, Id, NewTable, Overrides, Scope, Step};
+
+use state::State;
+
+/// Steps in sequence. Each one ends before the next begins, and uses only what earlier steps created.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Program {
+    steps: Vec<Step>,
+}
+
+impl Program {
+    /// The program of those steps whose preconditions hold.
+    pub fn new(steps: impl IntoIterator<Item = Step>) -> Self {
+        let mut state = State::default();
+        let valid = steps.into_iter().filter(|step| state.apply(step).is_some());
+        Self {
+            steps: valid.collect(),
+        }
+    }
+
+    /// The steps in order.
+    pub fn steps(&self) -> &[Step] {
+        &self.steps
+    }
+
+    /// The program without the steps that need a missing feature, and without those that depend on them.
+    #[must_use]
+    pub fn without(&self, is_missing: impl Fn(Feature) -> bool) -> Self {
+        let is_offered = |step: &&Step| !step.features().into_iter().any(&is_missing);
+        Self::new(self.steps.iter().filter(is_offered).cloned())
+    }
+
+    /// The program up to and including the step at `last`.
+    #[must_use]
+    pub fn ending_at(&self, last: usize) -> Self {
+        Self::new(self.steps.iter().take(last + 1).cloned())
+    }
+}
+
+#[cfg(test)]
+mod tests;

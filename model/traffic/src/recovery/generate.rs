@@ -1,0 +1,585 @@
+//! Draws programs. Each program has its own weights, so that some activities are absent and others frequent.
+
+use proptest::prelude::Rng;
+use proptest::strategy::{NewTree, Strategy};
+use proptest::test_runner::TestRunner;
+
+use super::state::{State, Table};
+use super::timeline::*;
+use super::{
+    Burst, Change, Feature, Format, Id, NewTable, Overrides, Program, RecoveryValueTree, Scope,
+    Step,
+};
+use crate::dataset::{Dataset, Kind};
+use crate::draws::Draws;
+
+/// Random recovery programs.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Programs {
+    /// The number of steps after which no further activity starts.
+    pub length: usize,
+    /// The most time that a program waits in all. The default stays below the 90 days for which exports are described.
+    pub wait_s_max: u64,
+    /// Whether every table has just a few items. Otherwise all kinds of datasets occur, up to 10,000 items and 400 KB.
+    pub has_small_data: bool,
+}
+
+impl Default for Programs {
+    fn default() -> Self {
+        Self {
+            length: 40,
+            wait_s_max: 80 * DAY_S,
+            has_small_data: false,
+        }
+    }
+}
+
+/// Adds the steps of one activity on a table.
+type Activity = fn(&mut Generator, Id) -> Option<()>;
+
+const ACTIVITIES: [(Activity, u64); 14] = [
+    (Generator::write, 8),
+    (Generator::wait_for_an_edge, 6),
+    (Generator::back_up, 6),
+    (Generator::restore_backup, 5),
+    (Generator::delete_backup, 2),
+    (Generator::set_recovery, 2),
+    (Generator::restore_to_time, 8),
+    (Generator::export, 7),
+    (Generator::export_changes, 7),
+    (Generator::import, 6),
+    (Generator::delete_table, 6),
+    (Generator::change, 4),
+    (Generator::inspect, 4),
+    (Generator::burst, 1),
+];
+
+const KINDS: [(Kind, u64); 8] = [
+    (Kind::Mixed, 56),
+    (Kind::Numbers, 8),
+    (Kind::Text, 8),
+    (Kind::Bytes, 7),
+    (Kind::Documents, 7),
+    (Kind::History, 6),
+    (Kind::Large, 4),
+    (Kind::Many, 4),
+];
+
+impl Programs {
+    /// The program of this seed and number: the same on every machine.
+    pub fn draw(&self, seed: u64, number: u64) -> Program {
+        let mut draws = Draws::new(seed, number);
+        let kind = draws
+            .weighted(KINDS.iter().map(|(_, weight)| *weight))
+            .and_then(|position| KINDS.get(position));
+        let weights = ACTIVITIES.map(|(_, weight)| weight * draws.pick(0, &[1, 1, 1, 3]));
+        let mut generator = Generator {
+            kind: kind
+                .filter(|_| !self.has_small_data)
+                .map_or(Kind::Mixed, |(kind, _)| *kind),
+            settling_per_mille: draws.pick(1_000, &[1_000, 900, 500]),
+            wait_s_max: self.wait_s_max,
+            draws,
+            state: State::default(),
+            steps: Vec::new(),
+        };
+        // An activity may add nothing, so the attempts are bounded too.
+        for _ in 0..self.length {
+            let table = generator.pick_table();
+            let activity = generator
+                .draws
+                .weighted(weights.into_iter())
+                .and_then(|position| ACTIVITIES.get(position));
+            if let Some((activity, _)) = activity {
+                activity(&mut generator, table);
+            }
+            if generator.steps.len() >= self.length {
+                break;
+            }
+        }
+        Program {
+            steps: generator.steps,
+        }
+    }
+}
+
+impl Strategy for Programs {
+    type Tree = RecoveryValueTree;
+    type Value = Program;
+
+    fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
+        Ok(RecoveryValueTree::new(
+            self.draw(runner.rng().next_u64(), 0),
+        ))
+    }
+}
+
+impl Feature {
+    /// A minimal program that shows whether a service has the feature.
+    pub fn probe(self) -> Program {
+        let (table, target, overrides) = (0, NewTable { id: 1, name: 1 }, Overrides::None);
+        let data = Dataset::new(Kind::Many, 0).with_count(1);
+        let enable = Step::SetRecovery {
+            table,
+            period_days: Some(35),
+        };
+        let export = |format, scope| Step::Export {
+            table,
+            export: 2,
+            format,
+            scope,
+        };
+        let import = |format| Step::ImportFiles {
+            data: data.clone().flattened(),
+            format,
+            compression: None,
+            objects: 1,
+            target,
+        };
+        let change = |change| Step::Change { table, change };
+        let wait = Step::Wait {
+            duration_s: PERIOD_S_MIN + 1,
+        };
+        let steps = match self {
+            Self::Backups => vec![
+                Step::CreateBackup { table, backup: 2 },
+                Step::RestoreBackup {
+                    backup: 2,
+                    target,
+                    overrides,
+                },
+            ],
+            Self::SystemBackups => vec![
+                enable,
+                Step::DeleteTable {
+                    table,
+                    system_backup: Some(2),
+                },
+            ],
+            Self::PointInTimeRecovery => vec![
+                enable,
+                Step::RestoreToTime {
+                    table,
+                    mark: None,
+                    target,
+                    overrides,
+                },
+            ],
+            Self::Exports => vec![enable, export(Format::Json, Scope::Full { mark: None })],
+            Self::IonExports => vec![enable, export(Format::Ion, Scope::Full { mark: None })],
+            Self::FilteredExports => vec![enable, export(Format::Json, Scope::Filtered)],
+            Self::IncrementalExports => {
+                let scope = Scope::Incremental {
+                    from: 3,
+                    to: 4,
+                    new_image_only: false,
+                };
+                vec![
+                    enable,
+                    wait.clone(),
+                    Step::Mark { mark: 3 },
+                    wait,
+                    Step::Mark { mark: 4 },
+                    export(Format::Json, scope),
+                ]
+            }
+            Self::ListExports => vec![Step::ListExports { table }],
+            Self::Imports => vec![import(Format::Json)],
+            Self::IonImports => vec![import(Format::Ion)],
+            Self::CsvImports => vec![import(Format::Csv)],
+            Self::IndexChanges => vec![change(Change::ToggleIndex(0))],
+            Self::TimeToLive => vec![change(Change::ToggleTimeToLive)],
+            Self::Streams => vec![change(Change::ToggleStream)],
+        };
+        let create = Step::CreateTable {
+            target: NewTable {
+                id: table,
+                name: table,
+            },
+            data,
+            has_indexes: false,
+        };
+        Program::new([create].into_iter().chain(steps))
+    }
+}
+
+struct Generator {
+    draws: Draws,
+    state: State,
+    steps: Vec<Step>,
+    kind: Kind,
+    /// How often writes are kept out of the band of an artefact.
+    settling_per_mille: u32,
+    wait_s_max: u64,
+}
+
+impl Generator {
+    fn push(&mut self, step: Step) -> Option<()> {
+        self.state.apply(&step)?;
+        self.steps.push(step);
+        Some(())
+    }
+
+    /// What a step creates has the position of that step as its id.
+    fn next_id(&self) -> Id {
+        self.steps.len() as Id
+    }
+
+    /// One of the ids, most often the newest: that makes long chains.
+    fn pick(&mut self, ids: Vec<Id>) -> Option<Id> {
+        let (&newest, others) = ids.split_last()?;
+        Some(if self.draws.chance(400) {
+            newest
+        } else {
+            self.draws.pick(newest, others)
+        })
+    }
+
+    fn pick_table(&mut self) -> Id {
+        let usable = self
+            .state
+            .tables
+            .iter()
+            .filter(|(_, table)| table.is_usable());
+        self.pick(usable.map(|(id, _)| *id).collect())
+            .unwrap_or_else(|| self.create_table())
+    }
+
+    fn table(&self, table: Id) -> Option<&Table> {
+        self.state.tables.get(&table)
+    }
+
+    fn target(&mut self) -> NewTable {
+        let names = self.state.tables.values().map(|table| table.name);
+        let free =
+            names.filter(|name| self.state.named(*name).all(|table| table.deleted.is_some()));
+        let reused = self.pick(free.collect()).filter(|_| self.draws.chance(700));
+        NewTable {
+            id: self.next_id(),
+            name: reused.unwrap_or(self.next_id()),
+        }
+    }
+
+    fn dataset(&mut self) -> Dataset {
+        let data = Dataset::new(self.kind, self.draws.below(1_000_000));
+        match self.kind {
+            Kind::Mixed => data
+                .with_count(self.draws.pick(3, &[6, 12, 24]))
+                .with_layout(self.draws.below(1_000)),
+            Kind::Large => data.with_count(0),
+            _ => data,
+        }
+    }
+
+    fn overrides(&mut self) -> Overrides {
+        match self.draws.below(8) {
+            0 => Overrides::WithoutGlobalIndexes,
+            1 => Overrides::Provisioned,
+            _ => Overrides::None,
+        }
+    }
+
+    fn can_wait(&self, duration_s: u64) -> bool {
+        self.state.now.s_min + duration_s <= self.wait_s_max
+    }
+
+    fn wait(&mut self, duration_s: u64) -> Option<()> {
+        (duration_s > 0 && self.can_wait(duration_s)).then_some(())?;
+        self.push(Step::Wait { duration_s })
+    }
+
+    /// Usually waits until a band is over; otherwise almost as long, or not at all.
+    fn settle(&mut self, band_s: u64) {
+        if matches!(self.steps.last(), Some(Step::Wait { duration_s }) if *duration_s >= band_s) {
+            return;
+        }
+        let duration_s = if self.draws.chance(self.settling_per_mille) {
+            band_s
+        } else {
+            self.draws.pick(0, &[band_s - 2])
+        };
+        self.wait(duration_s);
+    }
+
+    fn mark(&mut self, band_s: u64) -> Option<Id> {
+        self.settle(band_s);
+        let mark = self.next_id();
+        self.push(Step::Mark { mark })?;
+        self.settle(band_s);
+        Some(mark)
+    }
+
+    /// An earlier mark, or a new one with writes after it.
+    fn past_mark(&mut self, table: Id, band_s: u64) -> Option<Id> {
+        let enabled = self
+            .table(table)?
+            .recovery
+            .filter(|_| self.draws.chance(850))
+            .map_or(0, |it| it.enabled.s_max);
+        let marks = self.state.marks.iter().filter(|(_, at)| at.s_max > enabled);
+        if let Some(mark) = self
+            .pick(marks.map(|(id, _)| *id).collect())
+            .filter(|_| self.draws.chance(600))
+        {
+            return Some(mark);
+        }
+        let mark = self.mark(band_s)?;
+        self.write(table);
+        if self.draws.chance(200) {
+            let period_s = self.table(table)?.recovery?.period_s;
+            self.wait_near(*self.state.marks.get(&mark)?, period_s);
+        }
+        Some(mark)
+    }
+
+    /// Waits until a little before or after `edge_s` have passed since an instant.
+    fn wait_near(&mut self, since: Time, edge_s: u64) -> Option<()> {
+        let age = self.state.now.since(since);
+        let surely_before_s = age.s_max - age.s_min + CHANGE_S_MAX + BAND_S;
+        let age_s = match self.draws.below(if edge_s < DAY_S { 2 } else { 7 }) {
+            0 => edge_s - 1,
+            1 => edge_s + 1,
+            2 => edge_s + LAG_S_MAX,
+            3 => edge_s + DAY_S,
+            _ => edge_s.checked_sub(surely_before_s)?,
+        };
+        self.wait(age_s.checked_sub(age.s_min)?)
+    }
+
+    fn wait_for_an_edge(&mut self, table: Id) -> Option<()> {
+        let period_s = self.table(table)?.recovery.map_or(DAY_S, |it| it.period_s);
+        let edge_s = self
+            .draws
+            .pick(60, &[300, PERIOD_S_MIN, DAY_S, period_s, RETENTION_S]);
+        self.wait_near(self.state.now, edge_s)
+    }
+
+    fn create_table(&mut self) -> Id {
+        let (target, data) = (self.target(), self.dataset());
+        let has_indexes = self.draws.chance(750) || self.kind == Kind::History;
+        self.push(Step::CreateTable {
+            target,
+            data,
+            has_indexes,
+        });
+        target.id
+    }
+
+    fn write(&mut self, table: Id) -> Option<()> {
+        if self.draws.chance(80) {
+            self.push(Step::WriteExpiring { table });
+        }
+        self.push(Step::Write { table })
+    }
+
+    /// An artefact of an empty table shows little, so it is rare.
+    fn fill(&mut self, table: Id) {
+        let is_empty = self
+            .table(table)
+            .is_some_and(|it| it.timeline.current().newest.is_empty);
+        if self.draws.chance(if is_empty { 970 } else { 300 }) {
+            self.write(table);
+        }
+    }
+
+    fn enable_recovery(&mut self, table: Id) {
+        if self.table(table).is_some_and(|it| it.recovery.is_none()) && self.draws.chance(970) {
+            let period_days = Some(self.draws.pick(35, &[35, 35, 7, 2]));
+            self.push(Step::SetRecovery { table, period_days });
+        }
+    }
+
+    fn set_recovery(&mut self, table: Id) -> Option<()> {
+        let period_days = self.draws.pick(None, &[None, Some(1), Some(7), Some(35)]);
+        self.push(Step::SetRecovery { table, period_days })
+    }
+
+    fn back_up(&mut self, table: Id) -> Option<()> {
+        self.fill(table);
+        self.settle(BAND_S);
+        self.push(Step::CreateBackup {
+            table,
+            backup: self.next_id(),
+        })?;
+        self.settle(BAND_S);
+        self.fill(table);
+        self.draws.chance(600).then(|| self.restore_backup(table))?
+    }
+
+    fn restore_backup(&mut self, _: Id) -> Option<()> {
+        let backup = self.pick(self.state.backups.keys().copied().collect())?;
+        self.restore(backup)
+    }
+
+    fn restore(&mut self, backup: Id) -> Option<()> {
+        let (target, overrides) = (self.target(), self.overrides());
+        self.push(Step::RestoreBackup {
+            backup,
+            target,
+            overrides,
+        })
+    }
+
+    fn delete_backup(&mut self, _: Id) -> Option<()> {
+        let backup = self.pick(self.state.backups.keys().copied().collect())?;
+        self.push(Step::DeleteBackup { backup })
+    }
+
+    fn restore_to_time(&mut self, table: Id) -> Option<()> {
+        self.fill(table);
+        self.enable_recovery(table);
+        let mark = if self.draws.chance(750) {
+            Some(self.past_mark(table, INSTANT_S)?)
+        } else {
+            self.settle(LAG_S_MAX + INSTANT_S);
+            None
+        };
+        let (target, overrides) = (self.target(), self.overrides());
+        self.push(Step::RestoreToTime {
+            table,
+            mark,
+            target,
+            overrides,
+        })
+    }
+
+    fn export(&mut self, table: Id) -> Option<()> {
+        self.enable_recovery(table);
+        self.fill(table);
+        self.settle(BAND_S);
+        let scope = match self.draws.below(8) {
+            0 => Scope::Filtered,
+            // A service may reject a time until it is restorable (EXPORT-FULL-007).
+            1..4 if self.can_wait(LAG_S_MAX) => Scope::Full {
+                mark: Some(self.past_mark(table, BAND_S)?),
+            },
+            _ => Scope::Full { mark: None },
+        };
+        self.push_export(table, scope)
+    }
+
+    fn export_changes(&mut self, table: Id) -> Option<()> {
+        self.can_wait(2 * PERIOD_S_MIN).then_some(())?;
+        self.enable_recovery(table);
+        let from = self.mark(BAND_S)?;
+        // The marks add a band at the start, and the wait stands for the one at the end.
+        let period_s = match self.draws.below(16) {
+            0 => PERIOD_S_MIN - 100,
+            1 => PERIOD_S_MIN - 1,
+            2 => DAY_S + 1,
+            3..7 => DAY_S - HOUR_S,
+            _ => PERIOD_S_MIN + 1,
+        };
+        if period_s > PERIOD_S_MIN {
+            self.write(table);
+            self.fill(table);
+        }
+        self.wait(period_s - BAND_S)?;
+        let to = self.mark(BAND_S)?;
+        self.fill(table);
+        let new_image_only = self.draws.chance(300);
+        self.push_export(
+            table,
+            Scope::Incremental {
+                from,
+                to,
+                new_image_only,
+            },
+        )
+    }
+
+    fn push_export(&mut self, table: Id, scope: Scope) -> Option<()> {
+        let format = self.draws.pick(Format::Json, &[Format::Ion]);
+        self.push(Step::Export {
+            table,
+            export: self.next_id(),
+            format,
+            scope,
+        })
+    }
+
+    fn import(&mut self, _: Id) -> Option<()> {
+        let target = self.target();
+        let export = self.pick(self.state.exports.keys().copied().collect());
+        export
+            .and_then(|export| self.push(Step::ImportExport { export, target }))
+            .or_else(|| {
+                let (data, format) = (
+                    self.dataset(),
+                    self.draws.pick(Format::Json, &[Format::Ion, Format::Csv]),
+                );
+                let data = if format == Format::Csv {
+                    data.flattened()
+                } else {
+                    data
+                };
+                let compression = self.draws.pick(None, &[None, Some("GZIP"), Some("ZSTD")]);
+                let objects = self.draws.pick(1, &[2, 5]);
+                self.push(Step::ImportFiles {
+                    data,
+                    format,
+                    compression,
+                    objects,
+                    target,
+                })
+            })
+    }
+
+    fn delete_table(&mut self, table: Id) -> Option<()> {
+        let system_backup = self.draws.chance(650).then(|| {
+            self.enable_recovery(table);
+            self.fill(table);
+            self.next_id()
+        });
+        let deleted = self.state.now;
+        self.push(Step::DeleteTable {
+            table,
+            system_backup,
+        })?;
+        if self.draws.chance(350) {
+            self.create_table();
+        }
+        let backup = system_backup?;
+        if self.draws.chance(300) {
+            self.wait_near(deleted, RETENTION_S);
+        }
+        self.restore(backup)
+    }
+
+    fn change(&mut self, table: Id) -> Option<()> {
+        let may_toggle_ttl =
+            self.can_wait(EXPIRY_S) || !self.table(table)?.timeline.current().newest.has_expiring;
+        let change = match self.draws.below(5) {
+            0 => Change::ToggleStream,
+            1 | 2 if may_toggle_ttl => Change::ToggleTimeToLive,
+            _ => Change::ToggleIndex(self.draws.below(3) as usize),
+        };
+        self.push(Step::Change { table, change })
+    }
+
+    fn inspect(&mut self, table: Id) -> Option<()> {
+        let step = match self.draws.below(6) {
+            0 => Step::ListBackups {
+                table: self.pick(self.state.backups.values().map(|it| it.table).collect())?,
+            },
+            1 => Step::ListExports {
+                table: self.pick(self.state.exports.values().map(|it| it.table).collect())?,
+            },
+            2 => Step::ReadExport {
+                export: self.pick(self.state.exports.keys().copied().collect())?,
+            },
+            _ => Step::Read { table },
+        };
+        self.push(step)
+    }
+
+    fn burst(&mut self, table: Id) -> Option<()> {
+        let burst = self.draws.pick(
+            Burst::CreateBackup,
+            &[Burst::ListBackups, Burst::DescribeContinuousBackups],
+        );
+        self.push(Step::Burst { table, burst })?;
+        self.push(Step::ListBackups { table })
+    }
+}

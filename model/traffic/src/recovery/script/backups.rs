@@ -1,0 +1,176 @@
+//! Case steps of backups and point-in-time recovery.
+
+use serde_json::{Value, json};
+
+use super::{Writer, bound, merged, repeated, table_name};
+use crate::recovery::timeline::{CHANGE_S_MAX, JOB_S_MAX};
+use crate::recovery::{Burst, Id, NewTable, Overrides};
+
+/// The errors of a table that is too new for backups (PITR-CFG-020, BACKUP-CREATE-011).
+const NOT_READY: [&str; 2] = [
+    "TableNotFoundException",
+    "ContinuousBackupsUnavailableException",
+];
+const INVALID_TIME: &str = "InvalidRestoreTimeException";
+
+impl Writer<'_> {
+    pub(super) fn set_recovery(&mut self, table: Id, period_days: Option<u8>) -> Option<()> {
+        self.about("recovery settings", "PITR-CFG-015");
+        // An enabling without a period means 35 days. It also works on services that predate the member.
+        let recovery = self.state.tables.get(&table)?.recovery;
+        let is_default =
+            period_days == Some(35) && recovery.is_some_and(|it| it.period_s_min == it.period_s);
+        let specification = merged(
+            json!({ "PointInTimeRecoveryEnabled": period_days.is_some() }),
+            json!({ "RecoveryPeriodInDays": period_days.filter(|_| !is_default) }),
+        );
+        let input = json!({ "TableName": self.name(table)?, "PointInTimeRecoverySpecification": specification });
+        self.push(repeated(
+            json!({ "call": "UpdateContinuousBackups", "in": input }),
+            &NOT_READY,
+            CHANGE_S_MAX,
+        ));
+        Some(())
+    }
+
+    pub(super) fn create_backup(&mut self, table: Id, backup: Id) -> Option<()> {
+        self.about_path("backup", "BACKUP-CREATE-008");
+        let call = json!({
+            "call": "CreateBackup",
+            "in": { "TableName": self.name(table)?, "BackupName": "nightly" },
+            "bind": { format!("backup{backup}"): "/BackupDetails/BackupArn" },
+        });
+        self.push(repeated(call, &NOT_READY, CHANGE_S_MAX));
+        self.push(json!({
+            "call": "DescribeBackup",
+            "in": { "BackupArn": bound("backup", backup) },
+            "until": { "body": { "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } } },
+            "within_s": JOB_S_MAX,
+        }));
+        Some(())
+    }
+
+    pub(super) fn delete_backup(&mut self, backup: Id) {
+        self.about("deletion of a backup", "BACKUP-DELETE-001");
+        let call =
+            json!({ "call": "DeleteBackup", "in": { "BackupArn": bound("backup", backup) } });
+        self.push(repeated(call, &["BackupInUseException"], CHANGE_S_MAX));
+    }
+
+    pub(super) fn delete_table(&mut self, table: Id, system_backup: Option<Id>) -> Option<()> {
+        let name = self.name(table)?;
+        let has_predecessor = self
+            .state
+            .named(self.state.tables.get(&table)?.name)
+            .count()
+            > 1;
+        self.about("deletion of a table", "TABLE-012");
+        if has_predecessor && system_backup.is_some() {
+            self.push(json!({ "let": { "recently": { "$add": ["${now}", -30] } } }));
+        }
+        self.push(json!({ "call": "DeleteTable", "in": { "TableName": name } }));
+        self.push(json!({ "table": name, "becomes": "GONE", "within_s": CHANGE_S_MAX }));
+        if let Some(backup) = system_backup {
+            self.about_path("SYSTEM backup", "SYSTEM-BACKUP-001");
+            let input = json!({ "TableName": name, "BackupType": "SYSTEM" });
+            self.push(json!({
+                "call": "ListBackups",
+                "in": merged(input, json!({ "TimeRangeLowerBound": has_predecessor.then_some("${recently}") })),
+                "until": { "body": { "BackupSummaries": [{ "BackupType": "SYSTEM" }] } },
+                "within_s": CHANGE_S_MAX,
+                "bind": { format!("backup{backup}"): "/BackupSummaries/0/BackupArn" },
+            }));
+        }
+        Some(())
+    }
+
+    pub(super) fn restore_backup(
+        &mut self,
+        backup: Id,
+        target: NewTable,
+        overrides: Overrides,
+    ) -> Option<()> {
+        if self.state.backups.get(&backup)?.is_system {
+            self.about_path("SYSTEM backup", "SYSTEM-BACKUP-007");
+        } else {
+            self.about_path("backup", "CONSISTENCY-001");
+        }
+        let input = json!({ "BackupArn": bound("backup", backup), "TargetTableName": table_name(target.name) });
+        self.start(json!({ "call": "RestoreTableFromBackup", "in": merged(input, overrides.members().into()) }), None, INVALID_TIME)?;
+        self.read_copy(target.id)
+    }
+
+    pub(super) fn restore_to_time(
+        &mut self,
+        table: Id,
+        mark: Option<Id>,
+        target: NewTable,
+        overrides: Overrides,
+    ) -> Option<()> {
+        self.about_path(
+            if mark.is_some() {
+                "point in time"
+            } else {
+                "latest restorable time"
+            },
+            "PITR-RESTORE-011",
+        );
+        let input = json!({
+            "SourceTableName": self.name(table)?,
+            "TargetTableName": table_name(target.name),
+            "RestoreDateTime": mark.map(|mark| bound("mark", mark)),
+            "UseLatestRestorableTime": mark.is_none().then_some(true),
+        });
+        self.start(json!({ "call": "RestoreTableToPointInTime", "in": merged(input, overrides.members().into()) }), mark, INVALID_TIME)?;
+        self.read_copy(target.id)
+    }
+
+    pub(super) fn list_backups(&mut self, id: Id) -> Option<()> {
+        self.about("listing of backups", "LIST-BACKUPS-001");
+        let table = self.state.tables.get(&id)?;
+        let backups = self
+            .state
+            .backups
+            .iter()
+            .filter(|(_, it)| it.table == id && !it.is_system && it.deleted.is_none());
+        let listed: Vec<Value> = backups
+            .map(|(backup, _)| json!({ "BackupArn": bound("backup", *backup) }))
+            .collect();
+        // The count shows whether a throttled CreateBackup had an effect. Tables of one name may share a listing (SURVIVAL-003).
+        let count = listed.len() + table.burst_backups;
+        let mut patterns = vec![json!({ "$contains": listed })];
+        if self.state.named(table.name).count() == 1 {
+            patterns.push(json!({ "$length": count }));
+        }
+        self.push(json!({
+            "pages": "ListBackups",
+            "in": { "TableName": self.name(id)?, "Limit": (count / 2 + 1).min(100) },
+            "collect": "/BackupSummaries",
+            "cursor": "/LastEvaluatedBackupArn",
+            "as_input": "ExclusiveStartBackupArn",
+            "expect": { "body": { "$all": patterns } },
+        }));
+        Some(())
+    }
+
+    /// The runner repeats a throttled call, so each call has to succeed in the end.
+    pub(super) fn burst(&mut self, table: Id, burst: Burst) -> Option<()> {
+        let (operation, clause, backup_name) = match burst {
+            Burst::CreateBackup => ("CreateBackup", "RATE-001", Some("burst-${n}")),
+            Burst::ListBackups => ("ListBackups", "RATE-004", None),
+            Burst::DescribeContinuousBackups => ("DescribeContinuousBackups", "RATE-006", None),
+        };
+        self.about("burst", clause);
+        let input = merged(
+            json!({ "TableName": self.name(table)? }),
+            json!({ "BackupName": backup_name }),
+        );
+        let call = repeated(
+            json!({ "call": operation, "in": input }),
+            &NOT_READY,
+            CHANGE_S_MAX,
+        );
+        self.push(json!({ "each": { "n": Vec::from_iter(0..burst.calls()) }, "do": [call] }));
+        Some(())
+    }
+}

@@ -1,0 +1,196 @@
+//! Case steps of exports and imports.
+
+use serde_json::{Value, json};
+
+use super::{Writer, bound, dataset, expected, merged, version_name};
+use crate::dataset::{Activity, Dataset};
+use crate::recovery::timeline::JOB_S_MAX;
+use crate::recovery::{Format, Id, Scope};
+
+/// The attribute that a filtered export selects items by.
+const FILTER_ATTRIBUTE: &str = "rank";
+
+impl Writer<'_> {
+    fn bind_arn(&mut self, table: Id) -> Option<()> {
+        self.push(json!({ "call": "DescribeTable", "in": { "TableName": self.name(table)? }, "bind": { "arn": "/Table/TableArn" } }));
+        Some(())
+    }
+
+    pub(super) fn export(
+        &mut self,
+        table: Id,
+        export: Id,
+        format: Format,
+        scope: Scope,
+    ) -> Option<()> {
+        let (kind, clause, last_mark, members) = match scope {
+            Scope::Full { mark } => (
+                "full",
+                "EXPORT-FULL-010",
+                mark,
+                json!({ "ExportTime": mark.map(|mark| bound("mark", mark)) }),
+            ),
+            Scope::Filtered => {
+                let filter = json!({ "FilterExpression": "attribute_exists(#a)", "ExpressionAttributeNames": { "#a": FILTER_ATTRIBUTE } });
+                (
+                    "filtered",
+                    "EXPORT-FULL-023",
+                    None,
+                    json!({ "FilterSpecification": filter }),
+                )
+            }
+            Scope::Incremental {
+                from,
+                to,
+                new_image_only,
+            } => {
+                let period = json!({ "ExportFromTime": bound("mark", from), "ExportToTime": bound("mark", to) });
+                let period = merged(
+                    period,
+                    json!({ "ExportViewType": new_image_only.then_some("NEW_IMAGE") }),
+                );
+                (
+                    "incremental",
+                    "EXPORT-INCR-011",
+                    Some(to),
+                    json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period }),
+                )
+            }
+        };
+        self.about_path(&format!("{kind} export as {}", format.name()), clause);
+        self.script.has_bucket = true;
+        self.bind_arn(table)?;
+        let input = json!({ "TableArn": "${arn}", "S3Bucket": "${files}", "S3Prefix": "exports", "ExportFormat": format.name() });
+        let mut call = json!({
+            "call": "ExportTableToPointInTime",
+            "in": merged(input, members),
+            "bind": { format!("export{export}"): "/ExportDescription/ExportArn" },
+        });
+        if scope == Scope::Filtered {
+            let echo = json!({ "body": { "ExportDescription": { "FilterSpecification": { "$any": true } } } });
+            call = merged(
+                call,
+                json!({ "expect": echo, "else_unspecified": "the answer has no FilterSpecification" }),
+            );
+        }
+        self.start(call, last_mark, "InvalidExportTimeException")?;
+        self.read_export(export)
+    }
+
+    pub(super) fn read_export(&mut self, id: Id) -> Option<()> {
+        let export = self.state.exports.get(&id)?;
+        let contents = match export.scope {
+            Scope::Full { .. } => {
+                json!({ "are": [expected(export.span)], "bind": { format!("folder{id}"): "/folder" } })
+            }
+            Scope::Filtered => {
+                json!({ "are": [merged(expected(export.span), json!({ "having": FILTER_ATTRIBUTE }))] })
+            }
+            Scope::Incremental { new_image_only, .. } => {
+                let (since, data) = (dataset(export.span.oldest), dataset(export.span.newest));
+                json!({ "changes": [{ "$data": data, "since": since, "new_image_only": new_image_only }] })
+            }
+        };
+        self.push(merged(
+            contents,
+            json!({ "export": bound("export", id), "within_s": JOB_S_MAX }),
+        ));
+        Some(())
+    }
+
+    pub(super) fn list_exports(&mut self, table: Id) -> Option<()> {
+        self.about("listing of exports", "EXPORT-API-001");
+        self.bind_arn(table)?;
+        let exports = self
+            .state
+            .exports
+            .iter()
+            .filter(|(_, export)| export.table == table);
+        let listed: Vec<Value> = exports
+            .map(|(export, _)| json!({ "ExportArn": bound("export", *export) }))
+            .collect();
+        self.push(json!({
+            "pages": "ListExports",
+            "in": { "TableArn": "${arn}", "MaxResults": 2 },
+            "collect": "/ExportSummaries",
+            "cursor": "/NextToken",
+            "as_input": "NextToken",
+            "expect": { "body": { "$contains": listed } },
+        }));
+        Some(())
+    }
+
+    pub(super) fn import_export(&mut self, export: Id, table: Id) -> Option<()> {
+        let format = self.state.exports.get(&export)?.format;
+        self.about_path(
+            &format!("import of an export as {}", format.name()),
+            "IMPORT-028",
+        );
+        self.import(
+            &format!("{}data/", bound("folder", export)),
+            format,
+            Some("GZIP"),
+            table,
+        )
+    }
+
+    pub(super) fn import_files(
+        &mut self,
+        data: &Dataset,
+        format: Format,
+        compression: Option<&str>,
+        objects: u16,
+        table: Id,
+    ) -> Option<()> {
+        let clause = match format {
+            Format::Json => "IMPORT-030",
+            Format::Ion => "IMPORT-031",
+            Format::Csv => "IMPORT-033",
+        };
+        self.about_path(&format!("import of {}", format.name()), clause);
+        self.script.has_bucket = true;
+        let (version, prefix) = (
+            self.state.tables.get(&table)?.timeline.current().newest,
+            format!("in{table}/"),
+        );
+        self.push(
+            json!({ "let": { version_name(version): data.after(Activity::Write, [].into()) } }),
+        );
+        let lines =
+            json!([{ "$data": dataset(version), "format": format.name(), "objects": objects }]);
+        self.push(merged(
+            json!({ "put": prefix, "bucket": "${files}", "lines": lines }),
+            json!({ "compress": compression }),
+        ));
+        self.import(&prefix, format, compression, table)
+    }
+
+    fn import(
+        &mut self,
+        prefix: &str,
+        format: Format,
+        compression: Option<&str>,
+        table: Id,
+    ) -> Option<()> {
+        let input = json!({
+            "S3BucketSource": { "S3Bucket": "${files}", "S3KeyPrefix": prefix },
+            "InputFormat": format.name(),
+            "ClientToken": format!("${{case}}-{table}"),
+            "TableCreationParameters": self.definition(table)?,
+        });
+        self.push(json!({
+            "call": "ImportTable",
+            "in": merged(input, json!({ "InputCompressionType": compression })),
+            "bind": { "import": "/ImportTableDescription/ImportArn" },
+        }));
+        let status = |status: &str| json!({ "body": { "ImportTableDescription": { "ImportStatus": status } } });
+        self.push(json!({
+            "call": "DescribeImport",
+            "in": { "ImportArn": "${import}" },
+            "until": status("COMPLETED"),
+            "always": status("IN_PROGRESS"),
+            "within_s": JOB_S_MAX,
+        }));
+        self.read_copy(table)
+    }
+}

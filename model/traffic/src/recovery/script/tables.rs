@@ -1,0 +1,139 @@
+//! Case steps that create, write, change and read tables.
+
+use serde_json::{Value, json};
+
+use super::{Writer, dataset, expected, merged, version_name};
+use crate::recovery::timeline::{EXPIRY_S, JOB_S_MAX, Version};
+use crate::recovery::{Change, Id};
+
+impl Writer<'_> {
+    /// The members of CreateTable.
+    pub(super) fn definition(&self, table: Id) -> Option<Value> {
+        let definition = &self.state.tables.get(&table)?.definition;
+        let members = definition
+            .data
+            .schema()
+            .definition(|index| definition.has(index));
+        Some(merged(
+            members.into(),
+            json!({ "TableName": self.name(table)? }),
+        ))
+    }
+
+    pub(super) fn create_table(&mut self, id: Id) -> Option<()> {
+        let table = self.state.tables.get(&id)?;
+        self.about("new table", "TABLE-001");
+        self.push(json!({ "let": { version_name(table.timeline.current().newest): table.definition.data } }));
+        self.push(json!({ "call": "CreateTable", "in": self.definition(id)? }));
+        self.await_active(id)
+    }
+
+    pub(super) fn write(&mut self, table: Id, previous: Version, is_expiring: bool) -> Option<()> {
+        let version = self.state.tables.get(&table)?.timeline.current().newest;
+        let input = json!({ "table": self.name(table)?, "data": dataset(previous) });
+        let expired = version_name(Version {
+            is_expired: true,
+            ..version
+        });
+        self.about("live table", "ITEM-001");
+        self.push(json!({
+            "call": "$write",
+            "in": merged(input, json!({ "expiring_at": is_expiring.then_some("${now}") })),
+            "bind": merged(json!({ version_name(version): "/data" }), json!({ expired: version.has_expiring.then_some("/expired") })),
+        }));
+        // A defect of a write must not be taken for one of a later backup.
+        self.scan(table)
+    }
+
+    pub(super) fn scan(&mut self, table: Id) -> Option<()> {
+        self.compare(table, json!({ "scan_only": true }))
+    }
+
+    fn compare(&mut self, table: Id, options: Value) -> Option<()> {
+        let span = self.state.tables.get(&table)?.timeline.current();
+        self.push(json!({ "items": self.name(table)?, "are": [merged(expected(span), options)] }));
+        Some(())
+    }
+
+    /// Reads a restored or imported table at its first ACTIVE, in every way.
+    pub(super) fn read_copy(&mut self, table: Id) -> Option<()> {
+        self.await_active(table)?;
+        self.compare(table, json!({ "indexes": "listed" }))?;
+        let definition = &self.state.tables.get(&table)?.definition;
+        if definition.indexes.is_some() {
+            self.origin.returns_items = false;
+            let body = json!({ "Table": self.indexes(table, None)? });
+            self.push(json!({ "call": "DescribeTable", "in": { "TableName": self.name(table)? }, "expect": { "body": body } }));
+        }
+        Some(())
+    }
+
+    /// The pattern of a table description with exactly the table's indexes.
+    fn indexes(&self, table: Id, status: Option<&str>) -> Option<Value> {
+        let definition = &self.state.tables.get(&table)?.definition;
+        let pattern = |is_local: bool| {
+            let indexes = definition
+                .data
+                .schema()
+                .indexes
+                .into_iter()
+                .filter(|index| index.is_local == is_local && definition.has(index));
+            let status = json!({ "IndexStatus": status.filter(|_| !is_local) });
+            let listed: Vec<Value> = indexes
+                .map(|index| merged(json!({ "IndexName": index.name }), status.clone()))
+                .collect();
+            if listed.is_empty() {
+                json!({ "$not": { "$contains": [{ "$any": true }] } })
+            } else {
+                json!({ "$unordered": listed })
+            }
+        };
+        Some(merged(
+            json!({ "GlobalSecondaryIndexes": pattern(false), "LocalSecondaryIndexes": pattern(true) }),
+            json!({ "TableStatus": status }),
+        ))
+    }
+
+    pub(super) fn change(&mut self, id: Id, change: Change, previous: Version) -> Option<()> {
+        let (table, name) = (self.state.tables.get(&id)?, self.name(id)?);
+        match change {
+            Change::ToggleStream => {
+                self.about("stream", "STREAM-001");
+                let stream = merged(
+                    json!({ "StreamEnabled": table.has_stream }),
+                    json!({ "StreamViewType": table.has_stream.then_some("KEYS_ONLY") }),
+                );
+                self.push(json!({ "call": "UpdateTable", "in": { "TableName": name, "StreamSpecification": stream } }));
+                self.await_active(id)?;
+            }
+            Change::ToggleTimeToLive => {
+                self.about("time to live", "TTL-005");
+                let specification =
+                    json!({ "Enabled": table.has_ttl, "AttributeName": "expires_s" });
+                self.push(json!({ "call": "UpdateTimeToLive", "in": { "TableName": name, "TimeToLiveSpecification": specification } }));
+                if previous.has_expiring {
+                    self.push(json!({ "wait_s": EXPIRY_S, "why": "Expired items are deleted within a few days" }));
+                    self.scan(id)?;
+                }
+            }
+            Change::ToggleIndex(position) => {
+                self.about("change of an index", "TABLE-011");
+                let schema = table.definition.data.schema();
+                let index = schema.indexes.get(position)?;
+                let update = if table.definition.has(index) {
+                    let alone = schema.definition(|it| it.name == index.name);
+                    json!({
+                        "AttributeDefinitions": self.definition(id)?.get("AttributeDefinitions"),
+                        "GlobalSecondaryIndexUpdates": [{ "Create": alone.get("GlobalSecondaryIndexes")?.get(0) }],
+                    })
+                } else {
+                    json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": index.name } }] })
+                };
+                self.push(json!({ "call": "UpdateTable", "in": merged(update, json!({ "TableName": name })) }));
+                let body = json!({ "Table": self.indexes(id, Some("ACTIVE"))? });
+                self.push(json!({ "call": "DescribeTable", "in": { "TableName": name }, "until": { "body": body }, "within_s": JOB_S_MAX }));
+            }
+        }
+        Some(())
+    }
+}

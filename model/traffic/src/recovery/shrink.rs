@@ -1,0 +1,224 @@
+//! Smaller programs: fewer steps, less data, plainer tables and shorter waits.
+
+use proptest::strategy::ValueTree;
+
+use super::state::{Prediction, State};
+use super::timeline::{BAND_S, DAY_S, INSTANT_S, PERIOD_S_MIN};
+use super::{Format, NewTable, Overrides, Program, Scope, Step};
+
+impl Program {
+    /// Strictly simpler programs, the largest reductions first.
+    pub fn simplifications(&self) -> Vec<Self> {
+        let mut candidates = vec![self.needed_by_last()];
+        let replaced = |position: usize, replacement: &[Step]| {
+            let before = self.steps.iter().take(position).chain(replacement);
+            Self::new(before.chain(self.steps.iter().skip(position + 1)).cloned())
+        };
+        let positions = || self.steps.iter().enumerate();
+        // Less data comes first because it makes every later attempt cheaper.
+        for (position, step) in positions() {
+            candidates.extend(
+                with_less_data(step)
+                    .into_iter()
+                    .map(|it| replaced(position, &[it])),
+            );
+        }
+        let mut shorter: Vec<Self> = positions()
+            .map(|(position, _)| replaced(position, &[]))
+            .collect();
+        let mut state = State::default();
+        for (position, step) in positions() {
+            state.apply(step);
+            shorter.extend(
+                created_directly(&state, step)
+                    .map(|steps| replaced(position, &steps).needed_by_last()),
+            );
+        }
+        shorter.retain(|it| it.steps.len() < self.steps.len());
+        shorter.sort_by_key(|it| it.steps.len());
+        candidates.extend(shorter);
+        for (position, step) in positions() {
+            candidates.extend(
+                plainer(step)
+                    .into_iter()
+                    .map(|it| replaced(position, &[it])),
+            );
+        }
+        let mut distinct = Vec::new();
+        for candidate in candidates {
+            if candidate != *self && !distinct.contains(&candidate) {
+                distinct.push(candidate);
+            }
+        }
+        distinct
+    }
+
+    /// Whether both programs end with the same kind of step and expect the same outcome of it.
+    pub fn ends_like(&self, other: &Self) -> bool {
+        let kind = |program: &Self| program.steps.last().map(std::mem::discriminant);
+        kind(self) == kind(other) && self.last_prediction() == other.last_prediction()
+    }
+
+    fn last_prediction(&self) -> Option<Prediction> {
+        let mut state = State::default();
+        self.steps.iter().fold(None, |_, step| state.apply(step))
+    }
+
+    /// The last step, the steps that it cannot do without, and the writes and waits between them.
+    fn needed_by_last(&self) -> Self {
+        let mut needed = self.clone();
+        for position in (0..self.steps.len().saturating_sub(1)).rev() {
+            let mut steps = needed.steps.clone();
+            let removed = steps.remove(position);
+            let is_kept = match removed {
+                Step::Wait { .. } => position > 0,
+                Step::Write { .. } | Step::WriteExpiring { .. } => true,
+                _ => false,
+            };
+            let candidate = Self::new(steps);
+            if !is_kept && candidate.steps.last() == self.steps.last() && candidate.ends_like(self)
+            {
+                needed = candidate;
+            }
+        }
+        let waits = needed
+            .steps
+            .iter()
+            .take_while(|step| matches!(step, Step::Wait { .. }))
+            .count();
+        needed.steps.drain(..waits);
+        needed
+            .steps
+            .dedup_by(|next, previous| match (previous, next) {
+                (Step::Wait { duration_s }, Step::Wait { duration_s: next_s }) => {
+                    *duration_s += *next_s;
+                    true
+                }
+                _ => false,
+            });
+        Self::new(needed.steps)
+    }
+}
+
+/// A table that is created and written to, in place of one that is restored or imported.
+fn created_directly(state: &State, step: &Step) -> Option<[Step; 3]> {
+    let (Step::RestoreBackup { target, .. }
+    | Step::RestoreToTime { target, .. }
+    | Step::ImportExport { target, .. }) = step
+    else {
+        return None;
+    };
+    let (table, data) = (
+        target.id,
+        state.tables.get(&target.id)?.definition.data.clone(),
+    );
+    Some([
+        Step::CreateTable {
+            target: NewTable {
+                id: table,
+                name: table,
+            },
+            data,
+            has_indexes: true,
+        },
+        Step::Write { table },
+        Step::Wait { duration_s: BAND_S },
+    ])
+}
+
+fn with_less_data(step: &Step) -> Vec<Step> {
+    let (Step::CreateTable { data, .. } | Step::ImportFiles { data, .. }) = step else {
+        return Vec::new();
+    };
+    let steps = data.simplifications().into_iter().map(|simpler| {
+        let mut step = step.clone();
+        if let Step::CreateTable { data, .. } | Step::ImportFiles { data, .. } = &mut step {
+            *data = simpler;
+        }
+        step
+    });
+    steps.collect()
+}
+
+/// The step with one detail at its default, or a shorter wait.
+fn plainer(step: &Step) -> Vec<Step> {
+    if let Step::Wait { duration_s } = *step {
+        let durations = [INSTANT_S, BAND_S, PERIOD_S_MIN, DAY_S, 7 * DAY_S].into_iter();
+        return durations
+            .filter(|it| *it < duration_s)
+            .map(|duration_s| Step::Wait { duration_s })
+            .collect();
+    }
+    let mut steps = [step.clone(), step.clone(), step.clone()];
+    let [settings, request, name] = &mut steps;
+    match settings {
+        Step::CreateTable { has_indexes, .. } => *has_indexes = false,
+        Step::SetRecovery {
+            period_days: Some(days),
+            ..
+        } => *days = 35,
+        Step::RestoreBackup { overrides, .. } | Step::RestoreToTime { overrides, .. } => {
+            *overrides = Overrides::None
+        }
+        Step::Export { format, .. } => *format = Format::Json,
+        Step::ImportFiles { compression, .. } => *compression = None,
+        _ => {}
+    }
+    match request {
+        Step::DeleteTable { system_backup, .. } => *system_backup = None,
+        Step::Export {
+            scope: Scope::Full { mark },
+            ..
+        } => *mark = None,
+        Step::ImportFiles { objects, .. } => *objects = 1,
+        _ => {}
+    }
+    if let Step::CreateTable { target, .. }
+    | Step::RestoreBackup { target, .. }
+    | Step::RestoreToTime { target, .. }
+    | Step::ImportExport { target, .. }
+    | Step::ImportFiles { target, .. } = name
+    {
+        target.name = target.id;
+    }
+    steps.into_iter().filter(|it| it != step).collect()
+}
+
+/// Shrinks a program for proptest.
+#[derive(Clone, Debug)]
+pub struct RecoveryValueTree {
+    /// The smallest program that is known to fail.
+    failing: Program,
+    candidate: Option<Program>,
+    untried: std::vec::IntoIter<Program>,
+}
+
+impl RecoveryValueTree {
+    /// The tree of a failing program.
+    pub fn new(failing: Program) -> Self {
+        Self {
+            failing,
+            candidate: None,
+            untried: Vec::new().into_iter(),
+        }
+    }
+}
+
+impl ValueTree for RecoveryValueTree {
+    type Value = Program;
+
+    fn current(&self) -> Program {
+        self.candidate.as_ref().unwrap_or(&self.failing).clone()
+    }
+
+    fn simplify(&mut self) -> bool {
+        self.failing = self.current();
+        self.untried = self.failing.simplifications().into_iter();
+        self.complicate()
+    }
+
+    fn complicate(&mut self) -> bool {
+        self.candidate = self.untried.next();
+        self.candidate.is_some()
+    }
+}

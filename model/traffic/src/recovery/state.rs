@@ -1,0 +1,509 @@
+//! The state machine: which steps are possible, and what the contract says about their results.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::step::{Burst, Change, Format, Id, NewTable, Overrides, Scope, Step};
+use super::timeline::*;
+use crate::dataset::{Dataset, Index, Kind};
+
+/// What the contract says about a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Prediction {
+    Succeeds,
+    Rejected(Reason),
+    /// It depends on how long earlier steps took. No later step uses its result.
+    Open,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reason {
+    BackupDeleted,
+    BackupExpired,
+    RecoveryDisabled,
+    OutsideWindow,
+    PeriodTooShort,
+    PeriodTooLong,
+}
+
+/// What a copy inherits beside the items.
+#[derive(Clone, Debug)]
+pub struct Definition {
+    pub data: Dataset,
+    /// The names of the indexes, unless the contract leaves them open.
+    pub indexes: Option<BTreeSet<&'static str>>,
+    is_provisioned: bool,
+}
+
+impl Definition {
+    fn new(data: &Dataset, has_index: impl Fn(&Index) -> bool) -> Self {
+        let indexes = data.schema().indexes.into_iter().filter(has_index);
+        Self {
+            data: data.clone(),
+            indexes: Some(indexes.map(|index| index.name).collect()),
+            is_provisioned: false,
+        }
+    }
+
+    pub fn has(&self, index: &Index) -> bool {
+        self.indexes.iter().any(|names| names.contains(index.name))
+    }
+
+    fn copied(&self, are_indexes_known: bool) -> Self {
+        Self {
+            indexes: self.indexes.clone().filter(|_| are_indexes_known),
+            ..self.clone()
+        }
+    }
+
+    fn overridden(&self, overrides: Overrides) -> Self {
+        let kept = Self::new(&self.data, |index| {
+            self.has(index)
+                && match overrides {
+                    Overrides::None => true,
+                    Overrides::WithoutGlobalIndexes => index.is_local,
+                    Overrides::Provisioned => false,
+                }
+        });
+        Self {
+            is_provisioned: self.is_provisioned || overrides == Overrides::Provisioned,
+            ..kept.copied(self.indexes.is_some())
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Recovery {
+    pub enabled: Time,
+    pub period_s: u64,
+    /// A longer period does not bring history back (PITR-CFG-018).
+    pub period_s_min: u64,
+}
+
+#[derive(Clone, Debug)]
+pub struct Table {
+    pub name: Id,
+    pub definition: Definition,
+    pub timeline: Timeline,
+    pub recovery: Option<Recovery>,
+    pub deleted: Option<Time>,
+    pub has_stream: bool,
+    pub has_ttl: bool,
+    pub burst_backups: usize,
+    ttl_changed: Option<Time>,
+    indexes_changed: Option<Time>,
+}
+
+impl Table {
+    /// Whether steps can build on it. The items of a copy from inside a band are not known in advance.
+    pub fn is_usable(&self) -> bool {
+        self.deleted.is_none() && self.timeline.current().is_exact()
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Backup {
+    pub table: Id,
+    pub is_system: bool,
+    pub created: Time,
+    pub deleted: Option<Time>,
+    definition: Definition,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Export {
+    pub table: Id,
+    pub format: Format,
+    pub scope: Scope,
+    /// For an incremental export, the versions at both ends of its period.
+    pub span: Span,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct State {
+    pub now: Time,
+    pub tables: BTreeMap<Id, Table>,
+    pub backups: BTreeMap<Id, Backup>,
+    pub exports: BTreeMap<Id, Export>,
+    pub marks: BTreeMap<Id, Time>,
+    step_count: usize,
+}
+
+/// A step that does not succeed: with its prediction, or with `None` if its preconditions do not hold.
+type Applied<T = ()> = Result<T, Option<Prediction>>;
+
+fn require(precondition: bool) -> Applied {
+    precondition.then_some(()).ok_or(None)
+}
+
+fn open_unless(is_certain: bool) -> Applied {
+    is_certain.then_some(()).ok_or(Some(Prediction::Open))
+}
+
+fn rejected_if(is_certain: bool, reason: Reason) -> Applied {
+    (!is_certain)
+        .then_some(())
+        .ok_or(Some(Prediction::Rejected(reason)))
+}
+
+impl State {
+    /// Applies a step. Returns `None`, and changes nothing, if its preconditions do not hold.
+    pub fn apply(&mut self, step: &Step) -> Option<Prediction> {
+        let prediction = match self.transition(step) {
+            Ok(()) => Prediction::Succeeds,
+            Err(prediction) => prediction?,
+        };
+        self.step_count += 1;
+        self.now.s_max += match step {
+            Step::Wait { .. } | Step::Mark { .. } => INSTANT_S,
+            Step::Write { .. } | Step::SetRecovery { .. } | Step::DeleteTable { .. } => {
+                2 * CHANGE_S_MAX
+            }
+            _ => 2 * JOB_S_MAX,
+        };
+        Some(prediction)
+    }
+
+    fn transition(&mut self, step: &Step) -> Applied {
+        let now = self.now;
+        let version = Version {
+            number: self.step_count,
+            is_empty: false,
+            has_expiring: false,
+            is_expired: false,
+        };
+        match *step {
+            Step::CreateTable {
+                target,
+                ref data,
+                has_indexes,
+            } => {
+                let empty = Span::exactly(Version {
+                    is_empty: true,
+                    ..version
+                });
+                self.create(target, Definition::new(data, |_| has_indexes), empty)?;
+            }
+            Step::Write { table } => {
+                let table = self.usable(table)?;
+                // Some writes of this kind are invalid only because of an index.
+                let data = &table.definition.data;
+                require(
+                    data.kind() != Kind::History
+                        || data
+                            .schema()
+                            .indexes
+                            .iter()
+                            .any(|index| table.definition.has(index)),
+                )?;
+                let has_expiring = table.timeline.current().newest.has_expiring;
+                table.timeline.push(
+                    now,
+                    Version {
+                        has_expiring,
+                        ..version
+                    },
+                );
+            }
+            Step::WriteExpiring { table } => {
+                let table = self.usable(table)?;
+                require(table.ttl_changed.is_none())?;
+                table.timeline.push(
+                    now,
+                    Version {
+                        has_expiring: true,
+                        ..version
+                    },
+                );
+            }
+            Step::Read { table } | Step::ListExports { table } => drop(self.usable(table)?),
+            Step::ListBackups { table } => require(self.tables.contains_key(&table))?,
+            Step::ReadExport { export } => require(self.exports.contains_key(&export))?,
+            Step::Wait { duration_s } => self.wait(duration_s),
+            Step::Mark { mark } => drop(self.marks.insert(mark, now)),
+            Step::SetRecovery { table, period_days } => {
+                let table = self.usable(table)?;
+                let before = table.recovery;
+                table.recovery = period_days
+                    .map(|days| u64::from(days) * DAY_S)
+                    .map(|period_s| Recovery {
+                        enabled: before.map_or(now, |it| it.enabled),
+                        period_s,
+                        period_s_min: before.map_or(period_s, |it| it.period_s_min.min(period_s)),
+                    });
+            }
+            Step::CreateBackup { table, backup } => self.back_up(table, backup, false)?,
+            Step::DeleteBackup { backup } => {
+                let backup = self.backups.get_mut(&backup).ok_or(None)?;
+                require(!backup.is_system && backup.deleted.is_none())?;
+                backup.deleted = Some(now);
+            }
+            Step::DeleteTable {
+                table,
+                system_backup,
+            } => {
+                if let Some(backup) = system_backup {
+                    let &mut Table { name, recovery, .. } = self.usable(table)?;
+                    // The listing tells the SYSTEM backups of one name apart by their time.
+                    let mut deletions = self.named(name).filter_map(|it| it.deleted);
+                    require(
+                        recovery.is_some() && deletions.all(|at| now.since(at).s_min >= BAND_S),
+                    )?;
+                    drop(deletions);
+                    self.back_up(table, backup, true)?;
+                }
+                self.usable(table)?.deleted = Some(now);
+            }
+            Step::RestoreBackup {
+                backup,
+                target,
+                overrides,
+            } => self.restore_backup(backup, target, overrides)?,
+            Step::RestoreToTime {
+                table,
+                mark,
+                target,
+                overrides,
+            } => {
+                self.require_free(target)?;
+                let (at, table) = (self.reach(table, mark)?, self.usable(table)?);
+                let enabled_s = table.recovery.map_or(0, |it| now.since(it.enabled).s_min);
+                // The latest restorable time is never before the enabling (PITR-CFG-014).
+                let lag_s = if mark.is_some() {
+                    0
+                } else {
+                    enabled_s.min(LAG_S_MAX)
+                };
+                let span = table.timeline.around(at, INSTANT_S + lag_s);
+                let definition = table.definition.copied(table.indexes_changed.is_none());
+                self.create(target, definition.overridden(overrides), span)?;
+            }
+            Step::Export {
+                table,
+                export,
+                format,
+                scope,
+            } => {
+                let span = self.export_span(table, scope)?;
+                self.exports.insert(
+                    export,
+                    Export {
+                        table,
+                        format,
+                        scope,
+                        span,
+                    },
+                );
+            }
+            Step::ImportExport { export, target } => {
+                let Export {
+                    table, scope, span, ..
+                } = *self.exports.get(&export).ok_or(None)?;
+                require(matches!(scope, Scope::Full { .. }) && !span.oldest.is_empty)?;
+                let data = &self.tables.get(&table).ok_or(None)?.definition.data;
+                self.create(target, Definition::new(data, |index| !index.is_local), span)?;
+            }
+            Step::ImportFiles {
+                ref data,
+                format,
+                target,
+                ..
+            } => {
+                require(data.problem().is_none() && (format != Format::Csv || data.is_flat()))?;
+                self.create(
+                    target,
+                    Definition::new(data, |index| !index.is_local),
+                    Span::exactly(version),
+                )?;
+            }
+            Step::Change { table, change } => self.change(table, change)?,
+            Step::Burst { table, burst } => {
+                self.usable(table)?.burst_backups +=
+                    usize::from(burst == Burst::CreateBackup) * burst.calls();
+            }
+        }
+        Ok(())
+    }
+
+    /// The tables that have had this name.
+    pub fn named(&self, name: Id) -> impl Iterator<Item = &Table> {
+        self.tables.values().filter(move |table| table.name == name)
+    }
+
+    fn wait(&mut self, duration_s: u64) {
+        self.now.s_min += duration_s;
+        self.now.s_max += duration_s;
+    }
+
+    fn usable(&mut self, table: Id) -> Applied<&mut Table> {
+        self.tables
+            .get_mut(&table)
+            .filter(|table| table.is_usable())
+            .ok_or(None)
+    }
+
+    fn require_free(&self, target: NewTable) -> Applied {
+        require(self.named(target.name).all(|table| table.deleted.is_some()))
+    }
+
+    fn create(&mut self, target: NewTable, definition: Definition, span: Span) -> Applied {
+        self.require_free(target)?;
+        let table = Table {
+            name: target.name,
+            definition,
+            timeline: Timeline::new(span),
+            recovery: None,
+            deleted: None,
+            has_stream: false,
+            has_ttl: false,
+            burst_backups: 0,
+            ttl_changed: None,
+            indexes_changed: None,
+        };
+        self.tables.insert(target.id, table);
+        Ok(())
+    }
+
+    fn back_up(&mut self, table: Id, backup: Id, is_system: bool) -> Applied {
+        let (created, source) = (self.now, self.usable(table)?);
+        let is_settled = source
+            .indexes_changed
+            .is_none_or(|at| created.since(at).s_min >= BAND_S);
+        // Which indexes a SYSTEM backup keeps is not known (SYSTEM-BACKUP-011).
+        let definition = source.definition.copied(is_settled && !is_system);
+        self.backups.insert(
+            backup,
+            Backup {
+                table,
+                is_system,
+                created,
+                deleted: None,
+                definition,
+            },
+        );
+        Ok(())
+    }
+
+    fn restore_backup(&mut self, backup: Id, target: NewTable, overrides: Overrides) -> Applied {
+        self.require_free(target)?;
+        let backup = self.backups.get(&backup).ok_or(None)?;
+        let timeline = &self.tables.get(&backup.table).ok_or(None)?.timeline;
+        rejected_if(
+            backup
+                .deleted
+                .is_some_and(|at| self.now.since(at).s_min >= BAND_S),
+            Reason::BackupDeleted,
+        )?;
+        open_unless(backup.deleted.is_none())?;
+        let span = if backup.is_system {
+            let age = self.now.since(backup.created);
+            // How soon after its expiry it disappears is not documented.
+            rejected_if(age.s_min >= RETENTION_S + DAY_S, Reason::BackupExpired)?;
+            open_unless(age.s_max + CHANGE_S_MAX < RETENTION_S)?;
+            timeline.current()
+        } else {
+            timeline.around(backup.created, BAND_S)
+        };
+        self.create(target, backup.definition.overridden(overrides), span)
+    }
+
+    /// The time of a mark, or the present, if it surely lies in the table's recovery window.
+    fn reach(&mut self, table: Id, mark: Option<Id>) -> Applied<Time> {
+        let at = mark
+            .map(|mark| self.marks.get(&mark).copied().ok_or(None))
+            .transpose()?;
+        let recovery = self
+            .usable(table)?
+            .recovery
+            .ok_or(Some(Prediction::Rejected(Reason::RecoveryDisabled)))?;
+        let Some(at) = at else { return Ok(self.now) };
+        let age = self.now.since(at);
+        rejected_if(
+            recovery.enabled.since(at).s_min >= BAND_S
+                || age.s_min >= recovery.period_s + LAG_S_MAX,
+            Reason::OutsideWindow,
+        )?;
+        open_unless(
+            at.since(recovery.enabled).s_min >= INSTANT_S
+                && age.s_max + CHANGE_S_MAX < recovery.period_s_min,
+        )?;
+        Ok(at)
+    }
+
+    fn export_span(&mut self, table: Id, scope: Scope) -> Applied<Span> {
+        if let Scope::Incremental { from, to, .. } = scope {
+            require(from < to && self.marks.contains_key(&to))?;
+        }
+        let mut around = |mark| {
+            let at = self.reach(table, mark)?;
+            Applied::Ok((at, self.usable(table)?.timeline.around(at, BAND_S)))
+        };
+        match scope {
+            Scope::Full { mark } => Ok(around(mark)?.1),
+            Scope::Filtered => Some(around(None)?.1)
+                .filter(|span| span.is_exact())
+                .ok_or(Some(Prediction::Open)),
+            Scope::Incremental { from, to, .. } => {
+                let ((from, before), (to, after)) = (around(Some(from))?, around(Some(to))?);
+                let period = to.since(from);
+                rejected_if(period.s_max + BAND_S < PERIOD_S_MIN, Reason::PeriodTooShort)?;
+                rejected_if(period.s_min > DAY_S, Reason::PeriodTooLong)?;
+                open_unless(
+                    period.s_min > PERIOD_S_MIN
+                        && period.s_max < DAY_S
+                        && before.is_exact()
+                        && after.is_exact(),
+                )?;
+                Ok(Span {
+                    oldest: before.oldest,
+                    newest: after.newest,
+                })
+            }
+        }
+    }
+
+    fn change(&mut self, table: Id, change: Change) -> Applied {
+        let (now, table) = (self.now, self.usable(table)?);
+        match change {
+            Change::ToggleStream => table.has_stream = !table.has_stream,
+            Change::ToggleIndex(position) => {
+                let index = table
+                    .definition
+                    .data
+                    .schema()
+                    .indexes
+                    .into_iter()
+                    .nth(position)
+                    .ok_or(None)?;
+                require(!index.is_local && !table.definition.is_provisioned)?;
+                let names = table.definition.indexes.as_mut().ok_or(None)?;
+                if !names.remove(index.name) {
+                    names.insert(index.name);
+                }
+                table.indexes_changed = Some(now);
+            }
+            Change::ToggleTimeToLive => {
+                // TTL-004
+                require(
+                    table
+                        .ttl_changed
+                        .is_none_or(|at| now.since(at).s_min > HOUR_S),
+                )?;
+                table.ttl_changed = Some(now);
+                table.has_ttl = !table.has_ttl;
+                let version = table.timeline.current().newest;
+                if version.has_expiring {
+                    table.timeline.push(
+                        now,
+                        Version {
+                            has_expiring: false,
+                            is_expired: true,
+                            ..version
+                        },
+                    );
+                    self.wait(EXPIRY_S);
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,294 @@
+//! The steps of a recovery program.
+
+use serde_json::{Map, Value, json};
+
+use crate::dataset::Dataset;
+
+/// Identifies a table, a backup, an export or a time mark within its program. A re-created table has a new one.
+pub type Id = u32;
+
+/// A table that a step creates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NewTable {
+    /// What later steps call it.
+    pub id: Id,
+    /// The number in its name: its own id, or that of a deleted table's name.
+    pub name: Id,
+}
+
+/// One step. Restores and exports are also drawn where the service has to reject them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Step {
+    /// Creates an empty table with the keys of `data`.
+    CreateTable {
+        target: NewTable,
+        data: Dataset,
+        has_indexes: bool,
+    },
+    /// Sends the next round of the table's dataset.
+    Write { table: Id },
+    /// Puts items whose time to live has ended into a table that does not expire items.
+    WriteExpiring { table: Id },
+    /// Reads a table again.
+    Read { table: Id },
+    /// Lets time pass.
+    Wait { duration_s: u64 },
+    /// Remembers the present time.
+    Mark { mark: Id },
+    /// Enables point-in-time recovery or changes its period; `None` disables it.
+    SetRecovery { table: Id, period_days: Option<u8> },
+    /// Takes an on-demand backup.
+    CreateBackup { table: Id, backup: Id },
+    /// Deletes an on-demand backup.
+    DeleteBackup { backup: Id },
+    /// Deletes a table. With `system_backup`, it then looks up the table's SYSTEM backup.
+    DeleteTable {
+        table: Id,
+        system_backup: Option<Id>,
+    },
+    /// Restores a backup of either type, and reads the copy.
+    RestoreBackup {
+        backup: Id,
+        target: NewTable,
+        overrides: Overrides,
+    },
+    /// Restores to a mark, or to the latest restorable time, and reads the copy.
+    RestoreToTime {
+        table: Id,
+        mark: Option<Id>,
+        target: NewTable,
+        overrides: Overrides,
+    },
+    /// Exports a table, and reads the files.
+    Export {
+        table: Id,
+        export: Id,
+        format: Format,
+        scope: Scope,
+    },
+    /// Reads the files of an export again.
+    ReadExport { export: Id },
+    /// Imports the files of a full export, and reads the table.
+    ImportExport { export: Id, target: NewTable },
+    /// Imports the first round of `data` from a number of `objects`, and reads the table.
+    ImportFiles {
+        data: Dataset,
+        format: Format,
+        compression: Option<&'static str>,
+        objects: u16,
+        target: NewTable,
+    },
+    /// Changes a setting of a table.
+    Change { table: Id, change: Change },
+    /// Lists the on-demand backups of a table, which may be deleted.
+    ListBackups { table: Id },
+    /// Lists the exports of a table.
+    ListExports { table: Id },
+    /// Sends more calls at once than the documented rate allows in a second.
+    Burst { table: Id, burst: Burst },
+}
+
+/// The settings that a restore overrides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Overrides {
+    /// None.
+    None,
+    /// The copy has no global index.
+    WithoutGlobalIndexes,
+    /// The copy has no index, and provisioned capacity.
+    Provisioned,
+}
+
+impl Overrides {
+    /// The members of the restore request.
+    pub fn members(self) -> Map<String, Value> {
+        let members = match self {
+            Self::None => json!({}),
+            Self::WithoutGlobalIndexes => json!({ "GlobalSecondaryIndexOverride": [] }),
+            Self::Provisioned => json!({
+                "GlobalSecondaryIndexOverride": [],
+                "LocalSecondaryIndexOverride": [],
+                "BillingModeOverride": "PROVISIONED",
+                "ProvisionedThroughputOverride": { "ReadCapacityUnits": 100, "WriteCapacityUnits": 100 },
+            }),
+        };
+        members.as_object().cloned().unwrap_or_default()
+    }
+}
+
+/// The format of exported or imported files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Format {
+    /// DynamoDB JSON.
+    Json,
+    /// Amazon Ion.
+    Ion,
+    /// CSV, for imports only.
+    Csv,
+}
+
+impl Format {
+    /// The name in requests.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Json => "DYNAMODB_JSON",
+            Self::Ion => "ION",
+            Self::Csv => "CSV",
+        }
+    }
+}
+
+/// What an export holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Scope {
+    /// All items at a mark, or at present.
+    Full { mark: Option<Id> },
+    /// The present items that have a certain attribute.
+    Filtered,
+    /// The changes between two marks.
+    Incremental {
+        from: Id,
+        to: Id,
+        new_image_only: bool,
+    },
+}
+
+/// A change of a table's settings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Change {
+    /// Creates or deletes the global index at this position of the dataset's schema.
+    ToggleIndex(usize),
+    /// Enables or disables time to live. Where items expire as a result, the step waits until they are deleted.
+    ToggleTimeToLive,
+    /// Enables or disables the stream.
+    ToggleStream,
+}
+
+/// The operation of a burst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Burst {
+    /// 50 calls a second (RATE-001).
+    CreateBackup,
+    /// 5 calls a second (RATE-004).
+    ListBackups,
+    /// 10 calls a second (RATE-006).
+    DescribeContinuousBackups,
+}
+
+impl Burst {
+    /// The number of calls.
+    pub fn calls(self) -> usize {
+        match self {
+            Self::CreateBackup => 55,
+            Self::ListBackups => 8,
+            Self::DescribeContinuousBackups => 14,
+        }
+    }
+}
+
+/// A capability that a service may lack.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the names are those of DynamoDB's features")]
+pub enum Feature {
+    Backups,
+    SystemBackups,
+    PointInTimeRecovery,
+    Exports,
+    IncrementalExports,
+    FilteredExports,
+    ListExports,
+    Imports,
+    IonExports,
+    IonImports,
+    CsvImports,
+    IndexChanges,
+    TimeToLive,
+    Streams,
+}
+
+impl Feature {
+    /// Every feature with its name in reports. A feature comes after those that it builds on.
+    pub const ALL: &[(Self, &str)] = &[
+        (Self::Backups, "backups"),
+        (Self::PointInTimeRecovery, "point-in-time recovery"),
+        (Self::SystemBackups, "SYSTEM backups"),
+        (Self::Exports, "exports"),
+        (Self::IncrementalExports, "incremental exports"),
+        (Self::FilteredExports, "filtered exports"),
+        (Self::IonExports, "exports as Ion"),
+        (Self::ListExports, "listings of exports"),
+        (Self::Imports, "imports"),
+        (Self::IonImports, "imports of Ion"),
+        (Self::CsvImports, "imports of CSV"),
+        (Self::IndexChanges, "changes of indexes"),
+        (Self::TimeToLive, "time to live"),
+        (Self::Streams, "streams"),
+    ];
+}
+
+impl Step {
+    /// The features that the step needs.
+    pub fn features(&self) -> Vec<Feature> {
+        use Feature::*;
+        match self {
+            Self::DeleteTable {
+                system_backup: Some(_),
+                ..
+            } => vec![Backups, SystemBackups],
+            Self::SetRecovery { .. }
+            | Self::RestoreToTime { .. }
+            | Self::Burst {
+                burst: Burst::DescribeContinuousBackups,
+                ..
+            } => vec![PointInTimeRecovery],
+            Self::CreateBackup { .. }
+            | Self::DeleteBackup { .. }
+            | Self::RestoreBackup { .. }
+            | Self::ListBackups { .. }
+            | Self::Burst { .. } => vec![Backups],
+            Self::Export { format, scope, .. } => {
+                let mut features = vec![PointInTimeRecovery, Exports];
+                features.extend((*format == Format::Ion).then_some(IonExports));
+                features.extend(match scope {
+                    Scope::Full { .. } => None,
+                    Scope::Filtered => Some(FilteredExports),
+                    Scope::Incremental { .. } => Some(IncrementalExports),
+                });
+                features
+            }
+            Self::ListExports { .. } => vec![Exports, ListExports],
+            Self::ImportFiles {
+                format: Format::Ion,
+                ..
+            } => vec![Imports, IonImports],
+            Self::ImportFiles {
+                format: Format::Csv,
+                ..
+            } => vec![Imports, CsvImports],
+            Self::ImportFiles { .. } | Self::ImportExport { .. } => vec![Imports],
+            Self::Change { change, .. } => vec![match change {
+                Change::ToggleIndex(_) => IndexChanges,
+                Change::ToggleTimeToLive => TimeToLive,
+                Change::ToggleStream => Streams,
+            }],
+            Self::CreateTable { .. }
+            | Self::DeleteTable { .. }
+            | Self::Write { .. }
+            | Self::WriteExpiring { .. }
+            | Self::Read { .. }
+            | Self::ReadExport { .. }
+            | Self::Wait { .. }
+            | Self::Mark { .. } => Vec::new(),
+        }
+    }
+}

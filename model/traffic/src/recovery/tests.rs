@@ -1,0 +1,120 @@
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+use proptest::test_runner::{TestError, TestRunner};
+
+use super::state::{Prediction, State};
+use super::*;
+use crate::dataset::{Dataset, Kind};
+
+#[test]
+fn the_seed_alone_decides_a_program() {
+    let programs = Programs::default();
+    assert_eq!(programs.draw(1, 2), programs.draw(1, 2));
+    assert_ne!(programs.draw(1, 2), programs.draw(1, 3));
+}
+
+#[test]
+fn every_step_feature_and_rejection_occurs() {
+    let (mut steps, mut features, mut reasons) =
+        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    for number in 0..500 {
+        let mut state = State::default();
+        for step in Programs::default().draw(1, number).steps() {
+            match state.apply(step).unwrap() {
+                Prediction::Succeeds => {
+                    steps.insert(format!("{:?}", std::mem::discriminant(step)));
+                    features.extend(step.features());
+                }
+                Prediction::Rejected(reason) => drop(reasons.insert(reason)),
+                Prediction::Open => {}
+            }
+        }
+    }
+    assert_eq!(
+        (steps.len(), features.len(), reasons.len()),
+        (20, Feature::ALL.len(), 6)
+    );
+}
+
+#[test]
+fn a_program_waits_no_longer_than_allowed() {
+    let programs = Programs {
+        wait_s_max: 80,
+        ..Programs::default()
+    };
+    for number in 0..200 {
+        let mut state = State::default();
+        for step in programs.draw(1, number).steps() {
+            state.apply(step);
+        }
+        assert!(state.now.s_min <= 80);
+    }
+}
+
+#[test]
+fn each_probe_uses_its_feature() {
+    for &(feature, name) in Feature::ALL {
+        let probe = feature.probe();
+        let last = probe.script().origins().last().unwrap().step;
+        assert!(probe.steps()[last].features().contains(&feature), "{name}");
+    }
+}
+
+#[test]
+fn only_writes_inside_the_band_are_optional() {
+    let is_optional = |before_s, after_s| {
+        let table = 0;
+        let program = Program::new([
+            Step::CreateTable {
+                target: NewTable { id: 0, name: 0 },
+                data: Dataset::new(Kind::Mixed, 0),
+                has_indexes: false,
+            },
+            Step::Write { table },
+            Step::Wait {
+                duration_s: before_s,
+            },
+            Step::CreateBackup { table, backup: 1 },
+            Step::Wait {
+                duration_s: after_s,
+            },
+            Step::Write { table },
+            Step::RestoreBackup {
+                backup: 1,
+                target: NewTable { id: 2, name: 2 },
+                overrides: Overrides::None,
+            },
+        ]);
+        program.script().case_file("", "").contains("or_since")
+    };
+    assert!(!is_optional(61, 61) && is_optional(60, 61) && is_optional(61, 60));
+}
+
+#[test]
+fn steps_data_tables_and_time_shrink() {
+    let result = TestRunner::deterministic().run(&Programs::default(), |program| {
+        let script = program.script();
+        prop_assert!(
+            script
+                .origins()
+                .iter()
+                .all(|it| it.subject != "point in time")
+        );
+        Ok(())
+    });
+    let Err(TestError::Fail(_, program)) = result else {
+        panic!("{result:?}")
+    };
+    assert_eq!(program.steps().len(), 5, "{program:#?}");
+    assert!(program.steps().contains(&Step::Wait { duration_s: 5 }));
+    let Step::CreateTable {
+        data,
+        has_indexes: false,
+        ..
+    } = &program.steps()[0]
+    else {
+        panic!("{program:#?}")
+    };
+    assert!(data.simplifications().is_empty());
+}

@@ -1,0 +1,111 @@
+//! What is known about the times and the items of a program before it runs.
+//!
+//! A step takes an unknown time, so the time between two steps has a lower and an upper bound. A program expects only what
+//! holds for every time between them.
+
+pub const HOUR_S: u64 = 3_600;
+pub const DAY_S: u64 = 24 * HOUR_S;
+/// Just over the band of a backup or an export (CONSISTENCY-001).
+pub const BAND_S: u64 = 61;
+/// The band of a point in time: its resolution (PITR-RESTORE-011) and the error of the estimated clock.
+pub const INSTANT_S: u64 = 5;
+/// The latest restorable time is typically five minutes behind (PITR-CFG-014); twice as much is tolerated.
+pub const LAG_S_MAX: u64 = 600;
+/// The retention of a SYSTEM backup (SYSTEM-BACKUP-005).
+pub const RETENTION_S: u64 = 35 * DAY_S;
+/// The shortest period of an incremental export (EXPORT-INCR-006).
+pub const PERIOD_S_MIN: u64 = 900;
+/// The time allowed for deleting expired items, which usually takes two days (TTL-006).
+pub const EXPIRY_S: u64 = 5 * DAY_S;
+/// The time allowed for a backup, a restore, an export, an import or a new index.
+pub const JOB_S_MAX: u64 = 1_860;
+/// The time allowed for any other change.
+pub const CHANGE_S_MAX: u64 = 300;
+
+/// The time since the start of a program, if all steps were instant and if all were as slow as allowed.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Time {
+    pub s_min: u64,
+    pub s_max: u64,
+}
+
+impl Time {
+    pub fn since(self, earlier: Self) -> Self {
+        Self {
+            s_min: self.s_min.saturating_sub(earlier.s_min),
+            s_max: self.s_max.saturating_sub(earlier.s_max),
+        }
+    }
+}
+
+/// The items of a table after a round of writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Version {
+    pub number: usize,
+    pub is_empty: bool,
+    /// Whether it has items that time to live would delete.
+    pub has_expiring: bool,
+    /// Whether it is the version of that number without those items.
+    pub is_expired: bool,
+}
+
+/// An artefact holds each item as it was at some instant between two versions.
+#[derive(Clone, Copy, Debug)]
+pub struct Span {
+    pub oldest: Version,
+    pub newest: Version,
+}
+
+impl Span {
+    pub fn exactly(version: Version) -> Self {
+        Self {
+            oldest: version,
+            newest: version,
+        }
+    }
+
+    pub fn is_exact(self) -> bool {
+        self.oldest == self.newest
+    }
+}
+
+/// The versions of one table.
+#[derive(Clone, Debug)]
+pub struct Timeline {
+    initial: Span,
+    /// Each later version with the `s_min` of its writes.
+    changes: Vec<(u64, Version)>,
+}
+
+impl Timeline {
+    pub fn new(initial: Span) -> Self {
+        Self {
+            initial,
+            changes: Vec::new(),
+        }
+    }
+
+    pub fn push(&mut self, at: Time, version: Version) {
+        self.changes.push((at.s_min, version));
+    }
+
+    pub fn current(&self) -> Span {
+        self.changes
+            .last()
+            .map_or(self.initial, |(_, version)| Span::exactly(*version))
+    }
+
+    /// The versions within `band_s` of an instant. Slow steps only move writes further away from it.
+    pub fn around(&self, at: Time, band_s: u64) -> Span {
+        let mut span = self.initial;
+        for &(written_s, version) in &self.changes {
+            if written_s + band_s <= at.s_min {
+                span.oldest = version;
+            }
+            if written_s < at.s_min + band_s {
+                span.newest = version;
+            }
+        }
+        span
+    }
+}
