@@ -1,4 +1,4 @@
-//! The archive: the log of each partition in segments, and snapshots beside them.
+//! The archive in the object store: each partition's change log in segments, and its snapshots.
 //!
 //! ```text
 //! wal/<group>/<first record>-<last record>    records, one after the other
@@ -7,8 +7,8 @@
 //! export/<table>/<export>/...                 the files of an export
 //! ```
 //!
-//! Segments may overlap: two tasks or, after a change of leaders, two nodes put the same records away. A record counts
-//! once. The name says all that a segment holds, so that nobody replaces one by a shorter one.
+//! Segments may overlap, because two tasks, or two nodes after a leader change, can upload the same records. Readers apply each
+//! record once. A segment's name includes its whole range, so a shorter segment never overwrites a longer one.
 
 mod export;
 mod put;
@@ -27,15 +27,15 @@ use crate::message::GroupId;
 /// All items of a partition as of a record.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Snapshot {
-    /// The record.
+    /// The number of the last record included.
     pub last: u64,
     /// No item changed later than this.
     pub stamp_us: i64,
-    /// The items by place.
+    /// The items by storage key.
     pub items: BTreeMap<String, AnswerItem>,
 }
 
-/// What the names of a group's segments begin with.
+/// The name prefix of a group's segments.
 pub fn segments(group: GroupId) -> String {
     format!("wal/{group:06}/")
 }
@@ -44,12 +44,12 @@ fn segment(group: GroupId, first: u64, last: u64) -> String {
     format!("wal/{group:06}/{first:012}-{last:012}")
 }
 
-/// What the names of a group's snapshots begin with.
+/// The name prefix of a group's snapshots.
 pub fn snapshots(group: GroupId) -> String {
     format!("snap/{group:06}/")
 }
 
-/// The last record of a segment, by its name.
+/// The number of a segment's last record, parsed from its name.
 pub fn last_of(segment: &str) -> Option<u64> {
     segment.rsplit('-').next()?.parse().ok()
 }
@@ -58,7 +58,7 @@ fn snapshot(group: GroupId, last: u64) -> String {
     format!("snap/{group:06}/{last:012}")
 }
 
-/// The object of a backup.
+/// The object name of a backup.
 pub fn backup(table: u64, arn: &str) -> String {
     let name = arn.rsplit('/').next().unwrap_or_default();
     format!("backup/{table:06}/{name}")

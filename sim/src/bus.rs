@@ -1,8 +1,8 @@
-//! The network: messages with a latency of their own each, so that they overtake each other; links can be cut one way.
+//! The simulated network. Each message has its own latency, so messages are reordered. Links can fail in one direction.
 //!
-//! Madsim's network has one latency and one loss for all links, and refuses connections to a node that is down at once.
-//! This one is a queue by due time over the runtime's clock: links differ, a cut link is silent, and a message costs no
-//! timer and no task.
+//! Madsim's network has one latency and loss rate for all links, and immediately refuses connections to a node that is down. This
+//! one is a queue ordered by delivery time: links can differ, a failed link drops messages silently, and a message needs neither
+//! a timer nor a task.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,10 +25,10 @@ pub struct Bus {
     links: RefCell<Links>,
 }
 
-/// How messages fare.
+/// The current network conditions.
 #[derive(Clone, Debug)]
 pub struct Links {
-    /// How long a message takes, in microseconds: least and most.
+    /// Minimum and maximum latency.
     pub latency_us: (i64, i64),
     /// How many messages in a thousand are lost.
     pub loss_per_mille: u32,
@@ -36,11 +36,11 @@ pub struct Links {
     pub duplicates_per_mille: u32,
     /// Links that are cut: from, to.
     pub cut: BTreeSet<(NodeId, NodeId)>,
-    /// Nodes whose messages take so many times as long.
+    /// Latency multipliers of slow nodes.
     pub slow: BTreeMap<NodeId, i64>,
 }
 
-/// What becomes of a message.
+/// The result of sending a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// It is on its way.
@@ -61,7 +61,7 @@ impl Bus {
         }
     }
 
-    /// Changes how messages fare from now on.
+    /// Changes the network conditions.
     pub fn change(&self, change: impl FnOnce(&mut Links)) {
         change(&mut self.links.borrow_mut());
     }
@@ -71,7 +71,7 @@ impl Bus {
         self.sent.get()
     }
 
-    /// Sends a message. What arrives twice is a message between replicas: the others travel over connections that tell.
+    /// Sends a message. Only Raft messages are duplicated; the others stand for connections, which suppress duplicates.
     pub fn send(&self, envelope: Envelope) -> Fate {
         let links = self.links.borrow();
         let link = (envelope.from, envelope.to);
@@ -104,7 +104,7 @@ impl Bus {
         }
     }
 
-    /// Hands over every message when it is due. Never ends.
+    /// Delivers each message when it is due. Never returns.
     pub async fn pump(&self, deliver: impl Fn(Envelope)) {
         let mut alarm: Option<(i64, Sleep)> = None;
         loop {

@@ -1,4 +1,4 @@
-//! Questions to groups: find the leader, ask again where that does no harm.
+//! RPCs to Raft groups: finds the leader, and retries where that is safe.
 
 use std::rc::Rc;
 
@@ -10,33 +10,33 @@ use crate::message::{Answer, Ask, CONTROL, GroupId, NodeId, Outcome};
 use crate::runtime;
 use crate::world::World;
 
-/// How long one node is given to answer, in microseconds.
+/// Timeout of one RPC.
 const PATIENCE_US: i64 = 1_500_000;
-/// From one try to the next, in microseconds.
+/// Delay between retries.
 const RETRY_US: i64 = 30_000;
-/// How often a group is asked.
+/// Maximum number of attempts.
 const TRIES: usize = 40;
 
-/// Asks groups; its node remembers who leads them.
+/// Sends RPCs to group leaders, using the node's leader cache.
 #[derive(Clone, Debug)]
 pub struct Caller {
     host: Rc<Host>,
 }
 
 impl Caller {
-    /// For a node.
+    /// A client that sends from `host`.
     pub fn new(host: &Rc<Host>) -> Self {
         Self {
             host: Rc::clone(host),
         }
     }
 
-    /// Where the node lives.
+    /// The simulated environment.
     pub fn world(&self) -> &World {
         &self.host.world
     }
 
-    /// A command for a group's log; none when nobody knows what became of it.
+    /// Proposes a command to a group. `None` if the outcome is unknown.
     pub async fn propose(
         &self,
         group: GroupId,
@@ -47,8 +47,7 @@ impl Caller {
         self.ask(group, nodes, ask, false).await
     }
 
-    /// What a group's leader says; none when nobody answers for it. A question that does no harm when it is asked twice
-    /// is asked again after silence.
+    /// Sends an RPC to a group's leader. `None` if no leader answers. Only an idempotent RPC is retried after a timeout.
     pub async fn ask(
         &self,
         group: GroupId,
@@ -87,7 +86,7 @@ impl Caller {
         None
     }
 
-    /// Where the items of a table are; the inner none: there is no such table.
+    /// Fetches a table's partition map. `Some(None)` if the table does not exist.
     pub async fn map(&self, name: &str) -> Option<Option<Rc<TableMap>>> {
         let read = ControlRead::Map(name.to_owned());
         match self.control(read).await? {

@@ -1,4 +1,4 @@
-//! The clock of a node: off by an offset, and drifting.
+//! A node's clock, with offset and drift.
 
 use std::cell::Cell;
 
@@ -9,9 +9,9 @@ use crate::runtime;
 pub struct Clock {
     offset_us: Cell<i64>,
     drift_ppm: i64,
-    /// The bound that offset and drift together are kept within, as a time service would do.
+    /// The maximum error of offset and drift together, as a time service would enforce it.
     bound_us: i64,
-    /// The latest hybrid time that this node has given or heard of.
+    /// The highest hybrid timestamp that this node has issued or received.
     hybrid_us: Cell<i64>,
 }
 
@@ -39,31 +39,31 @@ impl Clock {
         runtime::now_us().saturating_add(self.ahead_us())
     }
 
-    /// Puts the clock off by so much more, within its bound.
+    /// Adds to the offset, within the clock's bound.
     pub fn jump(&self, by_us: i64) {
         let offset = self.offset_us.get().saturating_add(by_us);
         self.offset_us
             .set(offset.clamp(-self.bound_us, self.bound_us));
     }
 
-    /// A hybrid time: what the clock shows, or later than any hybrid time that this node has given or heard of.
+    /// Issues a hybrid logical timestamp: the local time, but later than every timestamp issued or received so far.
     pub fn hybrid_us(&self) -> i64 {
         let next = self.now_us().max(self.hybrid_us.get().saturating_add(1));
         self.hybrid_us.set(next);
         next
     }
 
-    /// The latest hybrid time that this node knows: goes with each of its messages.
+    /// The highest hybrid timestamp so far. Every outgoing message carries it.
     pub fn heard_us(&self) -> i64 {
         self.hybrid_us.get()
     }
 
-    /// Hears a hybrid time of another node.
+    /// Merges a hybrid timestamp received from another node.
     pub fn hear(&self, hybrid_us: i64) {
         self.hybrid_us.set(self.hybrid_us.get().max(hybrid_us));
     }
 
-    /// The true time at which this clock will show `shown_us`, as far as one can tell now.
+    /// The true time at which this clock will show `shown_us`, assuming its current error.
     pub fn true_us_of(&self, shown_us: i64) -> i64 {
         shown_us.saturating_sub(self.ahead_us())
     }

@@ -1,8 +1,8 @@
-//! The control plane: the catalogue of tables and backups, and what there is to do about them.
+//! The control plane: the catalogue of tables, backups and exports.
 //!
-//! It is the state of a group of its own, so it survives the crash of any node. What takes time (making groups, closing
-//! partitions, building backups) is not done here: [`Control::work`] says what is to be done, the node that leads the
-//! group does it, and a command puts down that it was done. A new leader finds the same work again.
+//! It is the state machine of its own Raft group, so it survives the crash of any node. Slow work (creating groups, closing
+//! partitions, building backups) happens elsewhere: [`Control::work`] lists the pending jobs, the group's leader runs them, and a
+//! command records their completion. A new leader derives the same list.
 
 mod api;
 mod describe;
@@ -36,13 +36,13 @@ pub struct Control {
     pub nodes: Vec<NodeId>,
     /// How many partitions a new table has.
     pub partitions: u32,
-    /// The latest time of a command.
+    /// The timestamp of the latest command.
     pub stamp_us: i64,
-    /// The next number of a table.
+    /// The id of the next table.
     pub next_table: u64,
-    /// The next number of a group.
+    /// The id of the next group.
     pub next_group: GroupId,
-    /// The tables that have a name.
+    /// The ids of existing tables by name.
     pub names: BTreeMap<String, u64>,
     /// All tables, deleted ones too: their backups outlive them.
     pub tables: BTreeMap<u64, Table>,
@@ -52,18 +52,18 @@ pub struct Control {
     pub exports: BTreeMap<String, Export>,
 }
 
-/// What stage a table is in.
+/// A table's lifecycle state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
-    /// Its groups are being made.
+    /// Its Raft groups are being created.
     Creating,
-    /// Its groups are there; its items are being loaded.
+    /// Its groups exist; restored items are being loaded.
     Loading,
-    /// It serves.
+    /// It serves requests.
     Active,
     /// Its partitions are being closed.
     Deleting,
-    /// It is no more.
+    /// All its partitions are closed.
     Deleted,
 }
 
@@ -72,7 +72,7 @@ pub enum Stage {
 pub struct Table {
     /// Its name.
     pub name: String,
-    /// Its stage.
+    /// Its lifecycle state.
     pub stage: Stage,
     /// Its key.
     pub key_schema: Vec<KeySchemaElement>,
@@ -80,21 +80,21 @@ pub struct Table {
     pub definitions: Vec<AttributeDefinition>,
     /// When it was created.
     pub created_us: i64,
-    /// Since when it can be restored to any time, if it can.
+    /// When point-in-time recovery was enabled; `None` while it is off.
     pub recovery_since_us: Option<i64>,
-    /// For how many days back.
+    /// The recovery period.
     pub recovery_days: i32,
-    /// The attribute that items expire by.
+    /// The TTL attribute.
     pub ttl_attribute: Option<String>,
-    /// Whether all partitions know it.
+    /// Whether all partitions have received the TTL setting.
     pub ttl_known: bool,
-    /// Where its items come from, and as of when.
+    /// For a restored table: the source and the restore time.
     pub restored: Option<(Origin, i64)>,
-    /// Whether its replicas are gone.
+    /// Whether its replicas have been removed.
     pub retired: bool,
-    /// Whether its archive is gone.
+    /// Whether its archive has been deleted.
     pub forgotten: bool,
-    /// Of what is older than this all that is not needed was deleted.
+    /// The time up to which its archive has been garbage-collected.
     pub collected_us: i64,
     /// Its partitions, split ones too.
     pub partitions: Vec<PartitionInfo>,
@@ -105,18 +105,18 @@ pub struct Table {
 pub enum Origin {
     /// A backup.
     Backup(String),
-    /// Another table's past.
+    /// Another table, by point-in-time recovery.
     Table(u64),
 }
 
 /// A partition as the control plane knows it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PartitionInfo {
-    /// What it is.
+    /// Its identity, hash range and replicas.
     pub meta: Meta,
-    /// The partition that it came out of.
+    /// The partition that it was split from.
     pub parent: Option<GroupId>,
-    /// What it was split into, and when: not known until it has happened.
+    /// Once a split is planned: the two children, and the time of the split once it is complete.
     pub split: Option<(GroupId, GroupId, Option<i64>)>,
 }
 
@@ -125,9 +125,9 @@ pub struct PartitionInfo {
 pub struct Backup {
     /// Its name.
     pub name: String,
-    /// The table that it is of.
+    /// The source table.
     pub table: u64,
-    /// The time of the request: the items are as of then. A SYSTEM backup holds the items that were there at the end.
+    /// The request time, which the contents reflect. A SYSTEM backup holds the table's final items instead.
     pub at_us: i64,
     /// USER or SYSTEM.
     pub system: bool,
@@ -135,28 +135,28 @@ pub struct Backup {
     pub available: bool,
 }
 
-/// What the control plane is told.
+/// A command in the control plane's log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ControlCommand {
     /// A request of a client: operation and body.
     Api(String, String),
-    /// The groups of a table were made.
+    /// The groups of a table were created.
     Made(u64),
     /// The items of a restored table were loaded.
     Loaded(u64),
     /// The partitions of a table were closed.
     Closed(u64),
-    /// The partitions of a table know by which attribute items expire.
+    /// All partitions of a table have received this TTL attribute.
     TtlKnown(u64, Option<String>),
     /// A backup was built.
     Built(String),
     /// The files of an export were written.
     Exported(String),
-    /// The replicas of a deleted table are gone.
+    /// The replicas of a deleted table were removed.
     Retired(u64),
-    /// What a table's restores need of its past no more was deleted: all that is older than this time.
+    /// A table's archive was garbage-collected up to this time.
     Collected(u64, i64),
-    /// The archive of a deleted table is gone.
+    /// The archive of a deleted table was deleted.
     Forgotten(u64),
     /// A partition of a table has grown too large.
     SplitWanted(u64, GroupId),
@@ -164,18 +164,18 @@ pub enum ControlCommand {
     WasSplit(u64, GroupId, i64),
 }
 
-/// What is asked of the control plane.
+/// A read of the control plane.
 #[derive(Clone, Debug)]
 pub enum ControlRead {
-    /// Where the items of a table are.
+    /// The partition map of a table.
     Map(String),
-    /// A request that changes nothing.
+    /// A read-only client request.
     Api(Request),
     /// Whether there is a table of this name, or one that is still being deleted.
     IsNamed(String),
 }
 
-/// Where the items of a table are.
+/// A table's partition map.
 #[derive(Clone, Debug)]
 pub struct TableMap {
     /// The table's key.
@@ -234,7 +234,7 @@ impl Control {
         Outcome::Done
     }
 
-    /// Something that takes time was done to a table.
+    /// Records that a job on a table has finished. A job may run twice, so repeated completions are ignored.
     fn put_down(&mut self, id: u64, done: &ControlCommand) {
         let Some(table) = self.tables.get_mut(&id) else {
             return;
@@ -261,7 +261,7 @@ impl Control {
         }
     }
 
-    /// What a read shows.
+    /// Answers a read.
     pub fn read(&self, read: &ControlRead) -> Outcome {
         match read {
             ControlRead::Map(name) => Outcome::Map(self.map(name).map(Into::into)),
@@ -277,7 +277,7 @@ impl Control {
         if table.stage != Stage::Active {
             return None;
         }
-        // One that is being split serves until it was.
+        // A partition serves requests until its split is complete.
         let live = table.partitions.iter().filter(|it| it.serves());
         let parts = live.filter(|it| {
             let parent = it.parent.and_then(|group| table.partition(group));
@@ -292,7 +292,7 @@ impl Control {
         })
     }
 
-    /// The metas of a new table's partitions.
+    /// Assigns hash ranges, groups and replicas to a new table's partitions.
     fn new_partitions(
         &mut self,
         table: u64,

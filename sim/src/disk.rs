@@ -1,9 +1,8 @@
-//! The disk of a node: what was not synced is lost in a crash.
+//! A node's disk. A crash may lose unsynced writes.
 //!
-//! A file is a sequence of bytes that grows at its end or is replaced as a whole. A crash keeps what was synced and, of
-//! what was appended since, a part from the beginning that is drawn: nothing, all, or a torn record. What is written is kept
-//! as it was given; where a crash tears it, its bytes are what is left. So a write costs no encoding, and every byte can
-//! be lost all the same.
+//! A file is appended to or replaced as a whole. A crash keeps the synced data and a random prefix of later appends, which may
+//! end in a torn record. Values are stored unencoded and only turned into bytes when a crash tears them, so writes are cheap and
+//! a file can still be truncated at any byte.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,21 +13,21 @@ use crate::draws::Draws;
 use crate::runtime;
 use crate::storage::Records;
 
-/// From one look to the next whether there is room again, in microseconds.
+/// Poll interval while the disk is full.
 const ROOM_US: i64 = 20_000;
 
-/// What is written to a file: it has bytes, the same each time.
+/// A value with a deterministic byte encoding.
 pub trait Written: Debug {
-    /// Puts the bytes behind those that are there.
+    /// Appends the encoding to `out`.
     fn write_to(&self, out: &mut Vec<u8>);
 }
 
 /// A piece of a file.
 #[derive(Debug)]
 pub enum Piece<W> {
-    /// As it was written.
+    /// An intact write.
     Whole(Rc<W>),
-    /// What a crash left.
+    /// The bytes that survived a crash.
     Bytes(Vec<u8>),
 }
 
@@ -45,15 +44,15 @@ impl<W> Clone for Piece<W> {
 #[derive(Debug)]
 pub struct Disk<W = Records> {
     files: RefCell<BTreeMap<String, File<W>>>,
-    /// How long a sync takes, in microseconds: least and most.
+    /// Minimum and maximum duration of a sync.
     sync_us: Cell<(i64, i64)>,
-    /// Whether it takes nothing any more.
+    /// While set, syncs block.
     full: Cell<bool>,
-    /// Whether it calls safe what is not.
+    /// While set, syncs succeed without making data durable.
     lying: Cell<bool>,
-    /// Whether it ever lost something in a crash that it had called safe.
+    /// Whether a crash has ever lost synced data.
     lost: Cell<bool>,
-    /// The files that were brought up to date since.
+    /// The files that have been repaired since that loss.
     repaired: RefCell<BTreeSet<String>>,
 }
 
@@ -61,15 +60,15 @@ pub struct Disk<W = Records> {
 #[derive(Debug)]
 struct File<W> {
     synced: Vec<Piece<W>>,
-    /// What replaces the file at the next sync.
+    /// The content that replaces the file at the next sync.
     replacement: Option<Piece<W>>,
     appended: Vec<Rc<W>>,
-    /// What a lying disk lets go in a crash: the file as it was before it began to lie.
+    /// The content before the disk began to lie about syncs. A crash reverts to it.
     truth: Option<Vec<Piece<W>>>,
 }
 
 impl<W: Written> Disk<W> {
-    /// A disk whose syncs take so long, in microseconds: least and most.
+    /// A disk with this minimum and maximum sync duration.
     pub fn new(sync_us: (i64, i64)) -> Self {
         Self {
             files: RefCell::default(),
@@ -86,12 +85,12 @@ impl<W: Written> Disk<W> {
         self.sync_us.set(sync_us);
     }
 
-    /// Takes nothing any more, or has room again.
+    /// Blocks or unblocks syncs.
     pub fn set_full(&self, full: bool) {
         self.full.set(full);
     }
 
-    /// Calls safe what is not, or is honest again: what it has by then is safe.
+    /// Starts or stops lying about syncs. On stopping, everything synced so far becomes durable.
     pub fn set_lying(&self, lying: bool) {
         self.lying.set(lying);
         if !lying {
@@ -101,17 +100,17 @@ impl<W: Written> Disk<W> {
         }
     }
 
-    /// Whether it ever lost something in a crash that it had called safe.
+    /// Whether a crash has ever lost synced data.
     pub fn has_lost(&self) -> bool {
         self.lost.get()
     }
 
-    /// Whether a file may lack what was called safe.
+    /// Whether a file may be missing synced data.
     pub fn may_lack(&self, name: &str) -> bool {
         self.lost.get() && !self.repaired.borrow().contains(name)
     }
 
-    /// A file lacks nothing any more.
+    /// Marks a file as complete again.
     pub fn repaired(&self, name: &str) {
         self.repaired.borrow_mut().insert(name.to_owned());
     }
@@ -121,7 +120,7 @@ impl<W: Written> Disk<W> {
         self.files.borrow_mut().remove(name);
     }
 
-    /// Appends to a file; makes it where there is none.
+    /// Appends to a file, creating it if necessary.
     pub fn append(&self, name: &str, written: W) {
         self.change(name, |file| file.appended.push(Rc::new(written)));
     }
@@ -148,9 +147,9 @@ impl<W: Written> Disk<W> {
         }
     }
 
-    /// Waits until everything that was written before is safe.
+    /// Waits until all earlier writes are durable.
     pub async fn sync(&self, draws: &Draws) {
-        // What is written while the sync is under way is not part of it.
+        // The sync does not cover writes made while it is in progress.
         let lengths: Vec<(String, usize, bool)> = {
             let files = self.files.borrow();
             let dirty = files
@@ -185,7 +184,7 @@ impl<W: Written> Disk<W> {
         }
     }
 
-    /// Power is lost.
+    /// Simulates a power loss.
     pub fn crash(&self, draws: &Draws) {
         let mut files = self.files.borrow_mut();
         for file in files.values_mut() {
@@ -216,7 +215,7 @@ impl<W: Written> Disk<W> {
         self.files.borrow().keys().cloned().collect()
     }
 
-    /// What a file holds.
+    /// The content of a file, including unsynced writes.
     pub fn read(&self, name: &str) -> Vec<Piece<W>> {
         let files = self.files.borrow();
         let Some(file) = files.get(name) else {
@@ -291,7 +290,7 @@ mod tests {
         assert!(waited_us.unwrap() >= 1_000_000);
     }
 
-    /// What a file holds after a crash, for this seed.
+    /// The contents of an appended and of a replaced file after a crash.
     fn after_crash(seed: u64) -> (Vec<u8>, Vec<u8>) {
         let read = runtime::run(seed, Pace::Exact, move || async move {
             let draws = Draws::new(seed, Stream::Disk);

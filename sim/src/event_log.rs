@@ -5,8 +5,8 @@
 //!   0.002140 n2       lead         group 3 term 1
 //! ```
 //!
-//! The columns are fixed: the virtual time since the beginning in seconds, who, what, and the rest. A digest of all lines
-//! is always made; the text is kept only where somebody wants to read it.
+//! The columns are the elapsed virtual time in seconds, the actor, the kind of event, and details. A digest of all lines is
+//! always computed; the text is kept only on request.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ pub enum Level {
     /// Faults, elections, jobs, calls.
     #[default]
     Events,
-    /// Every message, sync and object besides.
+    /// Also every message, sync and object.
     Trace,
 }
 
@@ -38,16 +38,16 @@ pub struct EventLog {
     counts: RefCell<BTreeMap<String, u64>>,
 }
 
-/// What is left of a log: how to recognise it, and its text where it was kept.
+/// A finished event log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logged {
     /// A digest of all lines.
     pub digest: u32,
     /// How many lines there were.
     pub lines: u64,
-    /// The lines, where they were kept.
+    /// The text; empty unless it was requested.
     pub text: String,
-    /// How many events there were of each kind, messages and the like left out.
+    /// The number of events of each kind, excluding trace events.
     pub counts: BTreeMap<String, u64>,
 }
 
@@ -66,7 +66,7 @@ impl EventLog {
         log
     }
 
-    /// Something happened at `who`.
+    /// Logs and counts an event.
     pub fn event(&self, who: impl fmt::Display, what: &str, rest: fmt::Arguments<'_>) {
         let mut counts = self.counts.borrow_mut();
         match counts.get_mut(what) {
@@ -81,26 +81,26 @@ impl EventLog {
     fn line(&self, who: impl fmt::Display, what: &str, rest: fmt::Arguments<'_>) {
         let us = runtime::elapsed_us();
         let (seconds, micros) = (us / 1_000_000, us % 1_000_000);
-        // A width counts for a text only.
+        // Padding works for strings, but not for every `Display` implementation.
         let who = who.to_string();
         self.put(format_args!(
             "{seconds:>7}.{micros:06} {who:<8} {what:<12} {rest}"
         ));
     }
 
-    /// Whether every small thing is logged.
+    /// Whether trace events are logged.
     pub fn is_tracing(&self) -> bool {
         self.level >= Level::Trace
     }
 
-    /// The same, when every small thing is logged.
+    /// Logs an event at the trace level.
     pub fn trace(&self, who: impl fmt::Display, what: &str, rest: fmt::Arguments<'_>) {
         if self.is_tracing() {
             self.line(who, what, rest);
         }
     }
 
-    /// The end of the log.
+    /// Finishes the log.
     pub fn take(&self) -> Logged {
         Logged {
             digest: self.digest.borrow().clone().finalize(),

@@ -1,6 +1,6 @@
-//! Faults: planned from the seed before the run, so that they can be left out one by one.
+//! Fault injection. Faults are scheduled from the seed before the run, so that shrinking can remove them one by one.
 //!
-//! A new one is a file here with what it does, a variant of [`Fault`] and a rate in the profile.
+//! A new kind needs a module here, a variant of [`Fault`] and a rate in the profile.
 
 mod clock_jump;
 mod crash;
@@ -26,7 +26,7 @@ use crate::message::{CONTROL, GroupId, NodeId};
 use crate::plan::Profile;
 use crate::world::World;
 
-/// A fault, and when.
+/// A fault with its start time and duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Planned {
@@ -34,7 +34,7 @@ pub struct Planned {
     pub at_us: i64,
     /// How long it lasts, in microseconds.
     pub lasts_us: i64,
-    /// What it is.
+    /// The fault to inject.
     pub fault: Fault,
 }
 
@@ -44,33 +44,33 @@ pub struct Planned {
 pub enum Fault {
     /// A node crashes, and starts again.
     Crash(NodeId),
-    /// Whoever leads the group crashes, and starts again. A number picks among the groups that there are then.
+    /// A group's leader crashes and restarts. The number selects among the groups that exist at that time.
     LeaderLoss(GroupId),
-    /// A node is cut off: what it sends is lost, what is sent to it is lost, or both.
+    /// A node is partitioned from the network. The flags say whether it loses outgoing and incoming messages.
     Cut(NodeId, bool, bool),
-    /// The syncs of a node's disk take so many times as long.
+    /// A node's disk syncs are slower by this factor.
     SlowDisk(NodeId, i64),
-    /// So many calls of the object store in a thousand fail.
+    /// Object store calls fail at this rate per mille.
     Objects(u32),
-    /// A node's clock jumps by so many microseconds, within its bound, and stays there.
+    /// A node's clock jumps permanently by this many microseconds, within its bound.
     ClockJump(NodeId, i64),
-    /// A node's clock gains or loses so many microseconds a second for a while, within its bound.
+    /// A node's clock drifts by this many microseconds a second, within its bound.
     Drift(NodeId, i64),
-    /// Messages from and to a node take so many times as long.
+    /// Messages from and to a node are slower by this factor.
     Delay(NodeId, i64),
-    /// A node's disk takes nothing any more.
+    /// A node's disk is full.
     FullDisk(NodeId),
-    /// A node's disk calls safe what is not, until its node crashes at the end.
+    /// A node's disk acknowledges syncs without making the data durable; then the node crashes.
     LyingDisk(NodeId),
-    /// So many uploads to the object store in a thousand are torn.
+    /// Uploads to the object store are truncated at this rate per mille.
     TornUploads(u32),
     /// All storage nodes of a rack crash at once.
     RackOutage(u32),
     /// All nodes of the control plane crash at once.
     ControlOutage,
-    /// A node crashes so many times in a row.
+    /// A node crashes this many times in a row.
     Storm(NodeId, u32),
-    /// Who leads a group (0: the control plane; else a number that picks) crashes in the middle of something.
+    /// A group's leader crashes during an operation. 0 is the control plane; any other number selects a group.
     LossAt(Moment, GroupId),
 }
 
@@ -127,7 +127,7 @@ impl fmt::Display for Fault {
     }
 }
 
-/// When the first fault comes at the earliest, in microseconds: tables are to be there.
+/// The fault-free time at the start, during which the tables are created.
 const QUIET_US: i64 = 2_000_000;
 
 /// The faults of a seed.
@@ -136,7 +136,7 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<Planned> {
     let rates = &profile.rates;
     let nodes = i64::from(profile.nodes);
     let node = || NodeId::try_from(draws.between(1, nodes)).unwrap_or(1);
-    // One disk of a group may lie: its other two replicas know better.
+    // Only one disk lies, so every group keeps two reliable replicas.
     let liar = node();
     let mut planned = Vec::new();
     let mut plan = |mean_us: Option<i64>, longest_us: i64, fault: &dyn Fn() -> Fault| {
@@ -204,7 +204,7 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<Planned> {
     planned
 }
 
-/// Lets a fault happen and end at its time.
+/// Injects a fault, and removes it after its duration.
 pub async fn happen(world: Rc<World>, planned: Planned) {
     let lasts_us = planned.lasts_us;
     match planned.fault {
@@ -226,7 +226,7 @@ pub async fn happen(world: Rc<World>, planned: Planned) {
     }
 }
 
-/// Puts a fault into the log and the history.
+/// Records a fault in the event log and the history.
 fn note(world: &World, kind: &str, note: &str) {
     world.log.event("fault", kind, format_args!("{note}"));
     world.recorder.fault(kind, note.to_owned());

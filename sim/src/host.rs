@@ -1,4 +1,4 @@
-//! One life of a node, from its start to its crash: its questions, its work, its tasks.
+//! A node's process, from its start to its crash: RPCs and tasks.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -15,24 +15,24 @@ use crate::message::{Answer, Ask, Body, Envelope, GroupId, NodeId, RaftMessage};
 use crate::runtime;
 use crate::world::World;
 
-/// What a node does with what it is asked.
+/// The message handlers of a node's role: router or storage.
 pub trait Serve {
-    /// Answers a question.
+    /// Handles an RPC.
     fn ask(self: Rc<Self>, from: NodeId, ask: Ask) -> LocalBoxFuture<'static, Answer>;
 
-    /// Takes a message between replicas.
+    /// Handles a Raft message.
     fn raft(&self, message: Rc<RaftMessage>);
 }
 
-/// One life of a node.
+/// A node's process. A restart creates a new one.
 pub struct Host {
     /// The node.
     pub id: NodeId,
-    /// Where it lives.
+    /// The simulated environment.
     pub world: Rc<World>,
     /// Its clock.
     pub clock: Rc<Clock>,
-    /// Who led a group when it was asked last.
+    /// The last known leader of each group.
     pub leaders: RefCell<BTreeMap<GroupId, NodeId>>,
     role: RefCell<Option<Rc<dyn Serve>>>,
     asked: Cell<u64>,
@@ -42,7 +42,7 @@ pub struct Host {
 }
 
 impl Host {
-    /// A node that begins to live.
+    /// A process without a role.
     pub fn new(id: NodeId, world: &Rc<World>, clock: Rc<Clock>) -> Rc<Self> {
         Rc::new(Self {
             id,
@@ -62,14 +62,14 @@ impl Host {
         *self.role.borrow_mut() = Some(role);
     }
 
-    /// The node dies: nothing that it was doing goes on.
+    /// Drops the process's role, pending RPCs and queued tasks.
     pub fn die(&self) {
         self.role.borrow_mut().take();
         self.open.borrow_mut().clear();
         self.fresh.borrow_mut().clear();
     }
 
-    /// Does something beside everything else.
+    /// Starts a task that ends when the node crashes.
     pub fn spawn(&self, work: impl Future<Output = ()> + 'static) {
         self.fresh.borrow_mut().push(Box::pin(work));
         if let Some(waker) = self.waker.borrow_mut().take() {
@@ -77,7 +77,7 @@ impl Host {
         }
     }
 
-    /// Goes on with all that was spawned. Never ends.
+    /// Drives the spawned tasks. Never returns.
     pub async fn work(&self) {
         let mut working = FuturesUnordered::new();
         poll_fn(|context| {
@@ -107,7 +107,7 @@ impl Host {
         });
     }
 
-    /// Asks another node; none when no answer comes in time.
+    /// Sends an RPC to another node. `None` on timeout.
     pub async fn ask(&self, to: NodeId, ask: Ask, within_us: i64) -> Option<Answer> {
         let number = self.asked.get();
         self.asked.set(number + 1);
@@ -119,14 +119,14 @@ impl Host {
         answer?.ok()
     }
 
-    /// A message arrives.
+    /// Dispatches an incoming message.
     pub fn receive(self: &Rc<Self>, envelope: Envelope) {
         self.clock.hear(envelope.hybrid_us);
         match envelope.body {
             Body::Answer(number, answer) => {
                 let asked = self.open.borrow_mut().remove(&number);
                 if let Some(asked) = asked {
-                    // Nobody waits any more: that is all right.
+                    // The caller may have timed out already.
                     let _unheard = asked.send(answer);
                 }
             }

@@ -1,7 +1,7 @@
-//! What the node that leads the control plane does for it, one task for each piece of work.
+//! Background jobs. The control plane's leader runs each in its own task.
 //!
-//! A job may begin anew at any point, on another node: each step does no harm when it is done twice, and the last one
-//! is a command that takes the work off the list.
+//! A job may be restarted at any point, on another node. Each step is idempotent, and the last one is a command that marks the
+//! job as done.
 
 mod build;
 mod close;
@@ -31,10 +31,10 @@ use crate::runtime;
 use crate::sometimes::{Activity, Sometimes};
 use crate::storage::Storage;
 
-/// From one try to the next, in microseconds.
+/// Delay between retries.
 const RETRY_US: i64 = 150_000;
 
-/// Begins what has to be done and is not being done.
+/// Starts the pending jobs that are not running yet.
 pub fn look(storage: &Rc<Storage>) {
     let work = control(storage, Control::work).unwrap_or_default();
     for work in work {
@@ -69,7 +69,7 @@ fn control<T>(storage: &Storage, look: impl FnOnce(&Control) -> T) -> Option<T> 
     looked.flatten()
 }
 
-/// A piece of work being done. Every step gives nothing where it did not work out: the job is then tried again.
+/// A running job. A step that fails returns `None`, and the whole job is retried.
 struct Job {
     storage: Rc<Storage>,
     caller: Caller,
@@ -111,20 +111,20 @@ impl Job {
         control(&self.storage, |it| it.tables.get(&id).cloned())?
     }
 
-    /// A planted bug's: the table that had the name of this one first.
+    /// Planted bug: the earliest table with the same name.
     fn first_of_the_name(&self, table: &Table) -> Option<Table> {
         control(&self.storage, |it| {
             it.tables.values().find(|it| it.name == table.name).cloned()
         })?
     }
 
-    /// Puts down what was done.
+    /// Records the job's result in the control plane.
     async fn put_down(&self, command: ControlCommand) -> Option<()> {
         let answer = self.storage.propose(CONTROL, Command::Control(command));
         Storage::outcome(answer.await).map(|_| ())
     }
 
-    /// A command for a partition; held items are let go first.
+    /// Proposes a command to a partition. If a lock blocks it, resolves the lock and returns `None` for a retry.
     async fn tell(&self, meta: &Meta, command: PartitionCommand) -> Option<Outcome> {
         let command = Command::Partition(command);
         let told = self.caller.propose(meta.group, &meta.replicas, command);
@@ -137,16 +137,16 @@ impl Job {
         }
     }
 
-    /// Asks the decider what becomes of a transaction, and lets its items go accordingly.
+    /// Commits or aborts the transaction that holds a lock, as its deciding partition says.
     async fn release(&self, meta: &Meta, lock: &Lock) -> Option<()> {
         let seen = &self.storage.host.world.sometimes;
         seen.saw(Sometimes::CutWaitedForATransaction);
-        // Its coordinator is given some time.
+        // Give its coordinator time to finish.
         runtime::sleep_us(RETRY_US).await;
         crate::router::settle(&self.caller, meta, lock).await
     }
 
-    /// The items of a table as of a time, by place; the log up to it is fixed and put away first.
+    /// A table's items at `at_us`, by storage key. First seals and archives the logs up to that time.
     async fn items_of(&self, table: &Table, at_us: i64) -> Option<BTreeMap<String, AnswerItem>> {
         let mut all = BTreeMap::new();
         for source in table.sources(at_us) {
@@ -161,7 +161,7 @@ impl Job {
         Some(all)
     }
 
-    /// Nothing that was read so far can have been deleted before: this node led the control plane afterwards, too.
+    /// Confirms that this node still leads the control plane, so no other leader can have garbage-collected the data just read.
     async fn still_leads(&self) -> Option<()> {
         let led = self.storage.barrier(CONTROL).await;
         matches!(led, Answer::Applied(_)).then_some(())

@@ -1,4 +1,5 @@
-//! What a group of replicas agrees on: commands, in one order, applied to a state.
+//! The replicated state machines and their commands. Serialized names must not change: crashes truncate the encoding at a random
+//! byte, so another length would give a saved seed another run.
 
 use std::rc::Rc;
 
@@ -23,21 +24,21 @@ pub enum Command {
 pub struct Entry {
     /// When the leader proposed it, by the leader's clock.
     pub at_us: i64,
-    /// What it asks.
+    /// The command.
     pub command: Rc<Command>,
 }
 
-/// What an entry of the log asks; none: nothing. Replicas share it: nobody changes it.
+/// The payload of a Raft entry, shared between replicas. `None` is a no-op, used as a read barrier.
 pub type Logged = Option<Rc<Entry>>;
 
 impl Entry {
     /// The entry as bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
-        // Strings, numbers and items are written to memory without fail.
+        // Serializing to memory cannot fail.
         serde_json::to_vec(self).unwrap_or_default()
     }
 
-    /// The entry of bytes; none when they are none.
+    /// Decodes an entry. `None` if the bytes are invalid.
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes).ok()
     }
@@ -52,12 +53,12 @@ pub enum Machine {
     Control(Box<Control>),
 }
 
-/// What applying a command did.
+/// The result of applying a command.
 #[derive(Debug)]
 pub struct Applied {
-    /// What the proposer is told.
+    /// The reply to the proposer.
     pub outcome: Outcome,
-    /// The states of the groups that came out of this one.
+    /// The partitions created by a split.
     pub children: Vec<Partition>,
 }
 
@@ -71,7 +72,7 @@ impl From<Outcome> for Applied {
 }
 
 impl Machine {
-    /// Applies a command, with a wrong behaviour where there is one: the same command to the same state gives the same state, on every replica.
+    /// Applies a command deterministically, so that all replicas reach the same state.
     pub fn apply(&mut self, entry: &Entry, bug: Option<Bug>) -> Applied {
         match (self, &*entry.command) {
             (Self::Partition(partition), Command::Partition(command)) => {
@@ -80,12 +81,11 @@ impl Machine {
             (Self::Control(control), Command::Control(command)) => {
                 control.apply(entry.at_us, command, bug).into()
             }
-            // A command that came to the wrong group.
             _ => Outcome::Moved.into(),
         }
     }
 
-    /// The latest time that the state speaks of.
+    /// The highest timestamp in the state.
     pub fn stamp_us(&self) -> i64 {
         match self {
             Self::Partition(partition) => partition.stamp_us,
@@ -95,11 +95,11 @@ impl Machine {
 
     /// The state as bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
-        // Strings, numbers and items are written to memory without fail.
+        // Serializing to memory cannot fail.
         serde_json::to_vec(self).unwrap_or_default()
     }
 
-    /// The state of bytes; none when they are none.
+    /// Decodes a state. `None` if the bytes are invalid.
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes).ok()
     }

@@ -1,4 +1,4 @@
-//! What nodes say to each other.
+//! The messages between nodes.
 
 use std::rc::Rc;
 
@@ -18,27 +18,27 @@ pub type GroupId = u64;
 /// The group of the control plane.
 pub const CONTROL: GroupId = 0;
 
-/// A message on its way.
+/// A message in transit.
 #[derive(Clone, Debug)]
 pub struct Envelope {
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
-    /// Who is to get it.
+    /// The recipient.
     pub to: NodeId,
     /// The latest hybrid time that the sender knew.
     pub hybrid_us: i64,
-    /// What it says.
+    /// The content.
     pub body: Body,
 }
 
-/// What a message says.
+/// The content of a message.
 #[derive(Clone, Debug)]
 pub enum Body {
     /// Between the replicas of a group.
     Raft(Rc<RaftMessage>),
-    /// A question: its number, which its answer repeats.
+    /// An RPC with its id.
     Ask(u64, Ask),
-    /// The answer to a question.
+    /// The answer to the RPC with this id.
     Answer(u64, Answer),
 }
 
@@ -59,24 +59,24 @@ impl Body {
 /// A message between the replicas of a group.
 #[derive(Clone, Debug)]
 pub enum RaftMessage {
-    /// A message of the protocol, with the entries that it names.
+    /// A Raft protocol message with the payloads of its entries.
     Protocol {
-        /// Of which group.
+        /// The Raft group.
         group: GroupId,
-        /// The message: positions alone.
+        /// The library's message, which holds only log positions.
         message: noraft::Message,
-        /// What the commands of its entries are, by index.
+        /// The payloads by log index.
         entries: Vec<(u64, Logged)>,
     },
     /// The state of the group at a position, for a replica that has fallen behind.
     Snapshot {
-        /// Of which group.
+        /// The Raft group.
         group: GroupId,
         /// The leader's term.
         term: u64,
         /// The position.
         position: noraft::LogPosition,
-        /// Who votes.
+        /// The voting members.
         voters: Vec<NodeId>,
         /// The state.
         machine: Rc<Machine>,
@@ -84,7 +84,7 @@ pub enum RaftMessage {
 }
 
 impl RaftMessage {
-    /// Which group it is about.
+    /// The Raft group.
     pub fn group(&self) -> GroupId {
         match self {
             Self::Protocol { group, .. } | Self::Snapshot { group, .. } => *group,
@@ -92,24 +92,24 @@ impl RaftMessage {
     }
 }
 
-/// A question of one node to another.
+/// A request from one node to another.
 #[derive(Clone, Debug)]
 pub enum Ask {
     /// A client's request, to a router.
     Client(Rc<Request>),
     /// To the leader of a group: a command for its log.
     Propose(GroupId, Rc<Command>),
-    /// A read of a partition; a strong one is answered by its leader alone.
+    /// A read of a partition, and whether it is strongly consistent, which requires the leader.
     Read(GroupId, Rc<PartitionRead>, bool),
-    /// A read of the control plane, answered by its leader alone.
+    /// To the leader of the control plane: a read.
     Control(Rc<ControlRead>),
-    /// Make a replica of a group with this state.
+    /// Create a replica of a group with this state.
     MakeGroup(GroupId, Rc<Machine>),
-    /// Let the replica of a group go: it is not needed any more.
+    /// Remove the replica of a group.
     DropGroup(GroupId),
-    /// To the leader of a partition: fix its log up to this time of its own clock.
+    /// To the leader of a partition: seal the log, so that all future records are later than this time.
     Seal(GroupId, i64),
-    /// To the leader of a partition: the log up to this record must be in the archive.
+    /// To the leader of a partition: archive the log up to this record.
     Archive(GroupId, u64),
 }
 
@@ -128,18 +128,18 @@ impl Ask {
     }
 }
 
-/// An answer.
+/// The answer to an RPC.
 #[derive(Clone, Debug)]
 pub enum Answer {
     /// To a client.
     Client(Rc<Result<Response, ServiceError>>),
-    /// The command was applied: what came of it.
+    /// The command was applied, with this outcome.
     Applied(Outcome),
-    /// This node does not lead the group; who may.
+    /// This node does not lead the group. Names the probable leader.
     NotLeader(Option<NodeId>),
     /// This node has no replica of the group.
     NoGroup,
-    /// Nobody knows whether the command will be applied.
+    /// It is unknown whether the command will be applied.
     Lost,
     /// Done.
     Done,
@@ -158,32 +158,32 @@ impl Answer {
     }
 }
 
-/// What came of a command or a read.
+/// The result of a command or a read.
 #[derive(Clone, Debug)]
 pub enum Outcome {
-    /// Nothing to tell.
+    /// Success without data.
     Done,
     /// The answer to a request.
     Response(Rc<Result<Response, ServiceError>>),
-    /// The members of a transaction can be done at this time or later.
+    /// The transaction can commit at this time or later. For a split: the time at which it happened.
     Prepared(i64),
-    /// Members of a transaction cannot be done: why, for each.
+    /// The transaction is cancelled, with a reason for each failed action.
     Refused(Rc<Vec<Option<CancellationReason>>>),
-    /// What became of a transaction: when it took effect, or that it never will.
+    /// The transaction's commit time; `None` if it was aborted.
     Decided(Option<i64>),
-    /// The transaction's token has been used: by this attempt, which took effect at this time.
+    /// An earlier attempt with the same token committed: its id and commit time.
     DoneBefore(String, i64),
     /// The transaction's token is in use.
     InProgress,
-    /// A transaction holds one of the items.
+    /// A transaction has locked one of the items.
     Locked(Lock),
     /// The keys are elsewhere: the partition was split.
     Moved,
-    /// The table is no more.
+    /// The table was deleted.
     Gone,
-    /// The log is fixed: the last record.
+    /// The log is sealed at this record number.
     Sealed(u64),
-    /// Items, each with the number of the write that it comes from.
+    /// Items with their versions.
     Items(Rc<Vec<(Option<AnswerItem>, u64)>>),
     /// Items in the order of their keys, and whether there are more.
     Page(Rc<Vec<(String, AnswerItem)>>, bool),
@@ -191,12 +191,12 @@ pub enum Outcome {
     Map(Option<Rc<TableMap>>),
 }
 
-/// A transaction holds an item.
+/// A transaction's lock on an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lock {
     /// The transaction.
     pub transaction: String,
-    /// The table and the group that decide what becomes of it, and who holds the group.
+    /// The group that decides whether it commits.
     pub decider: GroupId,
     /// The nodes of that group.
     pub replicas: Vec<NodeId>,

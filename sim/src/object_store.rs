@@ -1,7 +1,7 @@
 //! The object store: where segments of the log, snapshots, backups and exports are kept.
 //!
-//! Reads see every object whose put has been answered, listings too. A put that is not answered may have happened. The store
-//! answers a put with the checksum of what it holds: an upload that was torn is sent again.
+//! Reads and listings see every acknowledged put. A failed put may still have taken effect. The store returns the checksum of the
+//! stored bytes, so a truncated (torn) upload is detected and retried.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use std::rc::Rc;
 use crate::draws::Draws;
 use crate::runtime;
 
-/// How often an upload is sent until it is given up.
+/// Maximum number of attempts per upload.
 const UPLOADS_MAX: u32 = 5;
 
 /// The object store of the cluster.
@@ -18,19 +18,19 @@ const UPLOADS_MAX: u32 = 5;
 pub struct ObjectStore {
     objects: RefCell<BTreeMap<String, Rc<[u8]>>>,
     draws: Draws,
-    /// How long a call takes, in microseconds: least and most.
+    /// Minimum and maximum latency of a call.
     latency_us: Cell<(i64, i64)>,
     /// How many calls in a thousand fail.
     errors_per_mille: Cell<u32>,
     /// How many uploads in a thousand are torn.
     torn_per_mille: Cell<u32>,
-    /// Whether checksums are compared: a planted bug if not.
+    /// Whether checksums are verified. Only a planted bug turns this off.
     compares: bool,
     /// How often an upload was sent again.
     sent_again: Cell<u64>,
 }
 
-/// A call of the object store failed: nobody knows whether a put took effect.
+/// A call of the object store failed. A put may still have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ObjectError;
 
@@ -40,7 +40,7 @@ pub fn checksum(bytes: &[u8]) -> u32 {
 }
 
 impl ObjectStore {
-    /// An empty store whose calls take so long, in microseconds: least and most.
+    /// An empty store with this minimum and maximum latency.
     pub fn new(draws: Draws, latency_us: (i64, i64), compares: bool) -> Self {
         Self {
             objects: RefCell::default(),
@@ -53,25 +53,25 @@ impl ObjectStore {
         }
     }
 
-    /// Lets so many calls in a thousand fail from now on.
+    /// Sets the rate of failing calls.
     pub fn set_errors_per_mille(&self, errors_per_mille: u32) {
         self.errors_per_mille.set(errors_per_mille);
     }
 
-    /// Lets so many uploads in a thousand be torn from now on.
+    /// Sets the rate of truncated uploads.
     pub fn set_torn_per_mille(&self, torn_per_mille: u32) {
         self.torn_per_mille.set(torn_per_mille);
     }
 
-    /// How often an upload was torn, noticed and sent again.
+    /// How many truncated uploads were detected and retried.
     pub fn sent_again(&self) -> u64 {
         self.sent_again.get()
     }
 
-    /// Writes an object as a whole, and makes sure that it is whole.
+    /// Writes an object and verifies its checksum.
     ///
     /// # Errors
-    /// Nobody knows whether it is there.
+    /// The call failed; the object may or may not exist.
     pub async fn put(&self, name: &str, bytes: Vec<u8>) -> Result<(), ObjectError> {
         let bytes: Rc<[u8]> = bytes.into();
         for _ in 0..UPLOADS_MAX {
@@ -84,7 +84,7 @@ impl ObjectStore {
         Err(ObjectError)
     }
 
-    /// Sends an object; the checksum of what the store holds now.
+    /// Makes one attempt, and returns the checksum of the bytes that arrived.
     async fn upload(&self, name: &str, bytes: &Rc<[u8]>) -> Result<u32, ObjectError> {
         let fails = self.wait().await;
         let torn = self.draws.chance(self.torn_per_mille.get());
@@ -99,7 +99,7 @@ impl ObjectStore {
         let checksum = checksum(&held);
         if !fails || self.draws.chance(500) {
             let mut objects = self.objects.borrow_mut();
-            // What was torn takes the place of nothing.
+            // A truncated upload never overwrites an object.
             if !torn || !objects.contains_key(name) {
                 objects.insert(name.to_owned(), held);
             }
@@ -111,7 +111,7 @@ impl ObjectStore {
         }
     }
 
-    /// What an object holds; none where there is none.
+    /// The content of an object; `None` if it does not exist.
     ///
     /// # Errors
     /// The call failed.
@@ -122,7 +122,7 @@ impl ObjectStore {
         Ok(self.objects.borrow().get(name).cloned())
     }
 
-    /// The names that begin with this, in order.
+    /// The sorted names with this prefix.
     ///
     /// # Errors
     /// The call failed.
@@ -138,7 +138,7 @@ impl ObjectStore {
             .collect())
     }
 
-    /// Deletes these objects, where they are there.
+    /// Deletes these objects if they exist.
     ///
     /// # Errors
     /// The call failed: some may be gone.
@@ -153,7 +153,7 @@ impl ObjectStore {
         if fails { Err(ObjectError) } else { Ok(()) }
     }
 
-    /// Takes the time of a call; whether it fails.
+    /// Waits for a call's latency, and returns whether the call fails.
     async fn wait(&self) -> bool {
         let (least, most) = self.latency_us.get();
         runtime::sleep_us(self.draws.between(least, most)).await;
@@ -167,7 +167,7 @@ mod tests {
     use crate::draws::Stream;
     use crate::runtime::Pace;
 
-    /// What the store holds of an upload whose like are torn so often, and how often it was sent again.
+    /// Uploads an object at this truncation rate. Returns the stored bytes and the number of retries.
     fn uploaded(seed: u64, torn_per_mille: u32, compares: bool) -> (Option<Vec<u8>>, u64) {
         let uploaded = runtime::run(seed, Pace::Exact, move || async move {
             let draws = Draws::new(seed, Stream::Objects);

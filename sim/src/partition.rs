@@ -1,4 +1,4 @@
-//! A partition: the items of a stretch of hash values, with the log of their changes until it is in the archive.
+//! A partition: the items in a range of hash values, and the part of their change log that is not archived yet.
 
 mod expiry;
 mod key;
@@ -24,12 +24,12 @@ use crate::bugs::Bug;
 use crate::machine::Applied;
 use crate::message::{GroupId, NodeId, Outcome};
 
-/// What a partition is.
+/// A partition's identity, hash range, replicas and schema.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Meta {
     /// Its group.
     pub group: GroupId,
-    /// Its table's number: another one for each time that a name was created.
+    /// Its table's id. A table that is recreated under the same name gets a new one.
     pub table: u64,
     /// The first hash value.
     pub low: u32,
@@ -41,96 +41,96 @@ pub struct Meta {
     pub key_schema: Vec<KeySchemaElement>,
     /// The types of the key attributes.
     pub definitions: Vec<AttributeDefinition>,
-    /// The attribute that items expire by.
+    /// The TTL attribute.
     pub ttl_attribute: Option<String>,
 }
 
-/// An item, or the place where one was.
+/// An item or its tombstone.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Slot {
     /// The item.
     pub item: Option<AnswerItem>,
-    /// The record of the change that made it so.
+    /// The number of the record that last changed it.
     pub version: u64,
 }
 
-/// A change to the archive: what one command did.
+/// A record of the change log: the effect of one command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Record {
     /// Its number: 1, 2, 3, ...
     pub number: u64,
-    /// When it was done, by the clock of the leader that proposed it.
+    /// Its timestamp, by the clock of the leader that proposed it.
     pub at_us: i64,
-    /// What the items are since then.
+    /// The new items by storage key; `None` for a deletion.
     pub changes: Vec<(String, Option<AnswerItem>)>,
 }
 
-/// Whether a partition still takes part.
+/// A partition's lifecycle state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Standing {
-    /// It does.
+    /// It serves requests.
     Open,
     /// Its table was deleted.
     Closed,
-    /// Its items went to two others: their groups, and the first hash value of the second.
+    /// It was split: the groups of its two children, and the first hash value of the second.
     Split(GroupId, GroupId, u32),
 }
 
 /// The state of a partition.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Partition {
-    /// What it is.
+    /// Its identity, hash range, replicas and schema.
     pub meta: Meta,
-    /// Whether it still takes part.
+    /// Its lifecycle state.
     pub standing: Standing,
     /// The latest time of a record or a seal.
     pub stamp_us: i64,
     /// The number of the last record.
     pub last: u64,
-    /// The last record of the partition that this one came out of.
+    /// The number of its parent's last record.
     pub born: u64,
-    /// The items by place.
+    /// The items by storage key.
     pub items: BTreeMap<String, Slot>,
     /// The records that are not in the archive yet.
     pub records: Vec<Record>,
-    /// The last record that is.
+    /// The number of the last archived record.
     pub archived: u64,
     /// The last record that a snapshot in the archive holds.
     pub snapshotted: u64,
-    /// Which transaction holds which item.
+    /// The id of the locking transaction, by storage key.
     pub locks: BTreeMap<String, String>,
-    /// The transactions that hold items.
+    /// The prepared transactions by id.
     pub prepared: BTreeMap<String, transaction::Prepared>,
-    /// What became of the transactions that are decided here.
+    /// The states of the transactions that this partition decides.
     pub decisions: BTreeMap<String, Decision>,
-    /// The tokens of those that took effect or may.
+    /// The id of the latest attempt for each client token.
     pub tokens: BTreeMap<String, String>,
 }
 
-/// What a partition is told to do.
+/// A command in a partition's log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PartitionCommand {
     /// One write.
     Write(Box<WriteRequest>),
-    /// Hold the items of a transaction, if its conditions are met.
+    /// Lock a transaction's items if its conditions are met.
     Prepare(Box<Prepare>),
-    /// To the decider: the transaction takes effect at this time, or never. What was decided first counts.
+    /// To the deciding partition: commit at this time, or abort (`None`). The first decision wins.
     Decide(String, Option<i64>),
-    /// The transaction took effect at this time, or never will: let go.
+    /// Apply a transaction at its commit time, or discard it (`None`), and release its locks.
     Finish(String, Option<i64>),
-    /// No later record has a time up to this one.
+    /// Guarantee that all future records are later than this time.
     Seal(i64),
-    /// The table is no more.
+    /// Stop serving, because the table is being deleted.
     Close,
-    /// The items go to two others: their groups.
+    /// Split into these two groups.
     Split(GroupId, GroupId),
-    /// The records up to this one are in the archive, and a snapshot up to that one.
+    /// The last archived record, and the last record of a new snapshot if one was uploaded.
     Archived(u64, Option<u64>),
-    /// Items that are restored.
+    /// Insert restored items.
     Load(Vec<AnswerItem>),
-    /// The attribute that items expire by from now on.
+    /// Set the TTL attribute.
     SetTtl(Option<String>),
-    /// Those of these items go that have expired by this time, in seconds.
+    /// Delete those of these items that have expired by this time, in seconds.
     Expire(i64, Vec<String>),
 }
 
@@ -165,7 +165,7 @@ impl Partition {
             PartitionCommand::Decide(id, at) => self.decide(id, *at).into(),
             PartitionCommand::Finish(id, at) => self.finish(id, *at, bug).into(),
             PartitionCommand::Seal(until_us) => {
-                // What a held item will be may have a time before this one.
+                // A prepared transaction may still commit with a time before the seal.
                 let lock = self.any_lock();
                 if let Some(lock) = lock.filter(|_| bug != Some(Bug::SealThroughALock)) {
                     return Outcome::Locked(lock).into();
@@ -210,7 +210,7 @@ impl Partition {
         }
     }
 
-    /// What a partition that takes no part any more answers.
+    /// The answer of a closed or split partition; `None` if the command is to be applied.
     fn refusal(&self, command: &PartitionCommand) -> Option<Outcome> {
         let bookkeeping = matches!(
             command,
@@ -219,11 +219,11 @@ impl Partition {
         match &self.standing {
             Standing::Open => None,
             _ if bookkeeping => None,
-            // Splitting tells once more when it was.
+            // A repeated split returns the time of the first.
             Standing::Split(..) if matches!(command, PartitionCommand::Split(..)) => {
                 Some(Outcome::Prepared(self.stamp_us))
             }
-            // Its log is as fixed as can be.
+            // Its log is final already.
             _ if matches!(command, PartitionCommand::Seal(_) | PartitionCommand::Close) => {
                 Some(match self.standing {
                     Standing::Split(..) => Outcome::Moved,
@@ -235,13 +235,13 @@ impl Partition {
         }
     }
 
-    /// The time of the next record: the proposer's, but later than any before.
+    /// The next timestamp: the proposer's time, raised to keep timestamps strictly increasing.
     fn stamp(&mut self, at_us: i64) -> i64 {
         self.stamp_us = at_us.max(self.stamp_us.saturating_add(1));
         self.stamp_us
     }
 
-    /// Does a change, and keeps it for the archive.
+    /// Applies changes and appends them to the change log.
     fn record(&mut self, at_us: i64, changes: Vec<(String, Option<AnswerItem>)>) {
         self.last += 1;
         for (place, item) in &changes {
@@ -258,12 +258,12 @@ impl Partition {
         });
     }
 
-    /// What the table asks of its items.
+    /// The table's validation rules for items.
     pub fn rules(&self) -> Option<ItemRules> {
         rules(&self.meta.key_schema, &self.meta.definitions)
     }
 
-    /// Whether an item is here by its hash value.
+    /// Whether a storage key is in this partition's hash range.
     fn holds(&self, place: &str) -> bool {
         self.meta.holds(place)
     }
@@ -281,7 +281,7 @@ impl Partition {
         }
     }
 
-    /// The partitions that this one was split into, as they begin.
+    /// The initial states of this partition's children; empty unless it was split.
     pub fn children(&self, bug: Option<Bug>) -> Vec<Self> {
         let Standing::Split(left, right, middle) = self.standing else {
             return Vec::new();
@@ -323,7 +323,7 @@ impl Partition {
 }
 
 impl Meta {
-    /// Whether a place is in this partition by its hash value.
+    /// Whether a storage key is in this partition's hash range.
     pub fn holds(&self, place: &str) -> bool {
         let hash = place
             .get(..8)
@@ -332,7 +332,7 @@ impl Meta {
     }
 }
 
-/// The attributes of an item that are its key.
+/// The key attributes of an item.
 pub fn key_attributes(key_schema: &[KeySchemaElement], item: &AnswerItem) -> AnswerItem {
     let names = key_schema.iter().map(|it| &it.attribute_name);
     let mut keys = Item::new();
@@ -344,7 +344,7 @@ pub fn key_attributes(key_schema: &[KeySchemaElement], item: &AnswerItem) -> Ans
     keys.into()
 }
 
-/// What a table of this definition asks of its items.
+/// The validation rules for items of a table with this key. `None` if the definition is invalid.
 pub fn rules(
     key_schema: &[KeySchemaElement],
     definitions: &[AttributeDefinition],

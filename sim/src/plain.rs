@@ -1,8 +1,8 @@
-//! For stores without a wire of their own: requests are read and answered here, the store tells what becomes of its items.
+//! An adapter for key-value stores that do not speak DynamoDB's protocol.
 //!
-//! Whoever implements [`Verbs`] has a [`Store`] by [`Plain::new`]: tables, items by their whole key, scans, backups and
-//! restores. Conditions, updates, transactions and times in the past are not among them; [`profile`] is a load that does
-//! without.
+//! Implement [`KeyValueStore`] and wrap it with [`StoreAdapter::new`] to get a [`Store`] with tables, reads and writes by key,
+//! scans, backups and restores. Conditions, updates, transactions and point-in-time recovery are not supported; [`profile`] is a
+//! workload without them.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -28,42 +28,42 @@ use crate::plan::{Profile, Rates};
 use crate::system::{Answered, Store};
 use crate::time;
 
-/// How long a request is on its way, and its answer, in microseconds.
+/// The one-way latency of requests and responses.
 const LATENCY_US: i64 = 2_000;
 
-/// What a store does, table by table. Each verb gives nothing where nobody knows what became of it. Names of tables and
-/// backups are those that are there: nobody asks for others.
+/// The operations of a simple store. Each returns `None` if its outcome is unknown. The adapter rejects requests for tables and
+/// backups that do not exist.
 pub trait Verbs {
-    /// A table without items.
+    /// Creates an empty table.
     fn create(&self, table: &str) -> impl Future<Output = Option<()>>;
-    /// A table goes: nobody asks for it any more.
+    /// Deletes a table.
     fn drop(&self, _table: &str) -> impl Future<Output = Option<()>> {
         std::future::ready(Some(()))
     }
-    /// The item of this key is this from now on, or none; gives what it was.
+    /// Puts an item, or deletes it (`None`). Returns the previous item.
     fn write(
         &self,
         table: &str,
         key: &str,
         item: Option<AnswerItem>,
     ) -> impl Future<Output = Option<Option<AnswerItem>>>;
-    /// The item of this key.
+    /// Returns the item with this key.
     fn read(&self, table: &str, key: &str) -> impl Future<Output = Option<Option<AnswerItem>>>;
-    /// All items.
+    /// Returns all items.
     fn scan(&self, table: &str) -> impl Future<Output = Option<Vec<AnswerItem>>>;
-    /// A backup of a table is made.
+    /// Creates a backup of a table.
     fn back_up(&self, table: &str, backup: &str) -> impl Future<Output = Option<()>>;
-    /// A new table holds what the backup holds.
+    /// Restores a backup into a new table.
     fn restore(&self, backup: &str, table: &str) -> impl Future<Output = Option<()>>;
 }
 
-/// A store by its [`Verbs`].
+/// Implements [`Store`] on top of a [`KeyValueStore`].
 #[derive(Debug)]
 pub struct Plain<V> {
     verbs: V,
-    /// The keys of the tables.
+    /// The key schema of each table.
     tables: RefCell<BTreeMap<String, Vec<KeySchemaElement>>>,
-    /// What is told of each backup, and the key of its table.
+    /// The description of each backup, and its table's key schema.
     backups: RefCell<BTreeMap<String, (BackupDetails, Vec<KeySchemaElement>)>>,
     /// How many backups were asked for.
     numbered: Cell<u32>,
@@ -80,12 +80,12 @@ impl<V: Verbs> Plain<V> {
         })
     }
 
-    /// What does the work.
+    /// The wrapped store.
     pub fn verbs(&self) -> &V {
         &self.verbs
     }
 
-    /// The answer; none where nobody knows what became of the request.
+    /// Answers a request. `None` if its outcome is unknown.
     async fn answer(&self, request: Request) -> Answered {
         match self.told(request).await {
             Ok(response) => Some(Ok(response?)),
@@ -194,15 +194,15 @@ impl<V: Verbs> Plain<V> {
         key.ok_or_else(|| refused(ErrorCode::ResourceNotFoundException))
     }
 
-    /// An item as answers tell it, and its key as a text.
+    /// Validates an item, and returns it with its serialized key.
     fn item(&self, table: &str, item: WireItem) -> Result<(String, AnswerItem), ServiceError> {
         let item = AnswerItem::from(item_from_wire(item)?);
         let key = key_attributes(&self.key_of(table)?, &item);
-        // Items are written to memory without fail.
+        // Serializing to memory cannot fail.
         Ok((serde_json::to_string(&key).unwrap_or_default(), item))
     }
 
-    /// A backup is there when it is answered, and is of the time at which it was asked for.
+    /// A backup is available once the request returns. Its creation time is the time of the request.
     async fn back_up(&self, table: &str) -> Result<Option<Response>, ServiceError> {
         let key = self.key_of(table)?;
         self.numbered.set(self.numbered.get() + 1);
@@ -245,7 +245,7 @@ impl<V: Verbs + 'static> Store for Plain<V> {
     }
 }
 
-/// What a store of [`Verbs`] can do, and nothing else: puts, deletions, reads and backups on one table, no faults.
+/// The workload for a [`KeyValueStore`]: puts, deletions, reads and backups on one table, without faults.
 pub fn profile(seed: u64) -> Profile {
     let mut profile = Profile::quick(seed);
     let mix = [

@@ -1,4 +1,4 @@
-//! A request router: finds the partition of an item by a map that it keeps, and asks again when the map was old.
+//! A request router. It finds an item's partition in a cached partition map, and refreshes the map when it is stale.
 
 mod batch;
 mod catalogue;
@@ -25,11 +25,11 @@ use crate::partition::{Meta, PartitionCommand, place_of, rules};
 use crate::runtime;
 use crate::sometimes::Sometimes;
 
-/// How long a router works on one request, in microseconds: the client has given up by then.
+/// How long a router retries one request.
 const PATIENCE_US: i64 = 6_000_000;
-/// From one try to the next, in microseconds.
+/// Delay between retries.
 const RETRY_US: i64 = 15_000;
-/// How often a held item is met before somebody asks what became of its transaction.
+/// How many times a request runs into a lock before the router resolves the lock's transaction.
 const MEETINGS: u32 = 40;
 
 /// A router.
@@ -37,23 +37,23 @@ pub struct Router {
     host: Rc<Host>,
     caller: Caller,
     maps: RefCell<BTreeMap<String, Rc<TableMap>>>,
-    /// The attempts of transactions so far.
+    /// The number of transaction attempts so far.
     attempts: std::cell::Cell<u64>,
-    /// Told apart from the router before the last crash.
+    /// Keeps transaction ids unique across restarts.
     born_us: i64,
 }
 
-/// What a request comes to.
+/// The result of a client request.
 type Answered = Result<Response, ServiceError>;
 
-/// A table as a request sees it.
+/// A table's partition map and item rules.
 struct Target {
     map: Rc<TableMap>,
     rules: ItemRules,
 }
 
 impl Router {
-    /// A router without a map.
+    /// Starts a router with an empty cache.
     pub fn start(host: &Rc<Host>) -> Rc<Self> {
         let router = Rc::new(Self {
             host: Rc::clone(host),
@@ -82,7 +82,7 @@ impl Router {
         }
     }
 
-    /// The table of this name, by the map that is kept.
+    /// Looks a table up, in the cache first.
     async fn target(&self, name: &str) -> Result<Target, ServiceError> {
         let kept = self.maps.borrow().get(name).cloned();
         let map = match kept {
@@ -99,12 +99,12 @@ impl Router {
         Ok(Target { map, rules })
     }
 
-    /// The map of this table is old.
+    /// Drops a table's stale map from the cache.
     fn forget(&self, name: &str) {
         self.maps.borrow_mut().remove(name);
     }
 
-    /// What a partition says to a command or a read, asked again while its map is old or a transaction holds an item.
+    /// Sends an RPC to a partition, and retries while the map is stale or an item is locked.
     async fn ask<T>(
         &self,
         table: &str,
@@ -151,7 +151,7 @@ impl Serve for Router {
 }
 
 impl Target {
-    /// The partition and the place of an item, or of what a key names.
+    /// The partition and storage key of an item or of a primary key.
     fn locate(&self, subject: &WireItem) -> Result<(Meta, String), ServiceError> {
         let subject = item_from_wire(subject.clone())?;
         self.locate_item(&subject)
@@ -166,7 +166,7 @@ impl Target {
         Ok((meta.clone(), place))
     }
 
-    /// The partition that a place is in.
+    /// The partition that holds a storage key.
     fn partition_of(&self, place: &str) -> Option<&Meta> {
         let hash = u32::from_str_radix(place.get(..8)?, 16).ok()?;
         let mut partitions = self.map.partitions.iter();
@@ -174,8 +174,8 @@ impl Target {
     }
 }
 
-/// Asks what became of a transaction that holds an item of this partition, and lets its items go accordingly. One that
-/// is not decided never takes effect from then on.
+/// Asks the decider about a lock's transaction, and commits or aborts it on this partition accordingly. An undecided transaction
+/// is aborted.
 pub async fn settle(caller: &Caller, meta: &Meta, lock: &Lock) -> Option<()> {
     let id = lock.transaction.clone();
     let decide = Command::Partition(PartitionCommand::Decide(id.clone(), None));
@@ -193,7 +193,7 @@ pub async fn settle(caller: &Caller, meta: &Meta, lock: &Lock) -> Option<()> {
     Some(())
 }
 
-/// Nobody knows what became of the request.
+/// The error for a request whose outcome is unknown.
 fn no_answer() -> ServiceError {
     ServiceError::new(ErrorCode::InternalServerError, "Internal server error")
 }

@@ -1,12 +1,9 @@
-//! The seam to the runtime: the only file that names madsim.
+//! The interface to madsim, which no other module uses directly.
 //!
-//! Madsim brings the executor (which of the tasks that could run does run is drawn from the seed), the virtual clock and
-//! the interception of whatever would ask the machine for time or entropy. Everything else in this crate knows no more
-//! than the functions here: when it is, waiting, tasks.
+//! Madsim provides an executor with seeded scheduling and a virtual clock, and intercepts the system's time and entropy.
 //!
-//! A fresh OS thread for each run: on a used one the seeds of the standard library's hash maps would be others. Madsim's
-//! sleeps are never shorter than a millisecond, and its wake-ups have a jitter of nanoseconds; how its time is read is the
-//! [`Pace`] of a run.
+//! Each run gets a new OS thread, because the standard library's hash seeds depend on the thread's history. Madsim's sleeps last
+//! at least a millisecond and its wake-ups have nanoseconds of jitter; [`Pace`] can scale time to hide both.
 
 use std::cell::Cell;
 use std::future::Future;
@@ -21,10 +18,10 @@ use madsim::time::TimeHandle;
 /// When every run begins, in microseconds since the Unix epoch: 2026-01-01T00:00:00Z.
 pub const EPOCH_US: i64 = 1_767_225_600_000_000;
 
-/// How virtual time is read.
+/// How simulated time maps to madsim's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Pace {
-    /// As madsim tells it: what waits by madsim's own functions waits as long as it says, a millisecond at least.
+    /// One to one, for stores that use madsim's own timers. A sleep lasts at least a millisecond.
     #[default]
     Real,
     /// One microsecond is one of madsim's milliseconds: every instant is exact.
@@ -61,7 +58,7 @@ where
     })
 }
 
-/// The true time: what no node of the specimen knows. Microseconds since the Unix epoch.
+/// The true time in microseconds since the Unix epoch. Nodes see only their own skewed clocks.
 pub fn now_us() -> i64 {
     EPOCH_US.saturating_add(elapsed_us())
 }
@@ -76,7 +73,7 @@ pub fn elapsed_us() -> i64 {
     i64::try_from(us).unwrap_or(i64::MAX)
 }
 
-/// Waits for so many microseconds of true time.
+/// Sleeps for `us` microseconds of true time.
 pub fn sleep_us(us: i64) -> Sleep {
     Sleep::until(now_us().saturating_add(us.max(0)))
 }
@@ -85,7 +82,7 @@ pub fn sleep_us(us: i64) -> Sleep {
 #[derive(Debug)]
 pub struct Sleep {
     until_us: i64,
-    /// Madsim enters a timer at each poll: it is polled once.
+    /// Madsim registers a timer at each poll, so its timer is polled only once.
     armed: bool,
 }
 
@@ -121,7 +118,7 @@ impl Future for Sleep {
     }
 }
 
-/// What the future gives, or nothing when it takes longer than so many microseconds.
+/// The future's output, or `None` if it takes longer than `us` microseconds.
 pub async fn within_us<T>(us: i64, future: impl Future<Output = T>) -> Option<T> {
     let mut future = std::pin::pin!(future);
     let mut sleep = sleep_us(us);
@@ -134,12 +131,12 @@ pub async fn within_us<T>(us: i64, future: impl Future<Output = T>) -> Option<T>
     .await
 }
 
-/// A task that runs beside the others.
+/// The handle of a spawned task.
 #[derive(Debug)]
 pub struct Task(JoinHandle<()>);
 
 impl Task {
-    /// Ends the task where it stands.
+    /// Cancels the task.
     pub fn abort(&self) {
         self.0.abort();
     }

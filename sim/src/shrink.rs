@@ -1,12 +1,11 @@
-//! A failing plan made small: fewer steps, fewer faults, shorter gaps, and the same finding.
+//! Shrinks a failing plan to fewer steps, fewer faults and shorter gaps with the same finding.
 //!
-//! Delta debugging. A smaller plan is kept when a run of it still has the finding: a violation of the same rule and grade,
-//! or something of the same kind that does not come to its end. In turn: whatever comes after the finding is cut off;
-//! lanes, tables and faults are left out as wholes; then steps and faults in ever smaller parts, until nothing more can be
-//! left out; then the times in which nothing happens are shortened, and the machines are made simpler.
+//! This is delta debugging. A smaller plan is kept if its run has the same finding: a violation of the same rule and grade, or a
+//! liveness failure of the same kind. The passes truncate the plan, remove whole clients and tables, remove ever smaller chunks
+//! of steps and faults, shorten idle gaps, and simplify the cluster.
 //!
-//! What is left out changes the instants of everything after it, and a finding may hang on luck. So a plan is also tried
-//! with a few other seeds of the machines (latencies, elections; the steps are listed and stay as they are).
+//! A removal shifts the timing of everything after it, and a finding may depend on timing. So each candidate is also tried with a
+//! few other seeds, which change latencies and elections but not the listed steps.
 //!
 //! Deterministic: the same plan, finding and bound give the same result.
 
@@ -23,7 +22,7 @@ use crate::system::System;
 /// How large a plan is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Size {
-    /// Steps of clients, and deeds.
+    /// Client calls and admin operations.
     pub steps: usize,
     /// Faults.
     pub faults: usize,
@@ -32,7 +31,7 @@ pub struct Size {
 }
 
 impl Size {
-    /// The size of a plan; of one whose steps are drawn nothing is known of these.
+    /// The size of a plan. Steps count only if they are listed, not if they are generated from the seed.
     pub fn of(plan: &Plan) -> Self {
         let steps = match &plan.steps {
             Steps::Drawn => 0,
@@ -46,30 +45,30 @@ impl Size {
     }
 }
 
-/// What shrinking came to.
+/// The result of shrinking.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
     /// The smallest plan that was found.
     pub plan: Plan,
-    /// How large it was before.
+    /// The original size.
     pub before: Size,
-    /// How large it is.
+    /// The final size.
     pub after: Size,
     /// How many runs it took.
     pub runs: u32,
-    /// Whether it ended because nothing more could be left out, and not because of a bound.
+    /// True if nothing more could be removed; false if the budget ended the search.
     pub finished: bool,
 }
 
-/// What may be spent.
+/// Limits the effort of shrinking.
 pub struct Bound<'a> {
-    /// The most runs.
+    /// The maximum number of runs.
     pub runs_max: u32,
-    /// Asked before each run, with the number of runs so far and the size that has been reached: false ends it.
+    /// Called before each run with the number of runs so far and the current size. Returning false stops the search.
     pub go_on: &'a mut dyn FnMut(u32, Size) -> bool,
 }
 
-/// Makes a plan small whose run has this finding.
+/// Shrinks a plan whose run has this finding.
 ///
 /// # Errors
 /// A run of the plan with its steps listed does not have the finding.
@@ -86,10 +85,10 @@ pub fn shrink(
         .ok_or_else(|| format!("with its steps listed the run has no {finding} any more"))
 }
 
-/// A plan whose steps are listed, and whose run is the same.
+/// An equivalent plan that lists its steps explicitly.
 ///
 /// # Errors
-/// The simulation panicked: nobody knows the steps.
+/// The simulation panicked, so the steps are unknown.
 pub fn listed(system: &dyn System, plan: &Plan) -> Result<Plan, String> {
     let watch = Watch {
         list_steps: true,
@@ -100,7 +99,7 @@ pub fn listed(system: &dyn System, plan: &Plan) -> Result<Plan, String> {
     Ok(plan.clone().with_steps(steps))
 }
 
-/// The same by whatever tells whether a plan has the finding.
+/// Shrinks with any predicate for the finding. `None` if the original plan does not satisfy it.
 fn shrink_by(plan: Plan, has: &mut dyn FnMut(&Plan) -> bool, bound: Bound<'_>) -> Option<Shrunk> {
     let before = Size::of(&plan);
     let mut search = Search {
@@ -139,24 +138,24 @@ fn shrink_by(plan: Plan, has: &mut dyn FnMut(&Plan) -> bool, bound: Bound<'_>) -
     })
 }
 
-/// How many other seeds of the machines a plan is tried with.
+/// How many additional seeds each candidate is tried with.
 const SEEDS: u64 = 2;
 
-/// The smallest plan so far, and the way to try others.
+/// The state of the search, with the smallest failing plan so far.
 struct Search<'a> {
     plan: Plan,
     has: &'a mut dyn FnMut(&Plan) -> bool,
     runs_max: u32,
     go_on: &'a mut dyn FnMut(u32, Size) -> bool,
     runs: u32,
-    /// A bound was reached.
+    /// Whether the budget is used up.
     over: bool,
     /// How many other seeds a plan is tried with.
     seeds: u64,
 }
 
 impl Search<'_> {
-    /// Takes the plan when its run still has the finding, by one of a few seeds.
+    /// Adopts the plan and returns true if it reproduces the finding with one of a few seeds.
     fn holds(&mut self, plan: Plan) -> bool {
         let seed = plan.seed;
         for other in 0..=self.seeds {
@@ -181,7 +180,7 @@ impl Search<'_> {
         false
     }
 
-    /// The steps so far.
+    /// The steps of the current plan.
     fn listed(&self) -> Listed {
         match &self.plan.steps {
             Steps::Listed(listed) => listed.clone(),

@@ -1,4 +1,4 @@
-//! The store of this crate as a system that can be simulated.
+//! The built-in distributed store (the specimen), as an implementation of [`System`].
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ use crate::world::World;
 /// How long a client waits for an answer, in microseconds.
 pub const PATIENCE_US: i64 = 8_000_000;
 
-/// The store of this crate.
+/// The built-in distributed store.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Specimen;
 
@@ -57,14 +57,14 @@ impl System for Specimen {
     }
 }
 
-/// A cluster that runs, and the clients that it has.
+/// A running cluster and its clients.
 struct Cluster {
     world: Rc<World>,
     pump: Task,
     clients: RefCell<BTreeMap<u32, Client>>,
 }
 
-/// A client's place in the network. It never crashes.
+/// A client's network endpoint. It never crashes.
 struct Client {
     host: Rc<Host>,
     task: Task,
@@ -72,7 +72,7 @@ struct Client {
 }
 
 impl Cluster {
-    /// A client, and the router that it asks this time.
+    /// Returns a client, created on first use, and a random router for its next request.
     fn client(&self, number: u32) -> (Rc<Host>, Option<u32>) {
         let mut clients = self.clients.borrow_mut();
         let client = clients.entry(number).or_insert_with(|| {

@@ -4,8 +4,8 @@
 //! messages, proposals, alarms ─> Raft ─> disk ─ sync ─> messages out ─> commands applied ─> proposers told
 //! ```
 //!
-//! One round after the other: what comes in during a sync waits for the next round, so one sync serves many groups. A
-//! group without work keeps still: no alarms, no heartbeats, so that weeks of quiet cost nothing.
+//! The node works in rounds. Input that arrives during a sync waits for the next round, so one sync serves many groups. An idle
+//! group sleeps, without timers or heartbeats, so simulating idle weeks costs nothing.
 
 mod alarms;
 mod ask;
@@ -37,21 +37,21 @@ use crate::partition::Partition;
 use crate::runtime;
 use crate::sometimes::Sometimes;
 
-/// From one heartbeat to the next, in microseconds.
+/// Heartbeat interval.
 const HEARTBEAT_US: i64 = 150_000;
-/// How long a follower waits for a leader, in microseconds: least and most.
+/// Minimum and maximum election timeout.
 const ELECTION_US: (i64, i64) = (500_000, 1_000_000);
 /// How long a group stays awake after its last work, in microseconds.
 const AWAKE_US: i64 = 3_000_000;
-/// A planted bug: how much of a file's length outlives its contents, in bytes.
+/// Planted bug: how many zero bytes a crash leaves at the end of a file.
 const LOST_BYTES: usize = 4_096;
 
-/// What is for the log of a group, and whom to tell what came of it.
+/// A payload for a group's log, and the channel for the answer.
 type Proposal = (GroupId, Logged, oneshot::Sender<Answer>);
 
 /// A storage node.
 pub struct Storage {
-    /// The node's life.
+    /// The node's process.
     pub host: Rc<Host>,
     disk: Rc<Disk>,
     replicas: RefCell<BTreeMap<GroupId, Replica>>,
@@ -59,21 +59,21 @@ pub struct Storage {
     proposals: RefCell<Vec<Proposal>>,
     fresh: RefCell<Vec<(GroupId, Machine, oneshot::Sender<Answer>)>>,
     waker: RefCell<Option<Waker>>,
-    /// The groups that the next round looks at: all others have nothing to do.
+    /// The groups that have work for the next round.
     touched: RefCell<BTreeSet<GroupId>>,
     alarms: RefCell<Alarms>,
-    /// Groups whose log this node is putting into the archive.
+    /// The groups whose log this node is archiving.
     archiving: RefCell<BTreeSet<GroupId>>,
-    /// The term in which this node last began to put a log away.
+    /// The term in which this node last archived each group's log.
     archiving_terms: RefCell<BTreeMap<GroupId, u64>>,
     /// Partitions in which this node waits for an expiry.
     expiring: RefCell<BTreeSet<GroupId>>,
-    /// What this node is doing for the control plane.
+    /// The control plane's jobs that are running on this node.
     pub(crate) jobs: RefCell<BTreeSet<Work>>,
 }
 
 impl Storage {
-    /// A node with what its disk remembers.
+    /// Starts a node and recovers its replicas from disk.
     pub fn start(host: &Rc<Host>, disk: &Rc<Disk>) -> Rc<Self> {
         let storage = Rc::new(Self {
             host: Rc::clone(host),
@@ -112,9 +112,9 @@ impl Storage {
                     .saw_if(recovered.torn, Sometimes::TornLog);
                 let torn = recovered.torn;
                 let mut replica = Replica::recovered(group, host.id, recovered);
-                // A torn end must not stay in front of what comes next.
+                // Rewrite the file, so that new records do not follow a torn one.
                 replica.rewrite = torn || torn_too;
-                // It sleeps until somebody wants something of it.
+                // It sleeps until it gets a request.
                 storage.enter(replica, None);
             }
         }
@@ -123,7 +123,7 @@ impl Storage {
         storage
     }
 
-    /// Makes the control plane's replica where the node has none.
+    /// Creates the control plane's replica unless it was recovered from disk.
     pub fn found_control(&self, voters: &[NodeId], machine: Machine) {
         if !self.replicas.borrow().contains_key(&CONTROL) {
             self.enter(
@@ -133,7 +133,7 @@ impl Storage {
         }
     }
 
-    /// Takes a replica in: asleep, awake, or eager to lead.
+    /// Adds a replica: asleep (`None`), awake (`Some(false)`), or starting an election at once (`Some(true)`).
     fn enter(&self, mut replica: Replica, eager: Option<bool>) {
         let now_us = runtime::now_us();
         replica.awake_until_us = match eager {
@@ -152,25 +152,25 @@ impl Storage {
         self.replicas.borrow_mut().insert(replica.group, replica);
     }
 
-    /// The next round looks at this group.
+    /// Schedules a group for the next round.
     fn touch(&self, group: GroupId) {
         self.touched.borrow_mut().insert(group);
         self.wake();
     }
 
-    /// Sets the alarm of a replica as it wants it; one that sleeps has none.
+    /// Updates a replica's timer. A sleeping replica has none.
     fn arm(&self, replica: &Replica) {
         let awake = replica.alarm_us <= replica.awake_until_us;
         let at_us = awake.then_some(replica.alarm_us);
         self.alarms.borrow_mut().set(replica.group, at_us);
     }
 
-    /// Looks at a replica.
+    /// Calls `inspect` on a group's replica, if this node has one.
     pub fn look<T>(&self, group: GroupId, look: impl FnOnce(&Replica) -> T) -> Option<T> {
         self.replicas.borrow().get(&group).map(look)
     }
 
-    /// Looks at the state of a partition.
+    /// Calls `inspect` on a partition's state, if this node has a replica.
     pub fn partition<T>(&self, group: GroupId, look: impl FnOnce(&Partition) -> T) -> Option<T> {
         let replicas = self.replicas.borrow();
         match &replicas.get(&group)?.machine {
@@ -195,12 +195,12 @@ impl Storage {
         led.map(|replica| replica.group).collect()
     }
 
-    /// Whether nobody on this node was putting this log away yet.
+    /// Marks a log as being archived. Returns false if it already was.
     pub(crate) fn begin_archiving(&self, group: GroupId) -> bool {
         self.archiving.borrow_mut().insert(group)
     }
 
-    /// Whether this node puts a log away that another leader wrote first, for the first time since it leads.
+    /// Whether this is the node's first upload of a log since it took over from an earlier leader.
     pub(crate) fn takes_over_log(&self, group: GroupId) -> bool {
         let term = self.look(group, |replica| replica.raft.current_term().get());
         let term = term.unwrap_or(0);
@@ -208,10 +208,10 @@ impl Storage {
         before != Some(term) && term > 1
     }
 
-    /// Nobody on this node is putting this log away any more.
+    /// Marks a log as no longer being archived.
     pub(crate) fn end_archiving(&self, group: GroupId) {
         self.archiving.borrow_mut().remove(&group);
-        // Others may have come in the meantime.
+        // More records may have arrived in the meantime.
         self.touch(group);
     }
 
@@ -226,7 +226,7 @@ impl Storage {
         self.host.world.election_draws.between(least, most)
     }
 
-    /// When this node proposes now, by its clock.
+    /// The timestamp for a new proposal.
     pub fn stamp_us(&self) -> i64 {
         if self.host.world.hybrid() {
             self.host.clock.hybrid_us()
@@ -244,8 +244,8 @@ impl Storage {
         self.submit(group, Some(Rc::new(entry))).await
     }
 
-    /// Waits until everything that was in the log of a group when this was asked has been applied, with an entry of this
-    /// leader's own that went out later: so it still led after it was asked.
+    /// A read barrier: waits until an entry sent after this call is applied. That proves that this node was still the leader, and
+    /// that all earlier entries are applied.
     pub async fn barrier(&self, group: GroupId) -> Answer {
         self.submit(group, None).await
     }
@@ -265,7 +265,7 @@ impl Storage {
         receiver.await.unwrap_or(Answer::Lost)
     }
 
-    /// Somebody wants something of a group: it stays awake for a while.
+    /// Keeps a group awake for a while, because it got a request.
     fn rouse(&self, group: GroupId) {
         let now_us = runtime::now_us();
         let election_us = self.election_us();
@@ -279,7 +279,7 @@ impl Storage {
         self.wake();
     }
 
-    /// Makes a replica of a new group, and waits until it is on disk.
+    /// Creates a replica of a new group, and waits until it is on disk.
     pub async fn make_group(&self, group: GroupId, machine: Machine) -> Answer {
         let (sender, receiver) = oneshot::channel();
         self.fresh.borrow_mut().push((group, machine, sender));
@@ -287,7 +287,7 @@ impl Storage {
         receiver.await.unwrap_or(Answer::Lost)
     }
 
-    /// Lets a replica go, with its file.
+    /// Removes a replica and its file.
     fn drop_group(&self, group: GroupId) {
         self.replicas.borrow_mut().remove(&group);
         self.alarms.borrow_mut().set(group, None);
@@ -307,7 +307,7 @@ impl Storage {
         }
     }
 
-    /// Partitions that were split have children, also where a crash came between.
+    /// Creates the children of split partitions, in case a crash came before they were written.
     fn make_children(&self) {
         let groups: Vec<GroupId> = self.replicas.borrow().keys().copied().collect();
         for group in groups {

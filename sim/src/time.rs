@@ -6,12 +6,12 @@ use crate::runtime;
 
 pub use crate::runtime::EPOCH_US;
 
-/// The true time: what no node can know. Microseconds since the Unix epoch.
+/// The true time, without clock skew, in microseconds since the Unix epoch.
 pub fn now_us() -> i64 {
     runtime::now_us()
 }
 
-/// Waits for so many microseconds of true time.
+/// Sleeps for `us` microseconds of true time.
 pub async fn sleep_us(us: i64) {
     runtime::sleep_us(us).await;
 }

@@ -1,4 +1,4 @@
-//! The world of a run: machines, network, object store, log.
+//! The simulated environment of a run: machines, network, object store and event log.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -28,24 +28,24 @@ const FIRST_ROUTER: NodeId = 100;
 /// The first client's number.
 const FIRST_CLIENT: NodeId = 200;
 
-/// The world of a run.
+/// The simulated environment of a run.
 #[derive(Debug)]
 pub struct World {
-    /// What the run is to do.
+    /// The run's plan.
     pub plan: Rc<Plan>,
-    /// What it does.
+    /// The event log.
     pub log: Rc<EventLog>,
-    /// What its clients see.
+    /// Records the history that clients observe.
     pub recorder: Rc<Recorder>,
-    /// The rare situations that it meets.
+    /// Coverage counts of rare situations.
     pub sometimes: Seen,
     /// The object store.
     pub objects: ObjectStore,
     /// The network.
     pub bus: Bus,
-    /// For the disks.
+    /// Random numbers for the disks.
     pub disk_draws: Draws,
-    /// For election time-outs.
+    /// Random numbers for election timeouts.
     pub election_draws: Draws,
     machines: RefCell<BTreeMap<NodeId, Machinery>>,
     leaders: RefCell<BTreeMap<GroupId, (u64, NodeId)>>,
@@ -54,7 +54,7 @@ pub struct World {
     lives: Cell<u64>,
 }
 
-/// A machine: what outlives the crash of its node.
+/// A machine. Its clock and disk survive a crash of its process.
 #[derive(Debug)]
 struct Machinery {
     clock: Rc<Clock>,
@@ -82,7 +82,7 @@ impl World {
             let skew_us = profile.skew_us;
             let drift_ppm = clocks.between(-profile.drift_ppm, profile.drift_ppm);
             let offset_us = clocks.between(-skew_us, skew_us);
-            // Few clocks are as bad as they may be, and those matter.
+            // Favour the maximum skew: it exposes bugs, and a uniform choice would rarely reach it.
             let offset_us = if clocks.chance(300) {
                 offset_us.signum() * skew_us
             } else {
@@ -115,7 +115,7 @@ impl World {
         })
     }
 
-    /// Whether cuts are made by hybrid time.
+    /// Whether timestamps come from hybrid logical clocks.
     pub fn hybrid(&self) -> bool {
         self.plan.profile.hybrid
     }
@@ -143,7 +143,7 @@ impl World {
         }
     }
 
-    /// Starts a node, unless it lives.
+    /// Starts a node unless it is running.
     pub fn start(self: &Rc<Self>, id: NodeId) {
         let (clock, disk) = {
             let machines = self.machines.borrow();
@@ -180,7 +180,7 @@ impl World {
         Machine::Control(Box::new(control))
     }
 
-    /// A node loses its power.
+    /// Simulates a node's power loss.
     pub fn crash(&self, id: NodeId) {
         let life = {
             let mut machines = self.machines.borrow_mut();
@@ -202,7 +202,7 @@ impl World {
         }
     }
 
-    /// Whether a node lives.
+    /// Whether a node is running.
     pub fn lives(&self, id: NodeId) -> bool {
         let machines = self.machines.borrow();
         machines
@@ -210,7 +210,7 @@ impl World {
             .is_some_and(|machine| machine.life.is_some())
     }
 
-    /// A client: it never crashes.
+    /// Adds a client. Clients never crash.
     pub fn client(self: &Rc<Self>, number: u32) -> Rc<Host> {
         let id = FIRST_CLIENT + number;
         let clock = Rc::new(Clock::new(0, 0, 0));
@@ -224,7 +224,7 @@ impl World {
         host
     }
 
-    /// A client has done.
+    /// Removes a client that has finished.
     pub fn forget_client(&self, host: &Host) {
         self.machines.borrow_mut().remove(&host.id);
     }
@@ -253,7 +253,7 @@ impl World {
             .trace(name(from), what, format_args!("{word} to {}", name(to)));
     }
 
-    /// A message has arrived.
+    /// Delivers a message, or drops it if the recipient is down.
     pub fn deliver(&self, envelope: Envelope) {
         let host = {
             let machines = self.machines.borrow();
@@ -271,7 +271,7 @@ impl World {
         host.receive(envelope);
     }
 
-    /// A node leads a group.
+    /// Records that a node leads a group.
     pub fn leads(&self, node: NodeId, replica: &Replica) {
         let term = replica.raft.current_term().get();
         let mut leaders = self.leaders.borrow_mut();
@@ -290,7 +290,7 @@ impl World {
         }
     }
 
-    /// Who was elected last to lead a group.
+    /// The most recently elected leader of a group.
     pub fn leader_of(&self, group: GroupId) -> Option<NodeId> {
         self.leaders.borrow().get(&group).map(|(_, node)| *node)
     }
@@ -300,12 +300,12 @@ impl World {
         self.led.get()
     }
 
-    /// A group is no more.
+    /// Removes a deleted group.
     pub fn forget_group(&self, group: GroupId) {
         self.leaders.borrow_mut().remove(&group);
     }
 
-    /// The groups that had a leader and are there.
+    /// The existing groups that have had a leader.
     pub fn groups(&self) -> Vec<GroupId> {
         self.leaders.borrow().keys().copied().collect()
     }
@@ -318,7 +318,7 @@ impl World {
         counts
     }
 
-    /// Ends everything: what refers to each other lets go.
+    /// Stops all nodes, which breaks their reference cycles.
     pub fn end(&self) {
         let machines = self.machines.take();
         for (_, machine) in machines {

@@ -1,4 +1,4 @@
-//! The files of an export: data files of lines, and the list of them, which comes last.
+//! The files of an export: data files in JSON Lines, and a manifest that is written last.
 
 use std::sync::Arc;
 
@@ -15,10 +15,10 @@ pub struct Manifest {
     pub files: Vec<DataFile>,
 }
 
-/// A data file as it is listed.
+/// A manifest entry.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct DataFile {
-    /// The object.
+    /// The object name.
     pub name: String,
     /// How many lines it has.
     pub item_count: usize,
@@ -26,26 +26,26 @@ pub struct DataFile {
     pub checksum: u32,
 }
 
-/// A line: an item of a full export, or what became of one in an incremental one (EXPORT-INCR-012..014).
+/// One line of a data file: an item in a full export, a change in an incremental one (EXPORT-INCR-012..014).
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 pub struct Change {
     /// The item of a full export.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub item: Option<AnswerItem>,
-    /// The key of what changed.
+    /// The key of the changed item.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys: Option<AnswerItem>,
-    /// What was there just before the first time.
+    /// The item just before the export period starts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub old_image: Option<AnswerItem>,
-    /// What was there just before the second time.
+    /// The item just before the export period ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub new_image: Option<AnswerItem>,
 }
 
 impl Change {
-    /// The record that the line stands for; none where it is neither.
+    /// Converts the line. `None` if it has neither an item nor keys.
     pub fn record(self) -> Option<ExportRecord> {
         let Some(keys) = self.keys else {
             return self.item.map(|item| ExportRecord::Item(item.0));
@@ -64,12 +64,12 @@ fn folder(table: u64, arn: &str) -> String {
     format!("export/{table:06}/{name}")
 }
 
-/// The object of an export's data file.
+/// The object name of an export's data file.
 pub fn data_file(table: u64, arn: &str, group: GroupId) -> String {
     format!("{}/data/{group:06}", folder(table, arn))
 }
 
-/// The object of an export's list of files.
+/// The object name of an export's manifest.
 pub fn manifest(table: u64, arn: &str) -> String {
     format!("{}/manifest-files", folder(table, arn))
 }

@@ -1,4 +1,4 @@
-//! Putting the log of a partition away: what its leader does from time to time, and when it is asked.
+//! Uploads a partition's log to the archive. The leader does this in the background and on request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -13,16 +13,16 @@ use crate::partition::{Partition, PartitionCommand, Record, Standing};
 use crate::runtime;
 use crate::storage::{Replica, Storage};
 
-/// How long a record waits for others, in microseconds.
+/// How long records are collected before an upload.
 const GATHER_US: i64 = 300_000;
-/// From one try to the next, in microseconds.
+/// Delay between retries.
 const RETRY_US: i64 = 100_000;
-/// A planted bug: how often a leader looks whether it is replaced before it puts a snapshot away.
+/// Planted bug: how many times a leader polls for being deposed before it uploads its snapshot.
 const DEPOSED_LOOKS: u32 = 60;
-/// A planted bug: how many records of its successor it lets pass.
+/// Planted bug: how many of its successor's records the deposed leader waits for.
 const DEPOSED_RECORDS: u64 = 4;
 
-/// What there is to put away.
+/// The data of one upload.
 struct Load {
     records: Vec<Record>,
     snapshot: Option<Snapshot>,
@@ -30,7 +30,7 @@ struct Load {
 }
 
 impl Storage {
-    /// Begins to put away what has gathered in those of these partitions that this node leads.
+    /// Starts an upload task for each of these partitions that this node leads and that has unarchived records.
     pub(crate) fn archive_soon(self: &Rc<Self>, of: &BTreeSet<GroupId>) {
         for group in self.led_with_records(of) {
             if !self.begin_archiving(group) {
@@ -47,17 +47,17 @@ impl Storage {
         }
     }
 
-    /// Sees to it that the records up to this one are in the archive.
+    /// Returns once the records up to `through` are archived.
     pub(crate) async fn archive_through(&self, group: GroupId, through: u64) -> Answer {
         loop {
-            // The log of one that was split gets no more records: any replica that knows of the split knows them all.
+            // A split partition gets no more records, so any replica that has applied the split has them all.
             let done = self.partition(group, |it| {
                 matches!(it.standing, Standing::Split(..)) && it.archived >= it.last
             });
             if done == Some(true) {
                 return Answer::Done;
             }
-            // Only who leads, and has applied all that was there, knows what the log holds.
+            // Only a leader that has applied all earlier entries knows the whole log.
             let led = self.barrier(group).await;
             if !matches!(led, Answer::Applied(_)) {
                 return if matches!(led, Answer::Lost) {
@@ -78,7 +78,7 @@ impl Storage {
         }
     }
 
-    /// Puts away what there is; whether anything is left to do. None: this node does not lead the partition.
+    /// Uploads the pending records and returns whether to retry. `None` if this node does not lead the partition.
     async fn archive(&self, group: GroupId) -> Option<bool> {
         if !self.look(group, |replica| replica.leads())? {
             return None;
@@ -112,7 +112,7 @@ impl Storage {
             doubled = twice(records);
             records = &doubled;
         }
-        // Records are written to memory without fail.
+        // Serializing to memory cannot fail.
         let bytes = serde_json::to_vec(records).unwrap_or_default();
         let last = if world.plan.has(Bug::SegmentReplaced) {
             0
@@ -159,8 +159,8 @@ impl Storage {
         matches!(answer, Answer::Applied(_)).then_some(false)
     }
 
-    /// A planted bug's: waits for another leader, and for some of its records; the last of them, or the one that was known
-    /// where no other leader came.
+    /// Planted bug: waits until a new leader has written some records, and returns the last one's number. Returns `known` if no
+    /// new leader appears.
     async fn last_of_the_next_leader(&self, group: GroupId, known: u64) -> u64 {
         for _ in 0..DEPOSED_LOOKS {
             let last = self.partition(group, |it| it.last);
@@ -174,7 +174,7 @@ impl Storage {
     }
 }
 
-/// A planted bug's: the records, and once more under the numbers that follow.
+/// Planted bug: the records, followed by a renumbered copy.
 fn twice(records: &[Record]) -> Vec<Record> {
     let last = records.last().map_or(0, |record| record.number);
     let again = records.iter().zip(last + 1..);
@@ -201,7 +201,7 @@ fn load(partition: &Partition, snapshot_every: u64, split_after: u64, changes: b
     }
 }
 
-/// The items that changed after a record; all after none.
+/// The items that changed after record number `after`; all items if it is 0.
 fn items(partition: &Partition, after: u64) -> BTreeMap<String, AnswerItem> {
     let slots = partition.items.iter();
     slots

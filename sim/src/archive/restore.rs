@@ -1,4 +1,4 @@
-//! Reading the items of a time back: the last snapshot before it, and the log from there up to it.
+//! Rebuilds a partition at a point in time: loads the latest earlier snapshot and replays the log from there.
 
 use std::collections::BTreeMap;
 
@@ -12,15 +12,15 @@ use crate::partition::{Meta, Record};
 use crate::sometimes::Sometimes;
 use crate::world::World;
 
-/// Items by place.
+/// Items by storage key.
 type Items = BTreeMap<String, AnswerItem>;
 
-/// Where a log is cut.
+/// The point in time up to which the log is replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cut {
-    /// What has a later time is out.
+    /// Later records are excluded.
     pub at_us: i64,
-    /// A planted bug: what was deleted is kept.
+    /// Planted bug: deletions are ignored.
     pub keeps_deleted: bool,
 }
 
@@ -33,7 +33,7 @@ impl From<i64> for Cut {
     }
 }
 
-/// Why the items of a time cannot be read now.
+/// Why the archive cannot be read yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Missing {
     /// A call of the object store failed.
@@ -51,7 +51,7 @@ impl From<ObjectError> for Missing {
 /// The items of a partition as of a time, from its log up to the record `through`, which is in the archive.
 ///
 /// # Errors
-/// Not all of it can be read now.
+/// The object store failed, or the archive is still incomplete.
 pub async fn items_at(
     world: &World,
     source: &Source,
@@ -59,7 +59,7 @@ pub async fn items_at(
     through: u64,
 ) -> Result<Items, Missing> {
     let (mut items, mut last) = (Items::new(), 0);
-    // What a partition began with is what its parent ended with.
+    // A partition starts with its parent's final items.
     for ancestor in &source.ancestors {
         let reading = Reading {
             world,
@@ -84,7 +84,7 @@ pub async fn items_at(
     Ok(reading.whole(items, last).await?.0)
 }
 
-/// Whether there were records close to a cut, on either side.
+/// Whether there were records just before and just after the restore point.
 #[derive(Default)]
 struct Edges {
     inside: bool,
@@ -101,7 +101,7 @@ impl Edges {
     }
 }
 
-/// One partition being read.
+/// Reads one partition's archive.
 struct Reading<'a> {
     world: &'a World,
     meta: &'a Meta,
@@ -110,7 +110,7 @@ struct Reading<'a> {
 }
 
 impl Reading<'_> {
-    /// The items, and the last record; given those that the partition began with.
+    /// Takes the partition's initial items and record number, and returns both as of the restore point.
     async fn whole(&self, mut items: Items, mut last: u64) -> Result<(Items, u64), Missing> {
         let meta = self.meta;
         let (low, high) = (format!("{:08x}", meta.low), format!("{:08x}g", meta.high));
@@ -131,14 +131,14 @@ impl Reading<'_> {
             names.pop();
         }
         for name in names {
-            // What the snapshot holds need not be read.
+            // Skip segments that the snapshot covers.
             if snapshotted && last_of(&name).is_some_and(|end| end <= after) {
                 continue;
             }
             let Some(bytes) = self.world.objects.get(&name).await? else {
                 continue;
             };
-            // An upload that was torn and not answered: its records were sent again under another name.
+            // A truncated, unacknowledged upload. Its records were uploaded again under another name.
             let Ok(records) = serde_json::from_slice::<Vec<Record>>(&bytes) else {
                 continue;
             };
@@ -187,7 +187,7 @@ impl Reading<'_> {
         }
     }
 
-    /// The last snapshot in which nothing is later than the time.
+    /// The latest snapshot that has no change after the restore point.
     async fn snapshot(&self) -> Result<Option<Snapshot>, Missing> {
         let names = self.world.objects.list(&snapshots(self.meta.group)).await?;
         let newest = self.world.plan.has(Bug::NewestSnapshotTaken);

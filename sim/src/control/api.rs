@@ -22,16 +22,16 @@ use super::{Backup, Control, Origin, Stage, Table};
 use crate::bugs::Bug;
 use crate::partition::rules;
 
-/// The days of a window for which nothing else is said (PITR-CONFIG).
+/// The default recovery period (PITR-CONFIG).
 const RECOVERY_DAYS: i32 = 35;
-/// A planted bug: how far ahead the clock is that no time service keeps in bounds, in microseconds.
+/// Planted bug: how far ahead an unsynchronised clock is.
 const FAST_US: i64 = 20_000_000;
 
 impl Control {
-    /// Does what a client asks.
+    /// Executes a client request.
     ///
     /// # Errors
-    /// What the service refuses it with.
+    /// The error for the client.
     pub(super) fn change(
         &mut self,
         operation: &str,
@@ -309,7 +309,7 @@ impl Control {
 }
 
 impl Backup {
-    /// The backup as it is told.
+    /// The backup's description in responses.
     pub(super) fn details(&self, arn: &str) -> BackupDetails {
         BackupDetails {
             backup_arn: arn.to_owned(),
@@ -327,7 +327,7 @@ impl Backup {
     }
 }
 
-/// No two commands have one time, so no two backups have one ARN.
+/// Command timestamps are unique, so these ARNs are too.
 fn backup_arn(table: &str, at_us: i64) -> String {
     format!("arn:aws:dynamodb:us-east-1:000000000000:table/{table}/backup/{at_us:017}-00000000")
 }

@@ -1,4 +1,4 @@
-//! Requests that change nothing.
+//! Read-only requests to the catalogue.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::backup::{
@@ -17,10 +17,10 @@ use super::{Control, Origin, Stage, Table};
 const DAY_US: i64 = 86_400_000_000;
 
 impl Control {
-    /// Answers a request that changes nothing.
+    /// Answers a read-only request.
     ///
     /// # Errors
-    /// What the service refuses it with.
+    /// The error for the client.
     pub(super) fn describe(&self, request: &Request) -> Result<Response, ServiceError> {
         match request {
             Request::DescribeTable(input) => {
@@ -87,7 +87,7 @@ impl Control {
 }
 
 impl Table {
-    /// The table as it is told.
+    /// The table's description in responses.
     pub(super) fn description(&self) -> TableDescription {
         let status = match self.stage {
             Stage::Creating | Stage::Loading => "CREATING",
@@ -117,7 +117,7 @@ impl Table {
         }
     }
 
-    /// The window that the table can be restored in, now that the control plane's time is this.
+    /// The earliest and latest restorable time at `now_us`.
     pub(super) fn window_us(&self, now_us: i64) -> Option<(i64, i64)> {
         let since_us = self.recovery_since_us?;
         let oldest_us = now_us.saturating_sub(i64::from(self.recovery_days) * DAY_US);

@@ -1,4 +1,4 @@
-//! Exports: a marker is put down at the request; the files are written afterwards.
+//! Export requests. A request only records the export; a job writes the files later.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::export::{
@@ -14,25 +14,25 @@ use super::api::no_table;
 /// An export.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Export {
-    /// The table that it is of.
+    /// The source table.
     pub table: u64,
-    /// What it holds.
+    /// The time or period that it covers.
     pub span: Span,
     /// Whether its files have been written.
     pub completed: bool,
 }
 
-/// What an export holds.
+/// The time or period that an export covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Span {
     /// The items as of a time.
     Full(i64),
-    /// The changes from the first time on until just before the second (EXPORT-INCR-003).
+    /// The changes in a period, start included and end excluded (EXPORT-INCR-003).
     Changes(i64, i64),
 }
 
 impl Span {
-    /// The earliest time of which anything must be known.
+    /// The earliest time at which the export reads the table.
     pub fn begins_us(self) -> i64 {
         match self {
             Self::Full(at_us) => at_us,

@@ -1,4 +1,4 @@
-//! Which partitions held a table's items at a time: those that were there by then and had not been split.
+//! Finds the partitions that held a table's items at a given time, across splits.
 
 use super::{PartitionInfo, Table};
 use crate::message::GroupId;
@@ -9,11 +9,11 @@ use crate::partition::Meta;
 pub struct Source {
     /// The partition.
     pub meta: Meta,
-    /// The partitions that it came out of, the oldest first.
+    /// The partitions that it was split from, oldest first.
     pub ancestors: Vec<Meta>,
-    /// Whether it has been split since, so that its log is as it will ever be.
+    /// Whether it has been split since, which makes its log final.
     pub split: bool,
-    /// Whether its replicas are gone: its log is in the archive, all of it.
+    /// Whether its replicas have been removed, in which case its whole log is archived.
     pub retired: bool,
 }
 

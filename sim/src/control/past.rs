@@ -1,13 +1,12 @@
-//! What of a table's past somebody may still want to see.
+//! How much of a table's history must be retained.
 
 use super::{Control, Origin, Stage, Table};
 
-/// How much must have become useless until it is looked for, in microseconds.
+/// How much history must have expired before garbage collection runs.
 const WORTH_US: i64 = 8_000_000;
 
 impl Control {
-    /// The earliest time as of which the items of a table may still be read: no window, backup, export or restore goes
-    /// further back.
+    /// The earliest time that the recovery window or a pending backup, export or restore of the table needs.
     pub fn oldest_needed_us(&self, id: u64) -> i64 {
         let window = self
             .tables
@@ -26,7 +25,7 @@ impl Control {
         needed.min().unwrap_or(self.stamp_us)
     }
 
-    /// Whether a backup or an export of a table is being built, or its past restored.
+    /// Whether a backup, export or point-in-time restore of the table is in progress.
     pub(super) fn is_being_read(&self, id: u64) -> bool {
         let mut backups = self.backups.values();
         let mut exports = self.exports.values();
@@ -35,7 +34,7 @@ impl Control {
             || self.restores_of(id).next().is_some()
     }
 
-    /// The times that a table's past is being restored to.
+    /// The target times of the table's point-in-time restores in progress.
     fn restores_of(&self, id: u64) -> impl Iterator<Item = i64> {
         self.tables.values().filter_map(move |table| {
             let reads = matches!(table.stage, Stage::Creating | Stage::Loading);
@@ -63,7 +62,7 @@ mod tests {
         control.apply(at_us, &command, None);
     }
 
-    /// A control plane with one table, that can be restored to any time since `at_us`.
+    /// A control plane with one table whose point-in-time recovery was enabled at `at_us`.
     fn recoverable(at_us: i64) -> Control {
         let mut control = Control::new(vec![1, 2, 3], 1);
         let create = r#"{"TableName":"orders","KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],

@@ -1,4 +1,4 @@
-//! Partitions that are split: wanted, begun, put down.
+//! Plans partition splits and records their completion.
 
 use super::{Control, PartitionInfo, Stage};
 use crate::message::GroupId;

@@ -1,22 +1,22 @@
-//! What there is to do about the tables, the backups and the exports.
+//! Derives the pending background jobs from the catalogue.
 
 use super::{Control, Stage};
 use crate::message::GroupId;
 
-/// What has to be done.
+/// A background job. The variants' names appear in the event log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
-    /// Make the groups of a table.
+    /// Create the Raft groups of a table.
     Make(u64),
     /// Load the items of a restored table.
     Load(u64),
-    /// Tell the partitions of a table by which attribute items expire.
+    /// Send a table's TTL setting to its partitions.
     TellTtl(u64),
     /// Close the partitions of a table.
     Close(u64),
-    /// Take away the replicas of a deleted table.
+    /// Remove the replicas of a deleted table.
     Retire(u64),
-    /// Delete what no restore of a table needs any more.
+    /// Garbage-collect a table's archive.
     Collect(u64),
     /// Delete the archive of a deleted table.
     Forget(u64),
@@ -29,7 +29,7 @@ pub enum Work {
 }
 
 impl Control {
-    /// What has to be done.
+    /// The pending jobs.
     pub fn work(&self) -> Vec<Work> {
         let mut work = Vec::new();
         for (id, table) in &self.tables {

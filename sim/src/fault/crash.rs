@@ -22,7 +22,7 @@ pub(super) async fn crash(world: &Rc<World>, node: NodeId, lasts_us: i64) {
     note(world, "restarted", &name(node));
 }
 
-/// Whoever leads a group crashes: the number picks one of the groups that there are.
+/// Crashes the leader of the existing group that `selector` picks.
 pub(super) async fn leader_loss(world: &Rc<World>, any: GroupId, lasts_us: i64) {
     let groups = world.groups();
     let count = u64::try_from(groups.len()).unwrap_or(1).max(1);

@@ -1,4 +1,4 @@
-//! A node is cut off.
+//! A node is partitioned from the network, in one direction or both.
 
 use std::rc::Rc;
 

@@ -1,4 +1,4 @@
-//! What a node sends and hears takes long for a while, and messages between replicas often arrive twice.
+//! A node's incoming and outgoing messages are slow for a while.
 
 use std::rc::Rc;
 

@@ -1,4 +1,4 @@
-//! A clock gains or loses for a while, within its bound.
+//! A clock drifts for a while, within its bound.
 
 use std::rc::Rc;
 
@@ -7,7 +7,7 @@ use crate::message::NodeId;
 use crate::runtime;
 use crate::world::{World, name};
 
-/// From one step to the next, in microseconds.
+/// Interval between clock adjustments.
 const STEP_US: i64 = 50_000;
 
 pub(super) async fn drift(world: &Rc<World>, node: NodeId, ppm: i64, lasts_us: i64) {

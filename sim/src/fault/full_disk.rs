@@ -1,4 +1,4 @@
-//! A disk is full for a while: its node can promise nothing until there is room again.
+//! A disk is full for a while: syncs block, so its node acknowledges no writes.
 
 use std::rc::Rc;
 

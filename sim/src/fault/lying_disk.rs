@@ -1,7 +1,7 @@
-//! A disk says for a while that data are safe when they are not; then its node loses its power.
+//! A disk acknowledges syncs without making the data durable; then its node loses power.
 //!
-//! That a disk has lost what it had called safe shows when it starts again (its cache was not empty when power went). Its node
-//! then votes for nobody in a group until a leader has brought it up to date: what it promised before counts for nothing.
+//! The node detects the loss when it restarts, as it would a dirty write cache. Its earlier votes and acknowledgements may be
+//! lost, so it does not vote in a group until a leader has brought it up to date.
 
 use std::rc::Rc;
 

@@ -1,4 +1,4 @@
-//! The leader of some group is lost at a bad moment: in the middle of a split, a backup, a restore.
+//! A leader crashes in the middle of a split, a backup or a restore.
 
 use std::rc::Rc;
 
@@ -9,7 +9,7 @@ use crate::message::{CONTROL, GroupId};
 use crate::runtime;
 use crate::world::World;
 
-/// When a leader is lost.
+/// The operation during which a leader crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Moment {
@@ -22,16 +22,16 @@ pub enum Moment {
 }
 
 impl Moment {
-    /// Every moment there is.
+    /// All variants.
     pub const ALL: [Self; 3] = [Self::Split, Self::Build, Self::Restore];
 }
 
-/// From one look to the next, in microseconds.
+/// Poll interval while waiting for the operation.
 const LOOK_US: i64 = 3_000;
-/// How often one looks.
+/// The fault is skipped after this many polls.
 const LOOKS_MAX: i64 = 2_000;
 
-/// Waits for the moment, then crashes whoever leads the control plane (group 0) or a group that the number picks.
+/// Waits for the operation, then crashes the leader of the control plane (0) or of the group that `selector` picks.
 pub(super) async fn lose(world: &Rc<World>, moment: Moment, any: GroupId, lasts_us: i64) {
     for _ in 0..LOOKS_MAX {
         if world.sometimes.is_moment(moment) {

@@ -1,4 +1,4 @@
-//! One cause hits several nodes: a rack without power, a control plane that restarts, nodes that crash again and again.
+//! Correlated failures: a rack loses power, the control plane restarts, a node crashes repeatedly.
 
 use std::rc::Rc;
 
@@ -9,7 +9,7 @@ use crate::message::NodeId;
 use crate::runtime;
 use crate::world::World;
 
-/// Over how many racks the nodes are spread.
+/// The number of racks.
 const RACKS: u32 = 3;
 
 /// All storage nodes of a rack lose their power, and come back one after the other.
@@ -34,7 +34,7 @@ async fn down(world: &Rc<World>, nodes: Vec<NodeId>, lasts_us: i64) {
     join_all(crashes).await;
 }
 
-/// A node crashes so many times, each time soon after it has come back.
+/// Crashes a node repeatedly, each time soon after its restart.
 pub(super) async fn storm(world: &Rc<World>, node: NodeId, times: u32, lasts_us: i64) {
     let each_us = lasts_us / i64::from(2 * times.max(1));
     for _ in 0..times {

@@ -1,4 +1,4 @@
-//! Uploads to the object store are torn for a while: it holds less than was sent, and its checksum tells.
+//! Uploads to the object store are truncated for a while. The returned checksum reveals it.
 
 use std::rc::Rc;
 

@@ -16,7 +16,7 @@ impl Job {
         }
         let seen = &self.storage.host.world.sometimes;
         let _building = seen.doing(Activity::Build(backup.table));
-        // A deleted table's backup holds what was there at the end.
+        // A deleted table's backup holds its final items.
         let at_us = if backup.system || plan.has(Bug::BackupOfTheBuildTime) {
             i64::MAX
         } else if plan.has(Bug::BackupWithoutTheLastSecond) {
@@ -25,7 +25,7 @@ impl Job {
             backup.at_us
         };
         let items = self.items_of(&table, at_us).await?;
-        // Items are written to memory without fail.
+        // Serializing to memory cannot fail.
         let bytes = serde_json::to_vec(&items).unwrap_or_default();
         let name = archive::backup(backup.table, arn);
         self.storage

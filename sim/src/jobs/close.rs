@@ -12,7 +12,7 @@ impl Job {
         for part in table.partitions.iter().filter(|part| part.serves()) {
             match self.tell(&part.meta, PartitionCommand::Close).await? {
                 Outcome::Sealed(_) => {}
-                // It was split while the table was still there: its children have to be closed.
+                // It was split before the deletion. Record the split, so that the retry closes its children.
                 Outcome::Moved => {
                     self.children_of(id, part.meta.group).await?;
                     return None;

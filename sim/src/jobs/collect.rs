@@ -1,5 +1,5 @@
-//! Deletes what no restore can need any more: segments and snapshots from before the last snapshot that is older than every
-//! window, every backup that is being built, every restore that reads; and all of what a deleted table had.
+//! Garbage collection of the archive. It keeps the latest snapshot before the oldest time still needed, and everything after it.
+//! A deleted table's archive is removed entirely.
 
 use super::Job;
 use crate::archive::{self, Snapshot};
@@ -19,7 +19,7 @@ impl Job {
             .await
     }
 
-    /// Deletes the archive of a table that is no more, and that nobody reads.
+    /// Deletes the archive of a deleted table that no job reads any more.
     pub(super) async fn forget(&self, id: u64) -> Option<()> {
         self.forget_archive(&self.table(id)?).await?;
         self.put_down(ControlCommand::Forgotten(id)).await
@@ -76,14 +76,14 @@ impl Job {
     }
 }
 
-/// The segments of a log that hold nothing after this record.
+/// The segments that end at or before record `last`.
 async fn segments_through(world: &World, group: GroupId, last: u64) -> Option<Vec<String>> {
     let mut names = world.objects.list(&archive::segments(group)).await.ok()?;
     names.retain(|name| archive::last_of(name).is_some_and(|it| it <= last));
     Some(names)
 }
 
-/// A planted bug's: deletes the segments that hold nothing after this record.
+/// Planted bug: deletes the segments that end at or before record `last`.
 pub async fn delete_segments(world: &World, group: GroupId, last: u64) {
     if let Some(gone) = segments_through(world, group, last).await {
         let _deleted = world.objects.delete(&gone).await;

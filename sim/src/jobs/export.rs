@@ -1,4 +1,4 @@
-//! Writes the files of an export: one for each partition, from the archive, then the list of them.
+//! Writes an export from the archive: one data file per partition, then the manifest.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ impl Job {
                 break;
             }
         }
-        // Texts and numbers are written to memory without fail.
+        // Serializing to memory cannot fail.
         let bytes = serde_json::to_vec(&Manifest { files }).unwrap_or_default();
         let name = manifest(export.table, arn);
         world.objects.put(&name, bytes).await.ok()?;
@@ -95,7 +95,7 @@ impl Job {
         Some(lines)
     }
 
-    /// What is otherwise just before the second time than just before the first, one change for each key.
+    /// The net change of each key between just before `from_us` and just before `to_us`.
     async fn changes(
         &self,
         table: &Table,
@@ -116,7 +116,6 @@ impl Job {
         } else {
             None
         };
-        // What is told as old.
         let told = |place: &String, old: Option<AnswerItem>| match &later {
             Some(later) => later.get(place).cloned(),
             None => old,
@@ -142,7 +141,7 @@ impl Job {
         Some(changes)
     }
 
-    /// What was in the stretch of a partition just before a time; another partition may have held it then.
+    /// The items in a partition's hash range just before a time. An ancestor may have held them then.
     async fn items_before(
         &self,
         table: &Table,
@@ -163,7 +162,7 @@ impl Job {
 }
 
 fn put_line(lines: &mut Vec<u8>, line: &Change) {
-    // Items are written to memory without fail.
+    // Serializing to memory cannot fail.
     lines.extend(serde_json::to_vec(line).unwrap_or_default());
     lines.push(b'\n');
 }

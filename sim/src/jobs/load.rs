@@ -39,7 +39,7 @@ impl Job {
         self.put_down(ControlCommand::Loaded(id)).await
     }
 
-    /// The items that a table is restored with, by place.
+    /// The items to restore, by storage key.
     async fn past_items(
         &self,
         table: &Table,

@@ -1,4 +1,4 @@
-//! Makes the groups of a new table.
+//! Creates the Raft groups of a new table.
 
 use std::rc::Rc;
 
@@ -8,7 +8,7 @@ use crate::machine::Machine;
 use crate::message::{Answer, Ask};
 use crate::partition::Partition;
 
-/// How long a node is given to make a replica, in microseconds.
+/// Timeout for creating a replica.
 const PATIENCE_US: i64 = 1_000_000;
 
 impl Job {

@@ -1,10 +1,10 @@
-//! Takes away the replicas of a table that is no more, once its log is in the archive and no backup of it is being built.
+//! Removes a deleted table's replicas, once its log is archived and no backup of it is being built.
 
 use super::Job;
 use crate::control::ControlCommand;
 use crate::message::{Answer, Ask};
 
-/// How long a node is given to let a replica go, in microseconds.
+/// Timeout for removing a replica.
 const PATIENCE_US: i64 = 1_000_000;
 
 impl Job {
@@ -13,7 +13,7 @@ impl Job {
         for part in &table.partitions {
             self.put_away(&part.meta, u64::MAX).await?;
         }
-        // Parents come before the partitions that they were split into: what is gone makes no children.
+        // Parents go first: a parent that survived a restart would recreate its children.
         for part in &table.partitions {
             for node in &part.meta.replicas {
                 let ask = Ask::DropGroup(part.meta.group);

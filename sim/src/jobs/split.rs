@@ -11,7 +11,7 @@ impl Job {
         self.children_of(id, group).await
     }
 
-    /// Splits a partition, or learns that it has been split.
+    /// Splits a partition unless it is split already, and records the split.
     pub(super) async fn children_of(&self, id: u64, group: GroupId) -> Option<()> {
         let seen = &self.storage.host.world.sometimes;
         let _splitting = seen.doing(Activity::Split(id));

@@ -1,4 +1,4 @@
-//! Tells the partitions of a table by which attribute items expire.
+//! Sends a table's TTL setting to its partitions.
 
 use super::Job;
 use crate::control::ControlCommand;
@@ -11,7 +11,7 @@ impl Job {
         let attribute = table.ttl_attribute.clone();
         for part in table.partitions.iter().filter(|part| part.serves()) {
             let command = PartitionCommand::SetTtl(attribute.clone());
-            // One that was split in the meantime is not done: the next try finds its children.
+            // If the partition was split in the meantime, the retry reaches its children.
             if !matches!(self.tell(&part.meta, command).await?, Outcome::Done) {
                 return None;
             }

@@ -1,4 +1,4 @@
-//! Items that expire.
+//! TTL expiry within a partition.
 
 use lookback_protocol::value::AttributeValue;
 
@@ -6,11 +6,11 @@ use super::{Partition, Standing};
 use crate::bugs::Bug;
 use crate::message::Outcome;
 
-/// A planted bug: how much too early, in seconds.
+/// Planted bug: how much too early items expire.
 const EARLY_S: i64 = 5;
 
 impl Partition {
-    /// Lets those of these items go that have expired by this time, in seconds: a later write may have renewed one.
+    /// Deletes those of these items that are still expired at `now_s`: a later write may have renewed one.
     pub(super) fn expire(
         &mut self,
         at_us: i64,
@@ -35,7 +35,7 @@ impl Partition {
         Outcome::Done
     }
 
-    /// The items that have expired by this time, in seconds, and that no transaction holds.
+    /// The unlocked items that have expired by `now_s`.
     pub fn expired(&self, now_s: i64) -> Vec<String> {
         let held = |place: &String| self.locks.contains_key(place);
         let due = self
@@ -44,7 +44,7 @@ impl Partition {
         due.map(|(place, _)| place.clone()).collect()
     }
 
-    /// When the next item expires that no transaction holds, in seconds; none when none does.
+    /// The earliest expiry time of an unlocked item.
     pub fn next_expiry_s(&self) -> Option<i64> {
         let free = self
             .expiries()
@@ -52,7 +52,7 @@ impl Partition {
         free.map(|(_, at_s)| at_s).min()
     }
 
-    /// How much too early items expire, in seconds, where this wrong behaviour is switched on.
+    /// How much too early items expire; 0 without the planted bug.
     pub fn early_s(bug: Option<Bug>) -> i64 {
         match bug {
             Some(Bug::ExpiresTooEarly) => EARLY_S,
@@ -60,7 +60,7 @@ impl Partition {
         }
     }
 
-    /// The items that expire, and when, in seconds.
+    /// The storage key and expiry time, in seconds, of each item with a TTL.
     fn expiries(&self) -> impl Iterator<Item = (&String, i64)> {
         let attribute = self.meta.ttl_attribute.as_ref();
         let attribute = attribute.filter(|_| matches!(self.standing, Standing::Open));

@@ -1,7 +1,7 @@
-//! Where an item is: its hash value, then its key.
+//! Storage keys, which order items by hash value and then by primary key.
 //!
-//! A place is text, eight hexadecimal digits of the hash value and then those of the encoded key, so that the order of
-//! places is the same whatever the partitions are: a scan goes on where it was after a split.
+//! A storage key is the hash value as eight hexadecimal digits, followed by the encoded primary key in hexadecimal. The order
+//! does not depend on the partitions, so a scan can resume after a split.
 
 use std::fmt::Write as _;
 
@@ -15,7 +15,7 @@ pub fn hash_of(rules: &ItemRules, item: &Item) -> Option<u32> {
     Some(mixed(crc32fast::hash(&prefix)))
 }
 
-/// The place of an item, or of what a key names.
+/// The storage key of an item or of a primary key.
 pub fn place_of(rules: &ItemRules, item: &Item) -> Option<String> {
     let key = rules.key.key_of_item(item).ok()?;
     let hash = hash_of(rules, item)?;
@@ -28,7 +28,7 @@ pub fn place_of(rules: &ItemRules, item: &Item) -> Option<String> {
     Some(place)
 }
 
-/// Short keys differ in a few bits: they are to lie far apart all the same.
+/// Spreads the hashes of short, similar keys over the whole range.
 fn mixed(hash: u32) -> u32 {
     let hash = (hash ^ (hash >> 16)).wrapping_mul(0x85eb_ca6b);
     let hash = (hash ^ (hash >> 13)).wrapping_mul(0xc2b2_ae35);

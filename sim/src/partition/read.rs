@@ -6,27 +6,27 @@ use std::rc::Rc;
 use super::{Partition, Slot, Standing};
 use crate::message::Outcome;
 
-/// What is read.
+/// A read of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartitionRead {
-    /// The items at these places.
+    /// The items with these storage keys.
     Items(Vec<String>),
-    /// The items whose places begin with a prefix, after a place, so many at most.
+    /// A page of a range of storage keys.
     Stretch {
-        /// What the places begin with; empty for all.
+        /// The prefix of the keys; empty for all.
         prefix: String,
-        /// What comes before the first: not among them.
+        /// The exclusive start key.
         after: Option<String>,
-        /// The most items.
+        /// The maximum number of items.
         limit: usize,
-        /// In the order of places, or in the other one.
+        /// Whether the order is ascending.
         forward: bool,
     },
 }
 
 impl Partition {
-    /// What a read shows. A strong one sees no item that a transaction holds: nobody knows what it is.
-    /// Whoever asks a partition that was closed or split is sent elsewhere, unless `closed` is off.
+    /// Answers a read. A strong read is blocked by a lock, because the item's value is undecided. A closed or split partition
+    /// rejects reads unless a planted bug turns `checks_status` off.
     pub fn read(&self, read: &PartitionRead, strong: bool, closed: bool) -> Outcome {
         match self.standing {
             _ if !closed => {}
@@ -71,7 +71,7 @@ impl Partition {
         forward: bool,
         strong: bool,
     ) -> Outcome {
-        // The first text that does not begin with the prefix any more: no digit is as large.
+        // `g` sorts after every hexadecimal digit, so this bounds all keys with the prefix.
         let end = format!("{prefix}g");
         let (low, high) = match (after, forward) {
             (Some(after), true) => (
@@ -98,7 +98,7 @@ impl Partition {
             }
             page.push((place.clone(), item.clone()));
         }
-        // An item that a transaction will put is held under a place where nothing is yet.
+        // A transaction that inserts an item locks a key that has no slot yet.
         let held = self.locks.keys().find(|place| place.starts_with(prefix));
         if let Some(lock) = held
             .and_then(|place| self.lock_of(place))

@@ -1,8 +1,7 @@
-//! Transactions over several partitions: prepared, decided in one place, finished.
+//! The participant's side of two-phase commit: prepare, decide, finish.
 //!
-//! The first item's partition decides: a transaction takes effect if and only if that partition says so, whoever asks.
-//! So a coordinator may vanish at any time: whoever meets a held item asks the decider, and an undecided transaction
-//! never takes effect from then on.
+//! The first item's partition is the decider: its record alone says whether the transaction commits. So the coordinator may crash
+//! at any time. A request that runs into a lock asks the decider, which aborts the transaction if it is undecided.
 
 use std::rc::Rc;
 
@@ -15,56 +14,56 @@ use super::{Partition, place_of};
 use crate::bugs::Bug;
 use crate::message::{GroupId, Lock, NodeId, Outcome};
 
-/// The members of a transaction that concern one partition.
+/// The actions of a transaction that concern one partition.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Prepare {
-    /// The attempt's name.
+    /// The id of this attempt.
     pub id: String,
     /// The client's token; only for the partition that decides.
     pub token: Option<String>,
     /// The partition that decides.
     pub decider: GroupId,
-    /// The nodes that hold it.
+    /// The decider's replicas.
     pub replicas: Vec<NodeId>,
-    /// The members.
+    /// The actions.
     pub members: Vec<Member>,
 }
 
-/// A member of a transaction.
+/// One action of a transaction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Member {
-    /// Its place in the request.
+    /// Its index in the request.
     pub place: usize,
-    /// What it does.
+    /// The write or condition check.
     pub write: WriteRequest,
 }
 
-/// A transaction that holds items.
+/// A prepared transaction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Prepared {
     /// The partition that decides.
     pub decider: GroupId,
-    /// The nodes that hold it.
+    /// The decider's replicas.
     pub replicas: Vec<NodeId>,
-    /// The items that it holds.
+    /// The storage keys that it has locked.
     pub places: Vec<String>,
-    /// What it will change.
+    /// The changes to apply on commit.
     pub changes: Vec<(String, Option<AnswerItem>)>,
 }
 
-/// What became of a transaction.
+/// The state of a transaction at its decider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Decision {
-    /// Nothing yet.
+    /// Undecided.
     Open,
-    /// It took effect at this time.
+    /// Committed at this time.
     Took(i64),
-    /// It never will.
+    /// Aborted.
     Never,
 }
 
 impl Partition {
-    /// Who holds an item.
+    /// The lock on an item, if any.
     pub(super) fn lock_of(&self, place: &str) -> Option<Lock> {
         let id = self.locks.get(place)?;
         let prepared = self.prepared.get(id)?;
@@ -147,7 +146,7 @@ impl Partition {
         Outcome::Prepared(self.stamp(at_us))
     }
 
-    /// What was decided first counts. A transaction that is not known here never takes effect.
+    /// The first decision wins. An unknown transaction is aborted.
     pub(super) fn decide(&mut self, id: &str, at: Option<i64>) -> Outcome {
         let decision = self
             .decisions
@@ -162,7 +161,7 @@ impl Partition {
         })
     }
 
-    /// Lets the items go. What changes has the time that was decided on, whenever this is: one time for all partitions.
+    /// Releases the locks and, on commit, applies the changes. All partitions record them with the same commit time.
     pub(super) fn finish(&mut self, id: &str, at: Option<i64>, bug: Option<Bug>) -> Outcome {
         if at.is_none() && bug == Some(Bug::LockKeptForEver) {
             return Outcome::Done;
@@ -183,7 +182,7 @@ impl Partition {
     }
 }
 
-/// Puts down why the member at this place cancels its transaction.
+/// Records why the action at `index` cancels its transaction.
 fn refuse(reasons: &mut Vec<Option<CancellationReason>>, place: usize, error: ServiceError) {
     let code = match error.code {
         ErrorCode::ConditionalCheckFailedException => "ConditionalCheckFailed",

@@ -1,4 +1,4 @@
-//! One write of one item: the semantics are the protocol's.
+//! Single-item writes. `lookback-protocol` provides their semantics.
 
 use std::collections::BTreeMap;
 
@@ -31,9 +31,9 @@ pub enum WriteRequest {
     Check(DeleteItemInput),
 }
 
-/// What a write does: the new item or none, and the answer. No change at all for a mere condition.
+/// The effect of a write, and its response.
 pub struct Evaluated {
-    /// What the item is afterwards; `None`: nothing changes.
+    /// `None`: no change. `Some(None)`: the item is deleted.
     pub change: Option<Option<Item>>,
     /// The answer.
     pub response: Response,
@@ -90,7 +90,7 @@ impl Partition {
     }
 }
 
-/// A planted bug: a write as it would be if the item stayed as it is now; none where nothing can be said.
+/// Planted bug: evaluates a write against the current item and turns it into an unconditional one. `None` if that is impossible.
 pub fn early(
     partition: &Partition,
     write: &WriteRequest,
@@ -115,7 +115,7 @@ pub fn early(
             (input.expected, input.conditional_operator) = (None, None);
         }
         WriteRequest::Update(input) => {
-            // What comes out is put in place of whatever is there by then.
+            // The result overwrites the item even if that has changed in the meantime.
             let item = AnswerItem::from(evaluated.change??);
             let text = serde_json::to_vec(&item).ok()?;
             return Some(Ok(WriteRequest::Put(PutItemInput {
@@ -128,10 +128,10 @@ pub fn early(
     Some(Ok(write))
 }
 
-/// What a write does to what is there; `subject` is the item or the key that it is about, judged.
+/// Evaluates a write against the existing item. `subject` is the request's validated item or key.
 ///
 /// # Errors
-/// What the service refuses it with.
+/// The error for the client.
 pub fn evaluate(
     rules: &ItemRules,
     existing: Option<&Item>,
@@ -207,7 +207,7 @@ pub fn evaluate(
     }
 }
 
-/// What the request says in the notation from before expressions.
+/// Parses the legacy parameters `Expected`, `AttributeUpdates` and `ConditionalOperator`.
 fn legacy(request: &WriteRequest) -> Result<LegacyWrite, ServiceError> {
     let (updates, expected, operator) = match request {
         WriteRequest::Put(input) => (None, &input.expected, &input.conditional_operator),
@@ -276,7 +276,7 @@ fn returned(name: &Option<String>) -> ReturnValues {
     name.and_then(ReturnValues::from_name).unwrap_or_default()
 }
 
-/// ExpressionAttributeValues, judged.
+/// Validates ExpressionAttributeValues.
 pub(super) fn values(
     values: Option<WireItem>,
 ) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {

@@ -1,4 +1,4 @@
-//! Batches: each item by itself, all at once.
+//! Batch operations. Their items are handled independently and concurrently.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ impl Router {
         }
         let blind = self.host.world.plan.has(Bug::BatchTakenForDone);
         match failed.filter(|_| !blind) {
-            // Others of the batch were written: whatever it was, the whole is in doubt.
+            // Other writes of the batch may have succeeded, so its outcome is unknown, whatever the error was.
             Some(_) => Err(super::no_answer()),
             None => Ok(BatchWriteItemOutput {
                 unprocessed_items: Some(BTreeMap::new()),

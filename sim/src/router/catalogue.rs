@@ -1,4 +1,4 @@
-//! Requests about tables and backups: the control plane's.
+//! Forwards requests about tables, backups and exports to the control plane.
 
 use std::rc::Rc;
 
@@ -11,7 +11,7 @@ use crate::machine::Command;
 use crate::message::{Ask, CONTROL, Outcome};
 use crate::runtime;
 
-/// From one look to the next whether a table is gone, in microseconds.
+/// Poll interval while waiting for a table's deletion.
 const LOOK_US: i64 = 50_000;
 
 impl Router {
@@ -46,8 +46,7 @@ impl Router {
         (*answer).clone()
     }
 
-    /// A deletion is answered when the last partition takes no writes any more: what is acknowledged later would be in
-    /// no backup.
+    /// DeleteTable returns only when all partitions are closed: a write acknowledged later would be in no backup.
     async fn wait_until_gone(
         &self,
         name: &str,

@@ -1,4 +1,4 @@
-//! Single items.
+//! Single-item operations.
 
 use std::rc::Rc;
 
@@ -22,7 +22,7 @@ impl Router {
         .into())
     }
 
-    /// An item, and the number of the write that it comes from.
+    /// Reads an item and its version.
     pub(super) async fn read(
         &self,
         table: &str,

@@ -1,4 +1,4 @@
-//! Query and Scan: a page, in the order of places.
+//! Query and Scan, paginated in the order of storage keys.
 
 use std::rc::Rc;
 
@@ -15,7 +15,7 @@ use crate::bugs::Bug;
 use crate::message::{Ask, Outcome};
 use crate::partition::{PartitionRead, place_of};
 
-/// The most items of a page for which nothing else is said.
+/// The default page size.
 const PAGE_ITEMS_MAX: usize = 100;
 
 impl Router {
@@ -31,7 +31,7 @@ impl Router {
         let mut after = start(&target, input.exclusive_start_key.as_ref())?;
         let mut items: Vec<AnswerItem> = Vec::new();
         let mut more = false;
-        // Where the last partition ended: the next one begins after it.
+        // The position reached so far, which selects the next partition.
         let mut edge = after.clone().unwrap_or_default();
         loop {
             let left = limit - items.len();
@@ -67,7 +67,7 @@ impl Router {
             if meta.high == u32::MAX {
                 break;
             }
-            // The upper bound of the partition: no place in it is as large.
+            // Greater than every storage key of the partition.
             edge = format!("{:08x}g", meta.high);
             after = Some(edge.clone());
             if items.len() >= limit {
@@ -139,7 +139,7 @@ impl Router {
 }
 
 impl Target {
-    /// The partition that goes on after this place.
+    /// The partition in which a scan continues after this storage key.
     fn after(&self, place: &str) -> Option<&crate::partition::Meta> {
         let mut partitions = self.map.partitions.iter();
         partitions.find(|meta| format!("{:08x}g", meta.high).as_str() > place)
@@ -166,7 +166,7 @@ fn cursor(target: &Target, items: &[AnswerItem], more: bool) -> Option<AnswerIte
     Some(AnswerItem::from(target.rules.key.key_attributes(last)))
 }
 
-/// The stretch of keys that a query asks for, and an item with its hash value.
+/// A query's key range, and an item that holds only its partition key.
 fn range(target: &Target, input: &QueryInput) -> Result<(KeyRange, Item), ServiceError> {
     let values = input.expression_attribute_values.clone();
     let values = values
@@ -190,7 +190,7 @@ fn range(target: &Target, input: &QueryInput) -> Result<(KeyRange, Item), Servic
     Ok((range, hash))
 }
 
-/// What the places of all items with this hash value begin with.
+/// The common prefix of all storage keys with this partition key.
 fn prefix(target: &Target, hash: &Item) -> Result<String, ServiceError> {
     let schema = &target.rules.key;
     let value = hash.get(&schema.hash.name).ok_or_else(not_served)?;

@@ -1,4 +1,4 @@
-//! Transactions: the router that is asked coordinates.
+//! The coordinator's side of two-phase commit. The router that receives a transaction coordinates it.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -19,10 +19,10 @@ use crate::partition::{Member, Meta, PartitionCommand, Prepare, WriteRequest};
 use crate::runtime;
 use crate::sometimes::Sometimes;
 
-/// How often the items of a reading transaction are read before it is given up.
+/// How many times TransactGetItems reads its items before it reports a conflict.
 const READS_MAX: usize = 12;
 
-/// What came of one attempt.
+/// The result of one attempt.
 enum Attempt {
     Answer(Answered),
     /// Nothing took effect; it can be tried again.
@@ -61,7 +61,7 @@ impl Router {
                 members: members.clone(),
             }))
         };
-        // The decider first: a transaction that it does not know never takes effect.
+        // Prepare the decider first, because it aborts transactions that it does not know.
         let mut outcomes = Vec::new();
         if let Some((meta, members)) = parts.get(&decider.group) {
             outcomes.push((meta, self.command(meta, prepare(meta, members)).await));
@@ -101,7 +101,7 @@ impl Router {
         let good = all
             && outcomes.iter().all(|(_, outcome)| match outcome {
                 Some(Outcome::Prepared(_)) => true,
-                // The decider is asked alone, so it has answered.
+                // The others are only contacted after the decider has answered.
                 None => outcomes.len() > 1 && plan.has(Bug::CommittedWithoutAll),
                 Some(_) => false,
             });
@@ -125,7 +125,7 @@ impl Router {
         Attempt::Again
     }
 
-    /// Decides that a transaction takes effect, and lets every partition know.
+    /// Records the commit at the decider, then applies it on every partition.
     async fn commit(
         &self,
         id: &str,
@@ -142,7 +142,7 @@ impl Router {
                 }
                 self.finish(id, at_us, &parts).await
             }
-            // Somebody who met its items could not wait.
+            // A request that was blocked by its locks has aborted it.
             Some(Outcome::Decided(None)) => {
                 self.let_go(id, decider, parts).await;
                 let reason = CancellationReason {
@@ -156,8 +156,7 @@ impl Router {
         }
     }
 
-    /// The transaction took effect: every partition is told before anybody else is. Nobody may take it for done while
-    /// its changes wait for somebody to meet its items, and have the time of that meeting.
+    /// Applies a committed transaction on every partition. The client gets no success until all have applied it.
     async fn finish(
         &self,
         id: &str,
@@ -169,7 +168,7 @@ impl Router {
             self.command(meta, finish)
         });
         for finished in join_all(finish).await {
-            // It took effect all the same; whoever meets its items finds out.
+            // It is committed regardless: the next request that runs into its locks completes it.
             if !matches!(finished.ok_or_else(no_answer)?, Outcome::Done) {
                 return Err(no_answer());
             }
@@ -177,7 +176,7 @@ impl Router {
         Ok(TransactWriteItemsOutput::default().into())
     }
 
-    /// A planted bug: the other partitions are told that nothing happened.
+    /// Planted bug: aborts the transaction everywhere but at the decider.
     async fn let_go_others(
         &self,
         id: &str,
@@ -195,7 +194,7 @@ impl Router {
         parts.retain(|group, _| *group == decider.group);
     }
 
-    /// The transaction takes no effect: its items are free again.
+    /// Aborts the transaction and releases its locks.
     async fn let_go(
         &self,
         id: &str,
@@ -220,7 +219,7 @@ impl Router {
         told.await
     }
 
-    /// The members by partition, and the partition that decides: the first member's.
+    /// Groups the actions by partition. Also returns the decider, which is the first action's partition.
     async fn parts(
         &self,
         input: &TransactWriteItemsInput,
@@ -238,7 +237,7 @@ impl Router {
         Ok((parts, decider.ok_or_else(no_answer)?))
     }
 
-    /// All items are read twice: what has not changed in between was there at one instant.
+    /// Reads all items until two consecutive reads return the same versions, which then existed at one instant.
     pub(super) async fn transact_get(&self, input: &TransactGetItemsInput) -> Answered {
         let mut before: Option<Vec<_>> = None;
         for _ in 0..READS_MAX {
@@ -280,9 +279,9 @@ fn table_of(member: &TransactWriteItem) -> &str {
     put.or(update).or(delete).or(check).unwrap_or_default()
 }
 
-/// The write of a member, as a call of its own would ask for it.
+/// Converts an action to the equivalent single-item request.
 fn write_of(member: &TransactWriteItem) -> Option<WriteRequest> {
-    /// The members that all four actions have.
+    /// Copies the fields that all four kinds of action share.
     macro_rules! alone {
         ($input:ident, $member:expr, $subject:ident, $condition:expr) => {
             $input {

@@ -1,17 +1,17 @@
-//! Shortens the times in which nothing happens.
+//! Shortens the idle gaps of a plan.
 
 use std::collections::BTreeSet;
 
 use super::Search;
 use crate::plan::{Listed, Plan};
 
-/// The lengths that all gaps are brought to, in microseconds: the first that holds is taken.
+/// Limits that are applied to all gaps at once. The first that reproduces the finding is kept.
 const CAPS_US: [i64; 5] = [1_000, 20_000, 300_000, 2_000_000, 20_000_000];
-/// The shortest gap that is looked at by itself, in microseconds.
+/// Longer gaps are also shortened individually.
 const LONG_US: i64 = 100_000;
-/// What such a gap becomes, in microseconds.
+/// The length that such a gap is shortened to.
 const SHORT_US: i64 = 1_000;
-/// How many gaps are looked at by themselves.
+/// The maximum number of gaps to shorten individually.
 const ONES_MAX: usize = 12;
 
 /// Shortens all gaps at once, then the longest one by one.
@@ -57,7 +57,7 @@ fn events(plan: &Plan, listed: &Listed) -> BTreeSet<i64> {
     std::iter::once(0).chain(faults).chain(steps).collect()
 }
 
-/// The gaps between them: where each begins, how long it is.
+/// The start and length of each gap between events.
 fn gaps(plan: &Plan, listed: &Listed) -> Vec<(i64, i64)> {
     let events = events(plan, listed);
     let next = events.iter().skip(1);
@@ -67,7 +67,7 @@ fn gaps(plan: &Plan, listed: &Listed) -> Vec<(i64, i64)> {
         .collect()
 }
 
-/// The plan with gaps of other lengths, by where they begin and how long they are.
+/// The plan with resized gaps. `length` maps a gap's start and old length to its new length.
 fn mapped(search: &Search<'_>, length: &dyn Fn(i64, i64) -> i64) -> Plan {
     let (mut plan, mut listed) = (search.plan.clone(), search.listed());
     let mut moved = vec![(0, 0)];

@@ -1,9 +1,9 @@
-//! Makes the machines simpler: whatever the finding does not need of them.
+//! Simplifies the cluster: fewer nodes and partitions, a reliable network, exact clocks.
 
 use super::Search;
 use crate::plan::Profile;
 
-/// Tries each simpler machine by itself.
+/// Tries each simplification in turn.
 pub(super) fn simplify(search: &mut Search<'_>) {
     let simpler: [fn(&mut Profile); 7] = [
         |it| it.loss_per_mille = 0,

@@ -1,9 +1,9 @@
-//! Leaves out parts of a list, ever smaller ones.
+//! Removes ever smaller chunks from the lists of steps and faults.
 
 use super::Search;
 use crate::plan::{Listed, Plan};
 
-/// Steps that are not needed.
+/// Removes unnecessary steps.
 pub(super) fn steps(search: &mut Search<'_>) {
     let listed = search.listed();
     parts(listed.steps, |steps| {
@@ -12,7 +12,7 @@ pub(super) fn steps(search: &mut Search<'_>) {
     });
 }
 
-/// Faults that are not needed.
+/// Removes unnecessary faults.
 pub(super) fn faults(search: &mut Search<'_>) {
     let faults = search.plan.faults.clone();
     if faults.is_empty() {
@@ -27,9 +27,10 @@ pub(super) fn faults(search: &mut Search<'_>) {
     });
 }
 
-/// Leaves out parts of a list, first the whole and last single ones, wherever what is left holds.
+/// Removes each chunk without which the finding remains, from the whole list down to single elements.
 ///
-/// `holds` returns `None` once the bound is reached. Each candidate copies the list: going on would take quadratic time.
+/// `reproduces` returns `None` once the budget is used up. Each candidate copies the list, so continuing would take quadratic
+/// time.
 fn parts<T: Clone>(mut list: Vec<T>, mut holds: impl FnMut(Vec<T>) -> Option<bool>) {
     let mut size = list.len();
     while size > 0 {

@@ -4,7 +4,7 @@ use super::*;
 use crate::fault::{Fault, Planned};
 use crate::plan::{Doing, Lane, Profile, Step, TableDeed};
 
-/// Sixty steps of three lanes on two tables, a second apart, and ten faults.
+/// Sixty steps of three clients on two tables, a second apart, and ten faults.
 fn plan() -> Plan {
     let steps = (0..60).map(|number: u32| Step {
         at_us: i64::from(number) * 1_000_000,

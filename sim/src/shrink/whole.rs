@@ -1,18 +1,18 @@
-//! Leaves out whole things: what comes after the finding, lanes, tables.
+//! The coarse passes: remove the end of the plan, whole clients and whole tables.
 
 use std::collections::BTreeSet;
 
 use super::Search;
 use crate::plan::{Doing, Listed, Plan, Step};
 
-/// How long the load goes on after its last step, in microseconds: what a step begins is to be heard of.
+/// How long the load phase continues after its last step, so that the step can complete.
 const AFTER_US: i64 = 1_000_000;
 
-/// Cuts off the end: the shortest load that a bisection finds.
+/// Truncates the plan to the shortest failing prefix that a bisection finds.
 pub(super) fn cut_the_end(search: &mut Search<'_>) {
     let times: BTreeSet<i64> = search.listed().steps.iter().map(|it| it.at_us).collect();
     let times: Vec<i64> = times.into_iter().collect();
-    // The end after so many of the times holds; a bisection looks for fewer.
+    // Both bounds count distinct step times.
     let (mut fails, mut holds) = (0, times.len());
     while fails + 1 < holds {
         let middle = fails.midpoint(holds);
@@ -46,7 +46,7 @@ fn cut(plan: &Plan, mut listed: Listed, last_us: i64) -> Plan {
     plan.with_steps(listed)
 }
 
-/// Leaves out all faults, the reads at the end, whole lanes and whole tables.
+/// Tries to remove all faults, the final reads, each client's steps and each table.
 pub(super) fn leave_out(search: &mut Search<'_>) {
     if !search.plan.faults.is_empty() {
         let plan = Plan {
@@ -76,7 +76,7 @@ pub(super) fn leave_out(search: &mut Search<'_>) {
     }
 }
 
-/// Whether a step has to do with a table.
+/// Whether a step uses a table.
 fn names(step: &Step, table: &str) -> bool {
     match &step.doing {
         Doing::Deed(deed) => deed.table == table,

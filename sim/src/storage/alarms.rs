@@ -1,4 +1,4 @@
-//! When which group of a node wants to be woken: only those that are awake are here.
+//! The Raft timers of a node's groups. Sleeping groups have none.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ pub struct Alarms {
 }
 
 impl Alarms {
-    /// The alarm of a group from now on, true time in microseconds; none: it sleeps.
+    /// Sets a group's alarm to a true time, or cancels it.
     pub fn set(&mut self, group: GroupId, at_us: Option<i64>) {
         let before = match at_us {
             Some(at_us) => self.of.insert(group, at_us),
@@ -29,12 +29,12 @@ impl Alarms {
         }
     }
 
-    /// The first alarm.
+    /// The time of the earliest alarm.
     pub fn first_us(&self) -> Option<i64> {
         self.due.first().map(|(at_us, _)| *at_us)
     }
 
-    /// The groups whose alarms are due; they are here no more.
+    /// Removes the due alarms and returns their groups.
     pub fn take_due(&mut self, now_us: i64) -> BTreeSet<GroupId> {
         let later = self.due.split_off(&(now_us.saturating_add(1), 0));
         let due = std::mem::replace(&mut self.due, later);

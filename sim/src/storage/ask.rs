@@ -1,4 +1,4 @@
-//! What a storage node is asked by routers and by the control plane.
+//! A storage node's handlers for RPCs from routers and the control plane.
 
 use std::rc::Rc;
 
@@ -9,7 +9,7 @@ use crate::message::{Answer, Ask, CONTROL, GroupId, Outcome};
 use crate::partition::PartitionCommand;
 use crate::runtime;
 
-/// Answers a question.
+/// Handles an RPC.
 pub(super) async fn answer(storage: Rc<Storage>, ask: Ask) -> Answer {
     match ask {
         Ask::Client(_) => Answer::NoGroup,
@@ -27,7 +27,7 @@ pub(super) async fn answer(storage: Rc<Storage>, ask: Ask) -> Answer {
             if strong && !plan.has(Bug::StaleStrongRead) {
                 let led = storage.barrier(group).await;
                 if !matches!(led, Answer::Applied(_)) {
-                    // A read that came to nothing can be asked again anywhere.
+                    // A failed read can safely be retried on another node.
                     return if matches!(led, Answer::Lost) {
                         Answer::NotLeader(None)
                     } else {
@@ -74,7 +74,7 @@ pub(super) async fn answer(storage: Rc<Storage>, ask: Ask) -> Answer {
     }
 }
 
-/// Fixes the log of a partition up to a time: not before the leader's own clock has passed it.
+/// Seals a partition's log up to a time, once the leader's own clock has passed it.
 async fn seal(storage: &Rc<Storage>, group: GroupId, until_us: i64) -> Answer {
     let clock = &storage.host.clock;
     let heard_us = if storage.host.world.hybrid() {
@@ -90,8 +90,8 @@ async fn seal(storage: &Rc<Storage>, group: GroupId, until_us: i64) -> Answer {
 }
 
 impl Storage {
-    /// Lets an answer out. With hybrid time, not before every clock is past what the answer shows: whoever acts upon it
-    /// acts later, by any clock.
+    /// With hybrid time, delays an answer until every clock has passed the state's timestamp. Anything caused by the answer then
+    /// gets a later timestamp on every node.
     async fn tell(&self, group: GroupId, answer: Answer) -> Answer {
         let world = &self.host.world;
         if world.hybrid() && matches!(answer, Answer::Applied(_)) {
@@ -105,7 +105,7 @@ impl Storage {
         answer
     }
 
-    /// What became of a command, if it did.
+    /// The outcome, if the command was applied.
     pub(crate) fn outcome(answer: Answer) -> Option<Outcome> {
         match answer {
             Answer::Applied(outcome) => Some(outcome),

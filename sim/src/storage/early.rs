@@ -1,4 +1,4 @@
-//! Planted bugs: writes that are evaluated before they have their place in the log.
+//! Planted bugs: writes that are evaluated before the log has ordered them.
 
 use std::rc::Rc;
 
@@ -8,10 +8,10 @@ use crate::machine::Command;
 use crate::message::{Answer, GroupId, Outcome};
 use crate::partition::{PartitionCommand, WriteRequest, early};
 
-/// The command as it goes into the log: as it is, unless a wrong behaviour looks at the item first.
+/// The command to propose. It is unchanged unless one of these bugs is enabled.
 ///
 /// # Errors
-/// What the client is told at once.
+/// The early evaluation failed; this is the answer for the client.
 pub(super) fn evaluated(
     storage: &Storage,
     group: GroupId,

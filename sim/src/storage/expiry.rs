@@ -1,4 +1,4 @@
-//! Items that have expired go, some time after: what the leader of a partition does by itself.
+//! The background task in which a partition's leader deletes expired items.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -11,9 +11,9 @@ use crate::runtime::{self, Sleep};
 use crate::sometimes::Sometimes;
 
 const SECOND_US: i64 = 1_000_000;
-/// How long after its expiry an item goes at the earliest, in seconds.
+/// The minimum delay between an item's expiry and its deletion.
 const LAG_S: i64 = 1;
-/// From one try to the next, in microseconds.
+/// Delay between attempts.
 const RETRY_US: i64 = 300_000;
 
 impl Storage {
@@ -44,17 +44,17 @@ impl Storage {
         self.partition(group, |partition| partition.next_expiry_s())?
     }
 
-    /// Waits for the next expiry and lets the items go; whether there may be another one.
+    /// Waits for the next expiry and deletes the expired items. Returns whether to continue.
     async fn expire(&self, group: GroupId) -> bool {
         let Some(expiry_s) = self.next_expiry_s(group) else {
             return false;
         };
         let world = &self.host.world;
-        // Not before every clock is past it.
+        // Wait until every clock has passed the expiry time.
         let clock = &self.host.clock;
         let early_s = Partition::early_s(world.plan.bug);
         let safe_us = (expiry_s + LAG_S - early_s) * SECOND_US + 2 * world.plan.skew_us();
-        // What is due then, unless it is written again until then.
+        // These items will be due unless they are rewritten in the meantime.
         let due = self.partition(group, |it| it.expired(expiry_s + 1));
         Sleep::until(clock.true_us_of(safe_us)).await;
         runtime::sleep_us(RETRY_US).await;

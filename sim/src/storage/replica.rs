@@ -12,7 +12,7 @@ use crate::machine::{Applied, Logged, Machine};
 use crate::message::{Answer, GroupId, NodeId, Outcome, RaftMessage};
 use crate::sometimes::Sometimes;
 
-/// A log is cut down to a snapshot when it has so many entries that were applied.
+/// The log is compacted into a snapshot after this many applied entries.
 const ENTRIES_KEPT_MAX: u64 = 400;
 
 /// One replica of a group.
@@ -20,35 +20,35 @@ const ENTRIES_KEPT_MAX: u64 = 400;
 pub struct Replica {
     /// The group.
     pub group: GroupId,
-    /// What the Raft library knows.
+    /// The Raft library's state.
     pub raft: Node,
-    /// What the entries of the log ask, by index.
+    /// The payloads of the log's entries, by index.
     pub commands: BTreeMap<u64, Logged>,
     /// The state.
     pub machine: Machine,
     /// The index of the last entry that was applied.
     pub applied: u64,
-    /// Who waits for an entry to be applied: its term, and whom to tell.
+    /// The proposers that wait for an entry, by index: the entry's term and their reply channels.
     waiting: BTreeMap<u64, (u64, Vec<oneshot::Sender<Answer>>)>,
-    /// The last entry that was proposed and has not gone out yet.
+    /// The last entry that was proposed but not sent yet.
     unsent: Option<LogPosition>,
-    /// When Raft wants to be woken, true time in microseconds.
+    /// The true time of the next election timeout or heartbeat.
     pub alarm_us: i64,
-    /// When a leader was heard last, true time in microseconds.
+    /// The true time of the last message from a leader.
     pub heard_us: i64,
-    /// Until when the group is awake: one without work keeps still.
+    /// The time at which the replica goes to sleep unless it gets more work.
     pub awake_until_us: i64,
-    /// Whether the whole file has to be written anew.
+    /// Whether the whole file must be rewritten.
     pub rewrite: bool,
-    /// Its disk lost what was safe: it votes for nobody until a leader has brought it up to date.
+    /// Its disk lost synced data, so it does not vote until a leader has brought it up to date.
     pub mistrusted: bool,
-    /// Where the log of a leader that was heard since the node started ended, as far as it was told.
+    /// The last log position that a leader has sent since the node started.
     told: Option<LogPosition>,
-    /// The rare situations that it met since somebody looked.
+    /// The rare situations reached since the last round, for coverage counts.
     pub met: Vec<Sometimes>,
 }
 
-/// A message between replicas, and to whom.
+/// A Raft message and its recipient.
 pub type Outbound = (NodeId, RaftMessage);
 
 impl Replica {
@@ -67,7 +67,7 @@ impl Replica {
         replica
     }
 
-    /// A replica as its disk remembers it.
+    /// A replica recovered from disk.
     pub fn recovered(group: GroupId, node: NodeId, recovered: Recovered) -> Self {
         let raft = Node::restart(
             raft_id(node),
@@ -98,7 +98,7 @@ impl Replica {
         self.raft.role().is_leader()
     }
 
-    /// Who leads the group, as far as this replica knows.
+    /// The probable leader: the node that this replica voted for.
     pub fn leader(&self) -> Option<NodeId> {
         let voted = self.raft.voted_for()?;
         NodeId::try_from(voted.get()).ok()
@@ -109,8 +109,8 @@ impl Replica {
         format!("group-{group}")
     }
 
-    /// Puts a command into the log, and tells when it was applied. Not for replicas that do not lead. What asks nothing
-    /// shares an entry that has not gone out yet, where there is one: it too is agreed on after it was asked.
+    /// Appends a payload to the leader's log, and replies when it is applied. A no-op reuses an unsent entry if there is one,
+    /// because that entry too is replicated after this call.
     pub fn propose(&mut self, logged: Logged, tell: oneshot::Sender<Answer>) {
         let shared = self.unsent.filter(|_| logged.is_none());
         let position = shared.unwrap_or_else(|| self.raft.propose_command());
@@ -128,7 +128,7 @@ impl Replica {
         tell_all.push(tell);
     }
 
-    /// Takes a message of another replica.
+    /// Handles a message from another replica.
     pub fn take(&mut self, message: &RaftMessage, now_us: i64) {
         match message {
             RaftMessage::Protocol {
@@ -141,7 +141,7 @@ impl Replica {
                         self.told = Some(named.last_position());
                     }
                 }
-                // The one error there is asks for an operator; such a replica stays as it is, and the others go on.
+                // The library's only error would need an operator. The replica stays unchanged and the others continue.
                 let _conflict = self.raft.handle_message(message);
                 self.forget_lost_commands();
             }
@@ -162,8 +162,8 @@ impl Replica {
         }
     }
 
-    /// Keeps the commands of entries that the library may take over. An entry's command is known by its position; where
-    /// the log holds another entry at that index, the library replaces the log from there on or refuses all.
+    /// Stores the payloads of entries that the library may accept. If the log has a conflicting entry, the library either
+    /// replaces the log from there or rejects the whole message.
     fn note_entries(&mut self, term: Term, named: &LogEntries, commands: &[(u64, Logged)]) {
         if term < self.raft.current_term() {
             return;
@@ -189,7 +189,7 @@ impl Replica {
         }
     }
 
-    /// Entries that another leader's log replaced: nobody knows what becomes of their commands.
+    /// Drops the payloads of truncated entries. After a loss of leadership, waiting proposers get an unknown outcome.
     fn forget_lost_commands(&mut self) {
         let last = self.raft.log().last_position().index.get();
         self.commands.split_off(&(last + 1));
@@ -215,15 +215,15 @@ impl Replica {
         self.rewrite = true;
     }
 
-    /// Whether there is anything to write, to send or to set.
+    /// Whether there is anything to write, send or apply.
     pub fn is_busy(&self) -> bool {
         self.rewrite
             || !self.raft.actions().is_empty()
             || self.applied < self.raft.commit_index().get()
     }
 
-    /// Whether a leader has brought this replica up to date: all that it told of since the node started is here, and an entry of
-    /// that leader's own is committed. What this replica remembers of itself is no proof: it may have led that term.
+    /// Whether a leader has brought this replica up to date: it has every entry sent since the node started, and an entry of the
+    /// current term is committed. Its own recovered log is no proof, because it may have led that term itself.
     pub fn regains_trust(&self) -> bool {
         let log = self.raft.log().entries();
         let told = self.told.is_some_and(|told| log.contains(told));
@@ -231,7 +231,7 @@ impl Replica {
         self.mistrusted && told && term == Some(self.raft.current_term())
     }
 
-    /// Whether nothing is under way: everything in the log is committed, and a leader's followers have all of it.
+    /// Whether the replica is idle: the whole log is committed and, for a leader, replicated to all followers.
     pub fn is_settled(&self) -> bool {
         let last = self.raft.log().last_position().index;
         let follows = |peer| self.raft.follower_match_index(peer) == Some(last);
@@ -241,7 +241,7 @@ impl Replica {
             && (role.is_follower() || role.is_leader() && self.raft.peers().all(follows))
     }
 
-    /// What must be on disk before any message goes out; none when there is nothing new.
+    /// The records that must be durable before any message is sent; `None` if there are none.
     pub fn records(&mut self) -> Option<Records> {
         let mut records = Records::default();
         let actions = self.raft.actions_mut();
@@ -288,13 +288,13 @@ impl Replica {
         records
     }
 
-    /// Whether the log is long enough to be cut down.
+    /// Whether the log is long enough to be compacted.
     pub fn is_long(&self) -> bool {
         let snapshot = self.raft.log().snapshot_position().index.get();
         self.applied.saturating_sub(snapshot) >= ENTRIES_KEPT_MAX
     }
 
-    /// The messages that may go out now.
+    /// Takes the messages that are ready to be sent.
     pub fn outbound(&mut self) -> Vec<Outbound> {
         self.unsent = None;
         let mut outbound = Vec::new();
@@ -342,13 +342,13 @@ impl Replica {
         Some((NodeId::try_from(peer.get()).ok()?, message))
     }
 
-    /// Applies what is committed; gives what came of it.
+    /// Applies the committed entries, and returns the results of the splits among them.
     pub fn apply(&mut self, bug: Option<Bug>) -> Vec<Applied> {
         let mut done = Vec::new();
         while self.applied < self.raft.commit_index().get() {
             let index = self.applied + 1;
             let here = self.raft.log().entries().get_entry(LogIndex::new(index));
-            // Where a log was replaced, a command may be left over under the entry of another kind.
+            // After a log was replaced, a stale payload may remain at the index of an entry that is no command.
             let is_command = here == Some(noraft::LogEntry::Command);
             let logged = self.commands.get(&index).filter(|_| is_command);
             self.applied = index;
@@ -375,7 +375,7 @@ impl Replica {
     }
 }
 
-/// A node's number as the library has it.
+/// Converts a node id for the Raft library.
 pub fn raft_id(node: NodeId) -> noraft::NodeId {
     noraft::NodeId::new(u64::from(node))
 }

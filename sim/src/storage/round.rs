@@ -1,4 +1,4 @@
-//! One round of a storage node: what came in goes to Raft, what must be safe to the disk, what may be told out.
+//! A storage node's main loop. Each round feeds input to Raft, syncs the disk, sends messages and applies commands.
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
@@ -16,7 +16,7 @@ use crate::runtime::{self, Sleep};
 use crate::sometimes::Sometimes;
 
 impl Storage {
-    /// Round after round. Never ends.
+    /// Runs the loop. Never returns.
     pub async fn run(self: Rc<Self>) {
         loop {
             self.wait().await;
@@ -59,7 +59,7 @@ impl Storage {
         .await;
     }
 
-    /// Gives Raft what has come in; the groups that this round is about, and whom to tell when it is done.
+    /// Feeds the pending input to Raft. Returns the affected groups, and the channels to acknowledge at the end of the round.
     fn take_in(&self) -> (BTreeSet<GroupId>, Vec<oneshot::Sender<Answer>>) {
         let now_us = runtime::now_us();
         let mut told = Vec::new();
@@ -120,7 +120,7 @@ impl Storage {
         (groups, told)
     }
 
-    /// Writes what must be safe before anything goes out; whether there was anything.
+    /// Writes the state that must be durable before messages are sent. Returns whether anything was written.
     fn write(&self, groups: &BTreeSet<GroupId>) -> bool {
         let mut wrote = false;
         let mut replicas = self.replicas.borrow_mut();
@@ -186,7 +186,7 @@ impl Storage {
         self.expire_soon(groups);
     }
 
-    /// A group with nothing left to do sleeps until somebody wants something of it: weeks of quiet cost nothing.
+    /// Updates each replica's trust and timer, and puts idle groups to sleep.
     fn settle_down(&self, groups: &BTreeSet<GroupId>) {
         let now_us = runtime::now_us();
         let mut replicas = self.replicas.borrow_mut();
@@ -203,7 +203,7 @@ impl Storage {
                 self.touched.borrow_mut().insert(*group);
             }
             if replica.is_settled() {
-                // The followers of a leader learn by its next sign of life what has been committed.
+                // A leader sends one more heartbeat, from which its followers learn the commit index.
                 let last_us = if replica.leads() { HEARTBEAT_US } else { 0 };
                 replica.awake_until_us = replica.awake_until_us.min(now_us + last_us);
             }
@@ -212,7 +212,7 @@ impl Storage {
     }
 }
 
-/// A vote for another leader is not considered while the present one is heard.
+/// Whether to ignore a vote request because the current leader was heard recently.
 fn disrupts(replica: &Replica, message: &RaftMessage, now_us: i64) -> bool {
     is_vote(message)
         && !replica.leads()
@@ -230,7 +230,7 @@ fn is_vote(message: &RaftMessage) -> bool {
     )
 }
 
-/// Whether a message is more than a sign of life.
+/// Whether a message keeps a group awake. Heartbeats and replies do not.
 fn is_work(message: &RaftMessage) -> bool {
     match message {
         RaftMessage::Snapshot { .. } => true,

@@ -1,12 +1,12 @@
-//! The file of a replica: what Raft asks to be kept, as records with a checksum.
+//! A replica's write-ahead log: Raft's durable state as checksummed records.
 //!
 //! ```text
 //! record  = length (4 bytes) checksum (4 bytes) payload
 //! payload = 'T' term | 'V' vote | 'A' previous position, entries | 'S' position, voters, state
 //! ```
 //!
-//! Reading stops at the first record that is not whole: a crash tears at the end only. Records have bytes where a crash tore
-//! them: see [`crate::disk`].
+//! Recovery stops at the first incomplete record, because a crash only damages the end. Records are encoded only when a crash
+//! tears them: see [`crate::disk`].
 
 mod read;
 
@@ -31,9 +31,9 @@ enum Record {
     Term(Term),
     /// The vote in the current term.
     Vote(Option<noraft::NodeId>),
-    /// Entries, and what the commands among them ask.
+    /// Log entries and their payloads.
     Append(LogEntries, BTreeMap<u64, Logged>),
-    /// The state at a position, and who votes.
+    /// The state and the voters at a position.
     Snapshot(LogPosition, ClusterConfig, Rc<Machine>),
 }
 
@@ -57,7 +57,7 @@ impl Records {
         self.0.push(Record::Append(entries, commands));
     }
 
-    /// The state at a position: what comes before is not needed any more.
+    /// The state at a position, which supersedes all earlier entries.
     pub fn snapshot(&mut self, at: LogPosition, config: ClusterConfig, machine: Machine) {
         self.0.push(Record::Snapshot(at, config, Rc::new(machine)));
     }
@@ -221,7 +221,7 @@ mod tests {
         let whole = bytes_of(&file());
         for length in 0..whole.len() {
             let found = read(&whole[..length]);
-            // The entries are the last record: without its last byte none of them is there.
+            // The entries are all in the last record, so any truncation loses them.
             let last = found.map_or(0, |it| it.log.last_position().index.get());
             assert_eq!(last, 0, "cut after {length} bytes");
         }

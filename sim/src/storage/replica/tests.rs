@@ -3,7 +3,7 @@ use noraft::{LogEntry, Message};
 use super::*;
 use crate::control::Control;
 
-/// What node 1 finds that led term 4 itself, and whose disk lost what it had called safe.
+/// Node 1 after a restart: it led term 4, and its disk lost synced data.
 fn mistrusted() -> Replica {
     let machine = Machine::Control(Box::new(Control::new(vec![1, 2, 3], 1)));
     let recovered = Recovered {
@@ -26,7 +26,7 @@ fn at(term: u64, index: u64) -> LogPosition {
     }
 }
 
-/// What the leader of term 5 says: its first entry comes after this position.
+/// The first AppendEntries message of the leader of term 5, following `before`.
 fn told(before: LogPosition) -> RaftMessage {
     let entries = LogEntries::from_iter(before, [LogEntry::Term(Term::new(5))]);
     RaftMessage::Protocol {

@@ -1,4 +1,4 @@
-//! Reading the file of a replica back.
+//! Recovers a replica from its write-ahead log.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use crate::disk::Piece;
 use crate::machine::{Entry, Logged, Machine};
 use crate::message::NodeId;
 
-/// What a replica finds on its disk.
+/// A replica's recovered state.
 #[derive(Debug)]
 pub struct Recovered {
     /// The term.
@@ -19,16 +19,15 @@ pub struct Recovered {
     pub vote: Option<NodeId>,
     /// The log after the snapshot.
     pub log: Log,
-    /// What the entries of the log ask, by index.
+    /// The payloads of the log's entries, by index.
     pub commands: BTreeMap<u64, Logged>,
     /// The state at the snapshot.
     pub machine: Rc<Machine>,
-    /// Whether something was left at the end that is no whole record.
+    /// Whether the file ended in an incomplete record.
     pub torn: bool,
 }
 
-/// Reads a file back; none when there is not even a state to begin with. With `torn_too`, a planted bug, checksums are not
-/// looked at.
+/// Replays a file. `None` if it has no snapshot or is inconsistent. Only a planted bug sets `ignores_checksums`.
 pub fn recover(file: &[Piece<Records>], torn_too: bool) -> Option<Recovered> {
     let mut reading = Reading::default();
     for piece in file {
@@ -53,7 +52,7 @@ pub fn recover(file: &[Piece<Records>], torn_too: bool) -> Option<Recovered> {
     reading.end()
 }
 
-/// What was read so far.
+/// The state recovered so far.
 #[derive(Debug, Default)]
 struct Reading {
     term: u64,
@@ -106,7 +105,7 @@ impl Reading {
 }
 
 impl Record {
-    /// The record of these bytes; none when they are none.
+    /// Decodes a record. `None` if the bytes are invalid.
     fn read(mut payload: &[u8]) -> Option<Self> {
         let payload = &mut payload;
         Some(match payload.split_off_first()? {
@@ -125,7 +124,7 @@ impl Record {
                         b't' => LogEntry::Term(Term::new(take_number(payload)?)),
                         b'c' => LogEntry::ClusterConfig(take_voters(payload)?),
                         _ => {
-                            // What cannot be read asks nothing.
+                            // An empty or undecodable payload is a no-op.
                             let entry = Entry::from_bytes(take_bytes(payload)?);
                             commands.insert(index, entry.map(Rc::new));
                             LogEntry::Command
