@@ -1,141 +1,56 @@
-//! Prints the promises of the crates whose rustdoc JSON is given, one per line.
-//!
-//! A change is compatible if every line of the release is still printed. Some additions break users too, so an exhaustive
-//! enum, a struct that is built by a literal and a trait each get one more line that names all their members.
+//! Lists the public API of crates from rustdoc's JSON, or compares it with the listing of a release.
+
+mod compare;
+mod listing;
+mod names;
 
 use std::collections::BTreeSet;
 use std::error::Error;
+use std::process::ExitCode;
 
-use public_api::PublicItem;
-use public_api::tokens::Token;
-use rustdoc_types::{Attribute, Crate, Id, Item, ItemEnum, StructKind, VariantKind};
+use rustdoc_types::Crate;
 
-/// Traits that the compiler derives from private fields and that are not promised. `Send` and `Sync` are.
-const INCIDENTAL: [&str; 6] = [
-    "Freeze",
-    "RefUnwindSafe",
-    "StructuralPartialEq",
-    "Unpin",
-    "UnsafeUnpin",
-    "UnwindSafe",
-];
+use names::Names;
 
-fn main() -> Result<(), Box<dyn Error>> {
-    let mut lines = BTreeSet::new();
-    for path in std::env::args().skip(1) {
-        lines.extend(promises(&path).map_err(|error| format!("{path}: {error}"))?);
-    }
-    println!("{}", Vec::from_iter(lines).join("\n"));
-    Ok(())
-}
+const USAGE: &str = "usage: lookback-api list JSON... | lookback-api compare JSON... <RELEASED";
 
-fn promises(path: &str) -> Result<BTreeSet<String>, Box<dyn Error>> {
-    let krate: Crate = serde_json::from_str(&std::fs::read_to_string(path)?)?;
-    let api = public_api::Builder::from_rustdoc_json(path)
-        .omit_blanket_impls(true)
-        .sorted(false)
-        .build()?;
-    let mut lines = BTreeSet::new();
-    for public in api.items() {
-        let item = &krate.index[&public.id()];
-        let parent = public.parent_id().and_then(|id| krate.index.get(&id));
-        let is_promised = match &item.inner {
-            ItemEnum::Impl(_) => implemented(item).is_some_and(|name| !INCIDENTAL.contains(&name)),
-            // The line of the implementation covers the methods of its trait.
-            ItemEnum::Function(_) => parent.and_then(implemented).is_none(),
-            _ => true,
-        };
-        if is_promised {
-            let line = signature(public, item);
-            lines.extend(
-                members(&krate, item)
-                    .iter()
-                    .map(|members| format!("{line} {{ {members} }}")),
-            );
-            lines.insert(line.replace("const fn ", "fn "));
-            lines.insert(line);
+fn main() -> Result<ExitCode, Box<dyn Error>> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let (command, files) = arguments.split_first().ok_or(USAGE)?;
+    let crates = files
+        .iter()
+        .map(|file| read(file).map_err(|error| format!("{file}: {error}")))
+        .collect::<Result<Vec<_>, _>>()?;
+    let list = |unabridged| -> Result<BTreeSet<String>, Box<dyn Error>> {
+        let mut lines = BTreeSet::new();
+        for (file, krate) in files.iter().zip(&crates) {
+            lines.extend(listing::promises(file, krate, unabridged)?);
         }
-    }
-    Ok(lines)
-}
-
-/// The name of the trait, if the item implements one.
-fn implemented(item: &Item) -> Option<&str> {
-    match &item.inner {
-        ItemEnum::Impl(block) if !block.is_negative => {
-            block.trait_.as_ref()?.path.rsplit("::").next()
-        }
-        _ => None,
-    }
-}
-
-/// The item under its full path. The types that it uses are shown as `crate::Name`: they may move between private modules.
-fn signature(public: &PublicItem, item: &Item) -> String {
-    let tokens: Vec<&Token> = public.tokens().collect();
-    let mut is_own_path = !matches!(item.inner, ItemEnum::Impl(_));
-    let mut line = String::new();
-    for path in tokens.chunk_by(|left, right| left.text() == "::" || right.text() == "::") {
-        match path {
-            [Token::Identifier(first), _, .., last] if !is_own_path => {
-                line.extend([first, "::", last.text()])
-            }
-            _ => line.extend(path.iter().map(|token| token.text())),
-        }
-        is_own_path =
-            (is_own_path && path.len() == 1) || matches!(path, [word] if word.text() == "for");
-    }
-    line
-}
-
-/// The ways in which users can match, build or implement the item, each as the members that they have to name.
-fn members(krate: &Crate, item: &Item) -> Vec<String> {
-    let names = |ids: &[Id]| {
-        let members = ids
-            .iter()
-            .map(|id| &krate.index[id])
-            .filter(|member| is_required(member));
-        let names: BTreeSet<&str> = members
-            .filter_map(|member| member.name.as_deref())
-            .collect();
-        Vec::from_iter(names).join(", ")
+        Ok(lines)
     };
-    if item.attrs.contains(&Attribute::NonExhaustive) {
-        return Vec::new();
-    }
-    match &item.inner {
-        ItemEnum::Enum(it) => vec![names(&it.variants)],
-        ItemEnum::Trait(it) if it.is_dyn_compatible => vec![names(&it.items), "dyn".to_owned()],
-        ItemEnum::Trait(it) => vec![names(&it.items)],
-        ItemEnum::Variant(it) => match &it.kind {
-            VariantKind::Struct { fields, .. } => vec![names(fields)],
-            VariantKind::Plain => vec!["unit".to_owned()],
-            VariantKind::Tuple(_) => Vec::new(),
-        },
-        ItemEnum::Struct(it) => match &it.kind {
-            StructKind::Plain {
-                fields,
-                has_stripped_fields: false,
-            } => {
-                let has_default = it
-                    .impls
-                    .iter()
-                    .any(|id| implemented(&krate.index[id]) == Some("Default"));
-                // `check` drops the list of fields from a release in which the struct has a default.
-                let mut ways = vec![names(fields)];
-                ways.extend(has_default.then(|| "..Default".to_owned()));
-                ways
+    match command.as_str() {
+        "list" => println!("{}", Vec::from_iter(list(&BTreeSet::new())?).join("\n")),
+        "compare" => {
+            let released = std::io::read_to_string(std::io::stdin())?;
+            let names = Names::new(&crates);
+            let broken = compare::broken_lines(&released, &list(&names.crates)?, &names);
+            if !broken.is_empty() {
+                println!(
+                    "These released items were removed or changed. Braces hold a list of members that must not grow."
+                );
+                println!("{}", broken.join("\n"));
+                return Ok(ExitCode::FAILURE);
             }
-            StructKind::Unit => vec!["unit".to_owned()],
-            _ => Vec::new(),
-        },
-        _ => Vec::new(),
+            println!(
+                "all {} lines of the released API hold",
+                released.lines().count()
+            );
+        }
+        _ => return Err(USAGE.into()),
     }
+    Ok(ExitCode::SUCCESS)
 }
 
-fn is_required(member: &Item) -> bool {
-    match &member.inner {
-        ItemEnum::Function(function) => !function.has_body,
-        ItemEnum::AssocConst { value, .. } => value.is_none(),
-        _ => true,
-    }
+fn read(file: &str) -> Result<Crate, Box<dyn Error>> {
+    Ok(serde_json::from_str(&std::fs::read_to_string(file)?)?)
 }
