@@ -11,8 +11,8 @@
 //! record once. A segment's name includes its whole range, so a shorter segment never overwrites a longer one.
 
 mod export;
-mod put;
 mod restore;
+mod upload;
 
 use std::collections::BTreeMap;
 
@@ -20,17 +20,18 @@ use lookback_protocol::wire::AnswerItem;
 use serde::{Deserialize, Serialize};
 
 pub use export::{Change, DataFile, Manifest, data_file, manifest};
-pub use restore::{Cut, items_at};
+pub use restore::{RestorePoint, items_at};
 
 use crate::message::GroupId;
 
-/// All items of a partition as of a record.
+/// All items of a partition as of a record. As in [`crate::machine`], the serialized names must not change.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Snapshot {
     /// The number of the last record included.
     pub last: u64,
     /// No item changed later than this.
-    pub stamp_us: i64,
+    #[serde(rename = "stamp_us")]
+    pub timestamp_us: i64,
     /// The items by storage key.
     pub items: BTreeMap<String, AnswerItem>,
 }
@@ -50,7 +51,7 @@ pub fn snapshots(group: GroupId) -> String {
 }
 
 /// The number of a segment's last record, parsed from its name.
-pub fn last_of(segment: &str) -> Option<u64> {
+pub fn last_record_of(segment: &str) -> Option<u64> {
     segment.rsplit('-').next()?.parse().ok()
 }
 

@@ -42,7 +42,7 @@ pub struct Links {
 
 /// The result of sending a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum SendResult {
     /// It is on its way.
     Sent,
     /// It is lost.
@@ -72,25 +72,25 @@ impl Bus {
     }
 
     /// Sends a message. Only Raft messages are duplicated; the others stand for connections, which suppress duplicates.
-    pub fn send(&self, envelope: Envelope) -> Fate {
+    pub fn send(&self, envelope: Envelope) -> SendResult {
         let links = self.links.borrow();
         let link = (envelope.from, envelope.to);
         if links.cut.contains(&link) || self.draws.chance(links.loss_per_mille) {
-            return Fate::Lost;
+            return SendResult::Lost;
         }
-        let (least, mut most) = links.latency_us;
+        let (min, mut max) = links.latency_us;
         for node in [envelope.from, envelope.to] {
-            most = most.saturating_mul(links.slow.get(&node).copied().unwrap_or(1));
+            max = max.saturating_mul(links.slow.get(&node).copied().unwrap_or(1));
         }
         let between_replicas = matches!(envelope.body, crate::message::Body::Raft(_));
         if between_replicas && self.draws.chance(links.duplicates_per_mille) {
-            self.enter(self.draws.between(least, 3 * most), envelope.clone());
+            self.enqueue(self.draws.between(min, 3 * max), envelope.clone());
         }
-        self.enter(self.draws.between(least, most), envelope);
-        Fate::Sent
+        self.enqueue(self.draws.between(min, max), envelope);
+        SendResult::Sent
     }
 
-    fn enter(&self, latency_us: i64, envelope: Envelope) {
+    fn enqueue(&self, latency_us: i64, envelope: Envelope) {
         let due_us = runtime::now_us().saturating_add(latency_us);
         let number = self.sent.get();
         self.sent.set(number + 1);

@@ -6,24 +6,24 @@ use crate::bugs::Bug;
 use crate::control::{ControlRead, TableMap};
 use crate::host::Host;
 use crate::machine::Command;
-use crate::message::{Answer, Ask, CONTROL, GroupId, NodeId, Outcome};
+use crate::message::{Answer, CONTROL, GroupId, NodeId, Outcome, Rpc};
 use crate::runtime;
 use crate::world::World;
 
 /// Timeout of one RPC.
-const PATIENCE_US: i64 = 1_500_000;
+const RPC_TIMEOUT_US: i64 = 1_500_000;
 /// Delay between retries.
 const RETRY_US: i64 = 30_000;
 /// Maximum number of attempts.
-const TRIES: usize = 40;
+const ATTEMPTS_MAX: usize = 40;
 
 /// Sends RPCs to group leaders, using the node's leader cache.
 #[derive(Clone, Debug)]
-pub struct Caller {
+pub struct GroupClient {
     host: Rc<Host>,
 }
 
-impl Caller {
+impl GroupClient {
     /// A client that sends from `host`.
     pub fn new(host: &Rc<Host>) -> Self {
         Self {
@@ -43,23 +43,23 @@ impl Caller {
         nodes: &[NodeId],
         command: Command,
     ) -> Option<Outcome> {
-        let ask = Ask::Propose(group, Rc::new(command));
-        self.ask(group, nodes, ask, false).await
+        let rpc = Rpc::Propose(group, Rc::new(command));
+        self.call(group, nodes, rpc, false).await
     }
 
     /// Sends an RPC to a group's leader. `None` if no leader answers. Only an idempotent RPC is retried after a timeout.
-    pub async fn ask(
+    pub async fn call(
         &self,
         group: GroupId,
         nodes: &[NodeId],
-        ask: Ask,
-        harmless: bool,
+        rpc: Rpc,
+        idempotent: bool,
     ) -> Option<Outcome> {
-        let again = self.host.world.plan.has(Bug::WriteSentTwice);
+        let retries_writes = self.host.world.plan.has(Bug::WriteSentTwice);
         let mut hint = self.host.leaders.borrow().get(&group).copied();
-        for attempt in 0..TRIES {
+        for attempt in 0..ATTEMPTS_MAX {
             let node = hint.or_else(|| nodes.get(attempt % nodes.len().max(1)).copied())?;
-            match self.host.ask(node, ask.clone(), PATIENCE_US).await {
+            match self.host.call(node, rpc.clone(), RPC_TIMEOUT_US).await {
                 Some(Answer::Applied(outcome)) => {
                     self.host.leaders.borrow_mut().insert(group, node);
                     return Some(outcome);
@@ -75,8 +75,8 @@ impl Caller {
                     hint = None;
                     runtime::sleep_us(RETRY_US).await;
                 }
-                None | Some(Answer::Lost) if harmless || again => hint = None,
-                None | Some(Answer::Lost | Answer::Client(_)) => {
+                None | Some(Answer::Unknown) if idempotent || retries_writes => hint = None,
+                None | Some(Answer::Unknown | Answer::Client(_)) => {
                     self.host.leaders.borrow_mut().remove(&group);
                     return None;
                 }
@@ -98,7 +98,7 @@ impl Caller {
     /// A read of the control plane.
     pub async fn control(&self, read: ControlRead) -> Option<Outcome> {
         let nodes = self.host.world.control_nodes();
-        self.ask(CONTROL, &nodes, Ask::Control(Rc::new(read)), true)
+        self.call(CONTROL, &nodes, Rpc::Control(Rc::new(read)), true)
             .await
     }
 }

@@ -54,12 +54,12 @@ impl Clock {
     }
 
     /// The highest hybrid timestamp so far. Every outgoing message carries it.
-    pub fn heard_us(&self) -> i64 {
+    pub fn latest_hybrid_us(&self) -> i64 {
         self.hybrid_us.get()
     }
 
     /// Merges a hybrid timestamp received from another node.
-    pub fn hear(&self, hybrid_us: i64) {
+    pub fn observe(&self, hybrid_us: i64) {
         self.hybrid_us.set(self.hybrid_us.get().max(hybrid_us));
     }
 

@@ -8,7 +8,7 @@ mod api;
 mod describe;
 mod export;
 mod lineage;
-mod past;
+mod retention;
 mod split;
 mod work;
 
@@ -24,7 +24,7 @@ pub use work::Work;
 
 use crate::bugs::Bug;
 use crate::message::{GroupId, NodeId, Outcome};
-use crate::partition::Meta;
+use crate::partition::PartitionMeta;
 
 /// How many nodes hold a partition.
 const REPLICAS: usize = 3;
@@ -37,7 +37,7 @@ pub struct Control {
     /// How many partitions a new table has.
     pub partitions: u32,
     /// The timestamp of the latest command.
-    pub stamp_us: i64,
+    pub timestamp_us: i64,
     /// The id of the next table.
     pub next_table: u64,
     /// The id of the next group.
@@ -54,7 +54,7 @@ pub struct Control {
 
 /// A table's lifecycle state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Stage {
+pub enum TableState {
     /// Its Raft groups are being created.
     Creating,
     /// Its groups exist; restored items are being loaded.
@@ -73,7 +73,7 @@ pub struct Table {
     /// Its name.
     pub name: String,
     /// Its lifecycle state.
-    pub stage: Stage,
+    pub state: TableState,
     /// Its key.
     pub key_schema: Vec<KeySchemaElement>,
     /// The types of the key attributes.
@@ -87,13 +87,13 @@ pub struct Table {
     /// The TTL attribute.
     pub ttl_attribute: Option<String>,
     /// Whether all partitions have received the TTL setting.
-    pub ttl_known: bool,
+    pub ttl_propagated: bool,
     /// For a restored table: the source and the restore time.
     pub restored: Option<(Origin, i64)>,
     /// Whether its replicas have been removed.
-    pub retired: bool,
+    pub replicas_removed: bool,
     /// Whether its archive has been deleted.
-    pub forgotten: bool,
+    pub archive_deleted: bool,
     /// The time up to which its archive has been garbage-collected.
     pub collected_us: i64,
     /// Its partitions, split ones too.
@@ -113,7 +113,7 @@ pub enum Origin {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PartitionInfo {
     /// Its identity, hash range and replicas.
-    pub meta: Meta,
+    pub meta: PartitionMeta,
     /// The partition that it was split from.
     pub parent: Option<GroupId>,
     /// Once a split is planned: the two children, and the time of the split once it is complete.
@@ -141,27 +141,49 @@ pub enum ControlCommand {
     /// A request of a client: operation and body.
     Api(String, String),
     /// The groups of a table were created.
-    Made(u64),
+    #[serde(rename = "Made")]
+    GroupsCreated(u64),
     /// The items of a restored table were loaded.
     Loaded(u64),
     /// The partitions of a table were closed.
     Closed(u64),
     /// All partitions of a table have received this TTL attribute.
-    TtlKnown(u64, Option<String>),
+    #[serde(rename = "TtlKnown")]
+    TtlPropagated(u64, Option<String>),
     /// A backup was built.
     Built(String),
     /// The files of an export were written.
     Exported(String),
     /// The replicas of a deleted table were removed.
-    Retired(u64),
+    #[serde(rename = "Retired")]
+    ReplicasRemoved(u64),
     /// A table's archive was garbage-collected up to this time.
     Collected(u64, i64),
     /// The archive of a deleted table was deleted.
-    Forgotten(u64),
+    #[serde(rename = "Forgotten")]
+    ArchiveDeleted(u64),
     /// A partition of a table has grown too large.
     SplitWanted(u64, GroupId),
     /// A partition was split at this time.
     WasSplit(u64, GroupId, i64),
+}
+
+impl ControlCommand {
+    /// The id of the table that the command names.
+    fn table(&self) -> Option<u64> {
+        match self {
+            Self::Api(..) | Self::Built(_) | Self::Exported(_) => None,
+            Self::GroupsCreated(id)
+            | Self::Loaded(id)
+            | Self::Closed(id)
+            | Self::TtlPropagated(id, _)
+            | Self::ReplicasRemoved(id)
+            | Self::Collected(id, _)
+            | Self::ArchiveDeleted(id)
+            | Self::SplitWanted(id, _)
+            | Self::WasSplit(id, ..) => Some(*id),
+        }
+    }
 }
 
 /// A read of the control plane.
@@ -172,7 +194,7 @@ pub enum ControlRead {
     /// A read-only client request.
     Api(Request),
     /// Whether there is a table of this name, or one that is still being deleted.
-    IsNamed(String),
+    TableExists(String),
 }
 
 /// A table's partition map.
@@ -183,7 +205,7 @@ pub struct TableMap {
     /// The types of the key attributes.
     pub definitions: Vec<AttributeDefinition>,
     /// The partitions in the order of hash values.
-    pub partitions: Vec<Meta>,
+    pub partitions: Vec<PartitionMeta>,
 }
 
 impl Control {
@@ -192,7 +214,7 @@ impl Control {
         Self {
             nodes,
             partitions: partitions.max(1),
-            stamp_us: 0,
+            timestamp_us: 0,
             next_table: 1,
             next_group: 1,
             names: BTreeMap::new(),
@@ -204,7 +226,15 @@ impl Control {
 
     /// Applies a command that the leader proposed when its clock showed `at_us`.
     pub fn apply(&mut self, at_us: i64, command: &ControlCommand, bug: Option<Bug>) -> Outcome {
-        self.stamp_us = at_us.max(self.stamp_us + 1);
+        // Planted bugs that lose committed entries can lose a table.
+        debug_assert!(
+            bug.is_some()
+                || command
+                    .table()
+                    .is_none_or(|id| self.tables.contains_key(&id)),
+            "{command:?} names an unknown table"
+        );
+        self.timestamp_us = at_us.max(self.timestamp_us + 1);
         match command {
             ControlCommand::Api(operation, body) => {
                 return Outcome::Response(self.change(operation, body, bug).into());
@@ -219,44 +249,48 @@ impl Control {
                     export.completed = true;
                 }
             }
-            ControlCommand::SplitWanted(table, group) => self.want_split(*table, *group),
+            ControlCommand::SplitWanted(table, group) => self.plan_split(*table, *group),
             ControlCommand::WasSplit(table, group, at_us) => {
-                self.was_split(*table, *group, *at_us);
+                self.complete_split(*table, *group, *at_us);
             }
-            ControlCommand::Made(id)
+            ControlCommand::GroupsCreated(id)
             | ControlCommand::Loaded(id)
             | ControlCommand::Closed(id)
-            | ControlCommand::TtlKnown(id, _)
-            | ControlCommand::Retired(id)
+            | ControlCommand::TtlPropagated(id, _)
+            | ControlCommand::ReplicasRemoved(id)
             | ControlCommand::Collected(id, _)
-            | ControlCommand::Forgotten(id) => self.put_down(*id, command),
+            | ControlCommand::ArchiveDeleted(id) => self.record_done(*id, command),
         }
         Outcome::Done
     }
 
     /// Records that a job on a table has finished. A job may run twice, so repeated completions are ignored.
-    fn put_down(&mut self, id: u64, done: &ControlCommand) {
+    fn record_done(&mut self, id: u64, done: &ControlCommand) {
         let Some(table) = self.tables.get_mut(&id) else {
             return;
         };
-        match (done, table.stage) {
-            (ControlCommand::Made(_), Stage::Creating) if table.restored.is_some() => {
-                table.stage = Stage::Loading;
+        match (done, table.state) {
+            (ControlCommand::GroupsCreated(_), TableState::Creating)
+                if table.restored.is_some() =>
+            {
+                table.state = TableState::Loading;
             }
-            (ControlCommand::Made(_), Stage::Creating)
-            | (ControlCommand::Loaded(_), Stage::Loading) => table.stage = Stage::Active,
-            (ControlCommand::Closed(_), Stage::Deleting) => {
-                table.stage = Stage::Deleted;
+            (ControlCommand::GroupsCreated(_), TableState::Creating)
+            | (ControlCommand::Loaded(_), TableState::Loading) => table.state = TableState::Active,
+            (ControlCommand::Closed(_), TableState::Deleting) => {
+                table.state = TableState::Deleted;
                 self.names.remove(&table.name);
             }
-            (ControlCommand::TtlKnown(_, attribute), _) if table.ttl_attribute == *attribute => {
-                table.ttl_known = true;
+            (ControlCommand::TtlPropagated(_, attribute), _)
+                if table.ttl_attribute == *attribute =>
+            {
+                table.ttl_propagated = true;
             }
-            (ControlCommand::Retired(_), _) => table.retired = true,
+            (ControlCommand::ReplicasRemoved(_), _) => table.replicas_removed = true,
             (ControlCommand::Collected(_, oldest_us), _) => {
-                table.collected_us = (*oldest_us).min(self.stamp_us);
+                table.collected_us = (*oldest_us).min(self.timestamp_us);
             }
-            (ControlCommand::Forgotten(_), _) => table.forgotten = true,
+            (ControlCommand::ArchiveDeleted(_), _) => table.archive_deleted = true,
             _ => {}
         }
     }
@@ -266,15 +300,16 @@ impl Control {
         match read {
             ControlRead::Map(name) => Outcome::Map(self.map(name).map(Into::into)),
             ControlRead::Api(request) => Outcome::Response(self.describe(request).into()),
-            ControlRead::IsNamed(name) if self.names.contains_key(name) => Outcome::Done,
-            ControlRead::IsNamed(_) => Outcome::Gone,
+            ControlRead::TableExists(name) if self.names.contains_key(name) => Outcome::Done,
+            ControlRead::TableExists(_) => Outcome::Gone,
         }
     }
 
     fn map(&self, name: &str) -> Option<TableMap> {
         let id = self.names.get(name)?;
+        debug_assert!(self.tables.contains_key(id), "{name} names no table");
         let table = self.tables.get(id)?;
-        if table.stage != Stage::Active {
+        if table.state != TableState::Active {
             return None;
         }
         // A partition serves requests until its split is complete.
@@ -283,8 +318,9 @@ impl Control {
             let parent = it.parent.and_then(|group| table.partition(group));
             parent.is_none_or(|parent| !parent.serves())
         });
-        let mut partitions: Vec<Meta> = parts.map(|it| it.meta.clone()).collect();
+        let mut partitions: Vec<PartitionMeta> = parts.map(|it| it.meta.clone()).collect();
         partitions.sort_by_key(|meta| meta.low);
+        debug_assert!(covers_each_hash_once(&partitions), "{partitions:?}");
         Some(TableMap {
             key_schema: table.key_schema.clone(),
             definitions: table.definitions.clone(),
@@ -316,7 +352,7 @@ impl Control {
                 .cycle()
                 .skip(first % self.nodes.len().max(1));
             PartitionInfo {
-                meta: Meta {
+                meta: PartitionMeta {
                     group,
                     table,
                     low,
@@ -332,6 +368,19 @@ impl Control {
         });
         parts.collect()
     }
+}
+
+/// Whether the partitions' hash ranges have neither gaps nor overlaps.
+pub fn covers_each_hash_once<'a>(partitions: impl IntoIterator<Item = &'a PartitionMeta>) -> bool {
+    let mut ranges: Vec<_> = partitions
+        .into_iter()
+        .map(|meta| (u64::from(meta.low), u64::from(meta.high)))
+        .collect();
+    ranges.sort_unstable();
+    let end = ranges
+        .into_iter()
+        .try_fold(0, |next, (low, high)| (low == next).then_some(high + 1));
+    end == Some(1 << u32::BITS)
 }
 
 impl Table {

@@ -14,10 +14,10 @@ use crate::runtime;
 use crate::storage::Records;
 
 /// Poll interval while the disk is full.
-const ROOM_US: i64 = 20_000;
+const FULL_POLL_INTERVAL_US: i64 = 20_000;
 
 /// A value with a deterministic byte encoding.
-pub trait Written: Debug {
+pub trait Encode: Debug {
     /// Appends the encoding to `out`.
     fn write_to(&self, out: &mut Vec<u8>);
 }
@@ -64,10 +64,10 @@ struct File<W> {
     replacement: Option<Piece<W>>,
     appended: Vec<Rc<W>>,
     /// The content before the disk began to lie about syncs. A crash reverts to it.
-    truth: Option<Vec<Piece<W>>>,
+    durable: Option<Vec<Piece<W>>>,
 }
 
-impl<W: Written> Disk<W> {
+impl<W: Encode> Disk<W> {
     /// A disk with this minimum and maximum sync duration.
     pub fn new(sync_us: (i64, i64)) -> Self {
         Self {
@@ -95,23 +95,23 @@ impl<W: Written> Disk<W> {
         self.lying.set(lying);
         if !lying {
             for file in self.files.borrow_mut().values_mut() {
-                file.truth = None;
+                file.durable = None;
             }
         }
     }
 
     /// Whether a crash has ever lost synced data.
-    pub fn has_lost(&self) -> bool {
+    pub fn has_lost_data(&self) -> bool {
         self.lost.get()
     }
 
     /// Whether a file may be missing synced data.
-    pub fn may_lack(&self, name: &str) -> bool {
+    pub fn may_be_incomplete(&self, name: &str) -> bool {
         self.lost.get() && !self.repaired.borrow().contains(name)
     }
 
     /// Marks a file as complete again.
-    pub fn repaired(&self, name: &str) {
+    pub fn mark_repaired(&self, name: &str) {
         self.repaired.borrow_mut().insert(name.to_owned());
     }
 
@@ -142,7 +142,7 @@ impl<W: Written> Disk<W> {
                 synced: Vec::new(),
                 replacement: None,
                 appended: Vec::new(),
-                truth: None,
+                durable: None,
             }));
         }
     }
@@ -162,18 +162,18 @@ impl<W: Written> Disk<W> {
                 })
                 .collect()
         };
-        let (least, most) = self.sync_us.get();
-        runtime::sleep_us(draws.between(least, most)).await;
+        let (min, max) = self.sync_us.get();
+        runtime::sleep_us(draws.between(min, max)).await;
         while self.full.get() {
-            runtime::sleep_us(ROOM_US).await;
+            runtime::sleep_us(FULL_POLL_INTERVAL_US).await;
         }
         let mut files = self.files.borrow_mut();
         for (name, appended, replaced) in lengths {
             let Some(file) = files.get_mut(&name) else {
                 continue;
             };
-            if self.lying.get() && file.truth.is_none() {
-                file.truth = Some(file.synced.clone());
+            if self.lying.get() && file.durable.is_none() {
+                file.durable = Some(file.synced.clone());
             }
             if replaced && let Some(replacement) = file.replacement.take() {
                 file.synced = vec![replacement];
@@ -188,10 +188,10 @@ impl<W: Written> Disk<W> {
     pub fn crash(&self, draws: &Draws) {
         let mut files = self.files.borrow_mut();
         for file in files.values_mut() {
-            if let Some(truth) = file.truth.take() {
+            if let Some(durable) = file.durable.take() {
                 self.lost.set(true);
                 self.repaired.borrow_mut().clear();
-                file.synced = truth;
+                file.synced = durable;
                 file.appended.clear();
             }
             let lost_rename = file.replacement.take().is_some();
@@ -237,7 +237,7 @@ mod tests {
     use crate::draws::Stream;
     use crate::runtime::Pace;
 
-    impl Written for Vec<u8> {
+    impl Encode for Vec<u8> {
         fn write_to(&self, out: &mut Vec<u8>) {
             out.extend_from_slice(self);
         }
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lying_disk_loses_what_it_called_safe_and_knows_it() {
+    fn a_lying_disk_loses_synced_data_and_reports_the_loss() {
         let seen = runtime::run(1, Pace::Exact, || async {
             let draws = Draws::new(1, Stream::Disk);
             let disk = Disk::new((100, 200));
@@ -264,16 +264,21 @@ mod tests {
             disk.sync(&draws).await;
             let before = bytes(&disk, "log");
             disk.crash(&draws);
-            let lacks = disk.may_lack("log");
-            disk.repaired("log");
-            (before, bytes(&disk, "log"), lacks, disk.may_lack("log"))
+            let lacks = disk.may_be_incomplete("log");
+            disk.mark_repaired("log");
+            (
+                before,
+                bytes(&disk, "log"),
+                lacks,
+                disk.may_be_incomplete("log"),
+            )
         });
         let wanted = (b"safelost".to_vec(), b"safe".to_vec(), true, false);
         assert_eq!(seen.unwrap(), wanted);
     }
 
     #[test]
-    fn a_full_disk_promises_nothing_until_it_has_room() {
+    fn a_full_disk_blocks_syncs() {
         let waited_us = runtime::run(1, Pace::Exact, || async {
             let draws = Draws::new(1, Stream::Disk);
             let disk = std::rc::Rc::new(Disk::new((100, 200)));
@@ -306,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_keeps_what_was_synced_and_a_beginning_of_the_rest() {
+    fn a_crash_keeps_synced_data_and_a_prefix_of_the_rest() {
         let logs: Vec<Vec<u8>> = (0..40).map(|seed| after_crash(seed).0).collect();
         assert!(
             logs.iter()

@@ -62,7 +62,7 @@ impl Draws {
     /// A random element; `None` if the slice is empty.
     pub fn pick<'a, T>(&self, of: &'a [T]) -> Option<&'a T> {
         let last = i64::try_from(of.len()).unwrap_or(i64::MAX) - 1;
-        let place = self.between(0, last.max(0));
-        of.get(usize::try_from(place).unwrap_or(0))
+        let index = self.between(0, last.max(0));
+        of.get(usize::try_from(index).unwrap_or(0))
     }
 }

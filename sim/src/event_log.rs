@@ -40,7 +40,7 @@ pub struct EventLog {
 
 /// A finished event log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Logged {
+pub struct LogSummary {
     /// A digest of all lines.
     pub digest: u32,
     /// How many lines there were.
@@ -67,24 +67,24 @@ impl EventLog {
     }
 
     /// Logs and counts an event.
-    pub fn event(&self, who: impl fmt::Display, what: &str, rest: fmt::Arguments<'_>) {
+    pub fn event(&self, actor: impl fmt::Display, kind: &str, details: fmt::Arguments<'_>) {
         let mut counts = self.counts.borrow_mut();
-        match counts.get_mut(what) {
+        match counts.get_mut(kind) {
             Some(times) => *times += 1,
             None => {
-                counts.insert(what.to_owned(), 1);
+                counts.insert(kind.to_owned(), 1);
             }
         }
-        self.line(who, what, rest);
+        self.line(actor, kind, details);
     }
 
-    fn line(&self, who: impl fmt::Display, what: &str, rest: fmt::Arguments<'_>) {
+    fn line(&self, actor: impl fmt::Display, kind: &str, details: fmt::Arguments<'_>) {
         let us = runtime::elapsed_us();
         let (seconds, micros) = (us / 1_000_000, us % 1_000_000);
         // Padding works for strings, but not for every `Display` implementation.
-        let who = who.to_string();
+        let actor = actor.to_string();
         self.put(format_args!(
-            "{seconds:>7}.{micros:06} {who:<8} {what:<12} {rest}"
+            "{seconds:>7}.{micros:06} {actor:<8} {kind:<12} {details}"
         ));
     }
 
@@ -94,15 +94,15 @@ impl EventLog {
     }
 
     /// Logs an event at the trace level.
-    pub fn trace(&self, who: impl fmt::Display, what: &str, rest: fmt::Arguments<'_>) {
+    pub fn trace(&self, actor: impl fmt::Display, kind: &str, details: fmt::Arguments<'_>) {
         if self.is_tracing() {
-            self.line(who, what, rest);
+            self.line(actor, kind, details);
         }
     }
 
     /// Finishes the log.
-    pub fn take(&self) -> Logged {
-        Logged {
+    pub fn take(&self) -> LogSummary {
+        LogSummary {
             digest: self.digest.borrow().clone().finalize(),
             lines: self.lines.get(),
             text: self.text.take(),

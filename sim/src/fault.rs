@@ -29,7 +29,7 @@ use crate::world::World;
 /// A fault with its start time and duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Planned {
+pub struct ScheduledFault {
     /// When, in microseconds since the run began.
     pub at_us: i64,
     /// How long it lasts, in microseconds.
@@ -81,8 +81,8 @@ impl fmt::Display for Fault {
         match self {
             Self::Crash(node) => write!(f, "node {node} crashes"),
             Self::LeaderLoss(_) => write!(f, "the leader of a group crashes"),
-            Self::Cut(node, true, false) => write!(f, "what node {node} sends is lost"),
-            Self::Cut(node, false, true) => write!(f, "what is sent to node {node} is lost"),
+            Self::Cut(node, true, false) => write!(f, "messages from node {node} are lost"),
+            Self::Cut(node, false, true) => write!(f, "messages to node {node} are lost"),
             Self::Cut(node, ..) => write!(f, "node {node} is cut off"),
             Self::SlowDisk(node, times) => {
                 write!(f, "the disk of node {node} is {times} times as slow")
@@ -103,7 +103,7 @@ impl fmt::Display for Fault {
             Self::LyingDisk(node) => {
                 write!(
                     f,
-                    "the disk of node {node} calls safe what it has not written"
+                    "the disk of node {node} acknowledges syncs without writing"
                 )
             }
             Self::TornUploads(part) => write!(f, "{} % of uploads arrive in part", percent(part)),
@@ -131,7 +131,7 @@ impl fmt::Display for Fault {
 const QUIET_US: i64 = 2_000_000;
 
 /// The faults of a seed.
-pub fn schedule(seed: u64, profile: &Profile) -> Vec<Planned> {
+pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     let draws = Draws::new(seed, Stream::Faults);
     let rates = &profile.rates;
     let nodes = i64::from(profile.nodes);
@@ -143,7 +143,7 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<Planned> {
         let Some(mean_us) = mean_us else { return };
         let mut at_us = QUIET_US + draws.between(0, 2 * mean_us);
         while at_us < profile.load_us {
-            planned.push(Planned {
+            planned.push(ScheduledFault {
                 at_us,
                 lasts_us: draws.between(50_000, longest_us),
                 fault: fault(),
@@ -161,8 +161,8 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<Planned> {
         }
     });
     plan(rates.leader_loss_us, 2_000_000, &|| {
-        let any = u64::try_from(draws.between(0, 1_000)).unwrap_or(0);
-        Fault::LeaderLoss(any)
+        let selector = u64::try_from(draws.between(0, 1_000)).unwrap_or(0);
+        Fault::LeaderLoss(selector)
     });
     plan(rates.cut_us, 4_000_000, &|| match draws.between(0, 3) {
         0 => Fault::Cut(node(), true, false),
@@ -197,20 +197,22 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<Planned> {
     });
     plan(rates.moment_us, 1_500_000, &|| {
         let moment = draws.pick(&Moment::ALL).copied().unwrap_or(Moment::Build);
-        let any = u64::try_from(draws.between(0, 1_000)).unwrap_or(0);
-        Fault::LossAt(moment, if any < 400 { 0 } else { any })
+        let selector = u64::try_from(draws.between(0, 1_000)).unwrap_or(0);
+        Fault::LossAt(moment, if selector < 400 { 0 } else { selector })
     });
     planned.sort_by_key(|planned| planned.at_us);
     planned
 }
 
 /// Injects a fault, and removes it after its duration.
-pub async fn happen(world: Rc<World>, planned: Planned) {
+pub async fn inject(world: Rc<World>, planned: ScheduledFault) {
     let lasts_us = planned.lasts_us;
     match planned.fault {
         Fault::Crash(node) => crash::crash(&world, node, lasts_us).await,
         Fault::LeaderLoss(group) => crash::leader_loss(&world, group, lasts_us).await,
-        Fault::Cut(node, out, back) => cut::cut(&world, node, (out, back), lasts_us).await,
+        Fault::Cut(node, outgoing, incoming) => {
+            cut::cut(&world, node, (outgoing, incoming), lasts_us).await
+        }
         Fault::SlowDisk(node, times) => slow_disk::slow(&world, node, times, lasts_us).await,
         Fault::ClockJump(node, by_us) => clock_jump::jump(&world, node, by_us),
         Fault::Objects(per_mille) => objects::fail(&world, per_mille, lasts_us).await,
@@ -221,13 +223,15 @@ pub async fn happen(world: Rc<World>, planned: Planned) {
         Fault::TornUploads(per_mille) => torn_uploads::tear(&world, per_mille, lasts_us).await,
         Fault::RackOutage(rack) => outage::rack(&world, rack, lasts_us).await,
         Fault::ControlOutage => outage::control_plane(&world, lasts_us).await,
-        Fault::Storm(node, times) => outage::storm(&world, node, times, lasts_us).await,
-        Fault::LossAt(moment, any) => moment::lose(&world, moment, any, lasts_us).await,
+        Fault::Storm(node, times) => outage::crash_loop(&world, node, times, lasts_us).await,
+        Fault::LossAt(moment, selector) => {
+            moment::crash_leader_during(&world, moment, selector, lasts_us).await
+        }
     }
 }
 
 /// Records a fault in the event log and the history.
-fn note(world: &World, kind: &str, note: &str) {
+fn record(world: &World, kind: &str, note: &str) {
     world.log.event("fault", kind, format_args!("{note}"));
     world.recorder.fault(kind, note.to_owned());
 }

@@ -11,14 +11,14 @@ use futures::future::LocalBoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use crate::clock::Clock;
-use crate::message::{Answer, Ask, Body, Envelope, GroupId, NodeId, RaftMessage};
+use crate::message::{Answer, Body, Envelope, GroupId, NodeId, RaftMessage, Rpc};
 use crate::runtime;
 use crate::world::World;
 
 /// The message handlers of a node's role: router or storage.
-pub trait Serve {
+pub trait Role {
     /// Handles an RPC.
-    fn ask(self: Rc<Self>, from: NodeId, ask: Ask) -> LocalBoxFuture<'static, Answer>;
+    fn call(self: Rc<Self>, from: NodeId, rpc: Rpc) -> LocalBoxFuture<'static, Answer>;
 
     /// Handles a Raft message.
     fn raft(&self, message: Rc<RaftMessage>);
@@ -34,10 +34,10 @@ pub struct Host {
     pub clock: Rc<Clock>,
     /// The last known leader of each group.
     pub leaders: RefCell<BTreeMap<GroupId, NodeId>>,
-    role: RefCell<Option<Rc<dyn Serve>>>,
-    asked: Cell<u64>,
-    open: RefCell<BTreeMap<u64, oneshot::Sender<Answer>>>,
-    fresh: RefCell<Vec<LocalBoxFuture<'static, ()>>>,
+    role: RefCell<Option<Rc<dyn Role>>>,
+    next_rpc_id: Cell<u64>,
+    pending_rpcs: RefCell<BTreeMap<u64, oneshot::Sender<Answer>>>,
+    new_tasks: RefCell<Vec<LocalBoxFuture<'static, ()>>>,
     waker: RefCell<Option<Waker>>,
 }
 
@@ -50,28 +50,28 @@ impl Host {
             clock,
             leaders: RefCell::default(),
             role: RefCell::default(),
-            asked: Cell::new(0),
-            open: RefCell::default(),
-            fresh: RefCell::default(),
+            next_rpc_id: Cell::new(0),
+            pending_rpcs: RefCell::default(),
+            new_tasks: RefCell::default(),
             waker: RefCell::default(),
         })
     }
 
     /// Gives the node its role.
-    pub fn serve(&self, role: Rc<dyn Serve>) {
+    pub fn serve(&self, role: Rc<dyn Role>) {
         *self.role.borrow_mut() = Some(role);
     }
 
     /// Drops the process's role, pending RPCs and queued tasks.
-    pub fn die(&self) {
+    pub fn kill(&self) {
         self.role.borrow_mut().take();
-        self.open.borrow_mut().clear();
-        self.fresh.borrow_mut().clear();
+        self.pending_rpcs.borrow_mut().clear();
+        self.new_tasks.borrow_mut().clear();
     }
 
     /// Starts a task that ends when the node crashes.
     pub fn spawn(&self, work: impl Future<Output = ()> + 'static) {
-        self.fresh.borrow_mut().push(Box::pin(work));
+        self.new_tasks.borrow_mut().push(Box::pin(work));
         if let Some(waker) = self.waker.borrow_mut().take() {
             waker.wake();
         }
@@ -83,11 +83,11 @@ impl Host {
         poll_fn(|context| {
             *self.waker.borrow_mut() = Some(context.waker().clone());
             loop {
-                working.extend(self.fresh.borrow_mut().drain(..));
+                working.extend(self.new_tasks.borrow_mut().drain(..));
                 match working.poll_next_unpin(context) {
                     Poll::Ready(Some(())) => {}
                     Poll::Ready(None) | Poll::Pending => {
-                        if self.fresh.borrow().is_empty() {
+                        if self.new_tasks.borrow().is_empty() {
                             return Poll::Pending;
                         }
                     }
@@ -102,32 +102,32 @@ impl Host {
         self.world.send(Envelope {
             from: self.id,
             to,
-            hybrid_us: self.clock.heard_us(),
+            hybrid_us: self.clock.latest_hybrid_us(),
             body,
         });
     }
 
     /// Sends an RPC to another node. `None` on timeout.
-    pub async fn ask(&self, to: NodeId, ask: Ask, within_us: i64) -> Option<Answer> {
-        let number = self.asked.get();
-        self.asked.set(number + 1);
+    pub async fn call(&self, to: NodeId, rpc: Rpc, within_us: i64) -> Option<Answer> {
+        let number = self.next_rpc_id.get();
+        self.next_rpc_id.set(number + 1);
         let (sender, receiver) = oneshot::channel();
-        self.open.borrow_mut().insert(number, sender);
-        self.send(to, Body::Ask(number, ask));
+        self.pending_rpcs.borrow_mut().insert(number, sender);
+        self.send(to, Body::Rpc(number, rpc));
         let answer = runtime::within_us(within_us, receiver).await;
-        self.open.borrow_mut().remove(&number);
+        self.pending_rpcs.borrow_mut().remove(&number);
         answer?.ok()
     }
 
     /// Dispatches an incoming message.
     pub fn receive(self: &Rc<Self>, envelope: Envelope) {
-        self.clock.hear(envelope.hybrid_us);
+        self.clock.observe(envelope.hybrid_us);
         match envelope.body {
             Body::Answer(number, answer) => {
-                let asked = self.open.borrow_mut().remove(&number);
-                if let Some(asked) = asked {
+                let reply = self.pending_rpcs.borrow_mut().remove(&number);
+                if let Some(reply) = reply {
                     // The caller may have timed out already.
-                    let _unheard = asked.send(answer);
+                    let _receiver_gone = reply.send(answer);
                 }
             }
             Body::Raft(message) => {
@@ -136,12 +136,12 @@ impl Host {
                     role.raft(message);
                 }
             }
-            Body::Ask(number, ask) => {
+            Body::Rpc(number, rpc) => {
                 let role = self.role.borrow().clone();
                 if let Some(role) = role {
                     let (host, from) = (Rc::clone(self), envelope.from);
                     self.spawn(async move {
-                        let answer = role.ask(from, ask).await;
+                        let answer = role.call(from, rpc).await;
                         host.send(from, Body::Answer(number, answer));
                     });
                 }

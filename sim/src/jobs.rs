@@ -6,9 +6,9 @@
 mod build;
 mod close;
 mod collect;
+mod create_groups;
 mod export;
 mod load;
-mod make;
 mod retire;
 mod split;
 mod ttl;
@@ -20,13 +20,13 @@ use std::rc::Rc;
 
 use lookback_protocol::wire::AnswerItem;
 
-use crate::archive::{Cut, items_at};
+use crate::archive::{RestorePoint, items_at};
 use crate::bugs::Bug;
-use crate::calls::Caller;
-use crate::control::{Control, ControlCommand, Source, Table, Work};
-use crate::machine::{Command, Machine};
-use crate::message::{Answer, Ask, CONTROL, Lock, Outcome};
-use crate::partition::{Meta, PartitionCommand};
+use crate::calls::GroupClient;
+use crate::control::{Control, ControlCommand, Source, Table, Work, covers_each_hash_once};
+use crate::machine::{Command, StateMachine};
+use crate::message::{Answer, CONTROL, Lock, Outcome, Rpc};
+use crate::partition::{PartitionCommand, PartitionMeta};
 use crate::runtime;
 use crate::sometimes::{Activity, Sometimes};
 use crate::storage::Storage;
@@ -35,7 +35,7 @@ use crate::storage::Storage;
 const RETRY_US: i64 = 150_000;
 
 /// Starts the pending jobs that are not running yet.
-pub fn look(storage: &Rc<Storage>) {
+pub fn start_pending(storage: &Rc<Storage>) {
     let work = control(storage, Control::work).unwrap_or_default();
     for work in work {
         if !storage.jobs.borrow_mut().insert(work.clone()) {
@@ -48,7 +48,7 @@ pub fn look(storage: &Rc<Storage>) {
             job.log(format_args!("begin {work:?}"));
             let seen = &storage.host.world.sometimes;
             seen.work_begins(&work);
-            while job.is_wanted(&work) {
+            while job.is_pending(&work) {
                 if job.work(&work).await.is_some() {
                     seen.work_ends(&work);
                     break;
@@ -61,25 +61,25 @@ pub fn look(storage: &Rc<Storage>) {
     }
 }
 
-fn control<T>(storage: &Storage, look: impl FnOnce(&Control) -> T) -> Option<T> {
-    let looked = storage.look(CONTROL, |replica| match &replica.machine {
-        Machine::Control(control) if replica.leads() => Some(look(control)),
+fn control<T>(storage: &Storage, inspect: impl FnOnce(&Control) -> T) -> Option<T> {
+    let result = storage.inspect(CONTROL, |replica| match &replica.machine {
+        StateMachine::Control(control) if replica.leads() => Some(inspect(control)),
         _ => None,
     });
-    looked.flatten()
+    result.flatten()
 }
 
 /// A running job. A step that fails returns `None`, and the whole job is retried.
 struct Job {
     storage: Rc<Storage>,
-    caller: Caller,
+    caller: GroupClient,
 }
 
 impl Job {
     fn new(storage: &Rc<Storage>) -> Self {
         Self {
             storage: Rc::clone(storage),
-            caller: Caller::new(&storage.host),
+            caller: GroupClient::new(&storage.host),
         }
     }
 
@@ -88,19 +88,19 @@ impl Job {
         log.event(self.storage.node(), "job", rest);
     }
 
-    fn is_wanted(&self, work: &Work) -> bool {
+    fn is_pending(&self, work: &Work) -> bool {
         control(&self.storage, |it| it.work().contains(work)).unwrap_or(false)
     }
 
     async fn work(&self, work: &Work) -> Option<()> {
         match work {
-            Work::Make(table) => self.make(*table).await,
+            Work::Make(table) => self.create_groups(*table).await,
             Work::Load(table) => self.load(*table).await,
-            Work::TellTtl(table) => self.tell_ttl(*table).await,
+            Work::TellTtl(table) => self.propagate_ttl(*table).await,
             Work::Close(table) => self.close(*table).await,
             Work::Retire(table) => self.retire(*table).await,
             Work::Collect(table) => self.collect(*table).await,
-            Work::Forget(table) => self.forget(*table).await,
+            Work::Forget(table) => self.purge(*table).await,
             Work::Build(arn) => self.build(arn).await,
             Work::Export(arn) => self.export(arn).await,
             Work::Split(table, group) => self.split(*table, *group).await,
@@ -112,23 +112,23 @@ impl Job {
     }
 
     /// Planted bug: the earliest table with the same name.
-    fn first_of_the_name(&self, table: &Table) -> Option<Table> {
+    fn first_with_same_name(&self, table: &Table) -> Option<Table> {
         control(&self.storage, |it| {
             it.tables.values().find(|it| it.name == table.name).cloned()
         })?
     }
 
     /// Records the job's result in the control plane.
-    async fn put_down(&self, command: ControlCommand) -> Option<()> {
+    async fn record_done(&self, command: ControlCommand) -> Option<()> {
         let answer = self.storage.propose(CONTROL, Command::Control(command));
         Storage::outcome(answer.await).map(|_| ())
     }
 
     /// Proposes a command to a partition. If a lock blocks it, resolves the lock and returns `None` for a retry.
-    async fn tell(&self, meta: &Meta, command: PartitionCommand) -> Option<Outcome> {
+    async fn propose(&self, meta: &PartitionMeta, command: PartitionCommand) -> Option<Outcome> {
         let command = Command::Partition(command);
-        let told = self.caller.propose(meta.group, &meta.replicas, command);
-        match told.await? {
+        let proposal = self.caller.propose(meta.group, &meta.replicas, command);
+        match proposal.await? {
             Outcome::Locked(lock) => {
                 self.release(meta, &lock).await?;
                 None
@@ -138,18 +138,24 @@ impl Job {
     }
 
     /// Commits or aborts the transaction that holds a lock, as its deciding partition says.
-    async fn release(&self, meta: &Meta, lock: &Lock) -> Option<()> {
+    async fn release(&self, meta: &PartitionMeta, lock: &Lock) -> Option<()> {
         let seen = &self.storage.host.world.sometimes;
         seen.saw(Sometimes::CutWaitedForATransaction);
         // Give its coordinator time to finish.
         runtime::sleep_us(RETRY_US).await;
-        crate::router::settle(&self.caller, meta, lock).await
+        crate::router::resolve_lock(&self.caller, meta, lock).await
     }
 
     /// A table's items at `at_us`, by storage key. First seals and archives the logs up to that time.
     async fn items_of(&self, table: &Table, at_us: i64) -> Option<BTreeMap<String, AnswerItem>> {
         let mut all = BTreeMap::new();
-        for source in table.sources(at_us) {
+        let sources = table.sources(at_us);
+        debug_assert!(
+            self.storage.host.world.plan.bug.is_some()
+                || covers_each_hash_once(sources.iter().map(|source| &source.meta)),
+            "{sources:?}"
+        );
+        for source in sources {
             let parent = source.ancestors.last();
             let right = parent.is_some_and(|parent| parent.low < source.meta.low);
             if right && self.storage.host.world.plan.has(Bug::RestoreMissesAChild) {
@@ -170,14 +176,14 @@ impl Job {
     async fn items_of_partition(
         &self,
         source: &Source,
-        cut: Cut,
+        point: RestorePoint,
     ) -> Option<BTreeMap<String, AnswerItem>> {
-        let (meta, at_us) = (&source.meta, cut.at_us);
-        if source.retired {
-            return self.items_in_archive(source, cut, u64::MAX).await;
+        let (meta, at_us) = (&source.meta, point.at_us);
+        if source.replicas_removed {
+            return self.items_in_archive(source, point, u64::MAX).await;
         }
         for ancestor in &source.ancestors {
-            self.put_away(ancestor, u64::MAX).await?;
+            self.archive_log(ancestor, u64::MAX).await?;
         }
         let world = &self.storage.host.world;
         let plan = &world.plan;
@@ -190,15 +196,15 @@ impl Job {
             .sometimes
             .saw_if(across, Sometimes::RestoreAcrossASplit);
         if at_us == i64::MAX && plan.has(Bug::SystemBackupWithoutTheLastWrites) {
-            return self.items_in_archive(source, cut, u64::MAX).await;
+            return self.items_in_archive(source, point, u64::MAX).await;
         }
         let through = if source.split || at_us == i64::MAX {
             u64::MAX
         } else if plan.has(Bug::BackupOfAnUnsealedLog) {
-            return self.items_in_archive(source, cut, u64::MAX).await;
+            return self.items_in_archive(source, point, u64::MAX).await;
         } else {
-            let ask = Ask::Seal(meta.group, at_us);
-            let sealed = self.caller.ask(meta.group, &meta.replicas, ask, true);
+            let rpc = Rpc::Seal(meta.group, at_us);
+            let sealed = self.caller.call(meta.group, &meta.replicas, rpc, true);
             match sealed.await? {
                 Outcome::Sealed(last) => last,
                 Outcome::Locked(lock) => {
@@ -208,25 +214,25 @@ impl Job {
                 _ => return None,
             }
         };
-        self.put_away(meta, through).await?;
-        self.items_in_archive(source, cut, through).await
+        self.archive_log(meta, through).await?;
+        self.items_in_archive(source, point, through).await
     }
 
     async fn items_in_archive(
         &self,
         source: &Source,
-        cut: Cut,
+        point: RestorePoint,
         through: u64,
     ) -> Option<BTreeMap<String, AnswerItem>> {
         let world = &self.storage.host.world;
-        items_at(world, source, cut, through).await.ok()
+        items_at(world, source, point, through).await.ok()
     }
 
-    async fn put_away(&self, meta: &Meta, through: u64) -> Option<()> {
-        let ask = Ask::Archive(meta.group, through);
+    async fn archive_log(&self, meta: &PartitionMeta, through: u64) -> Option<()> {
+        let rpc = Rpc::Archive(meta.group, through);
         let done = self
             .caller
-            .ask(meta.group, &meta.replicas, ask, true)
+            .call(meta.group, &meta.replicas, rpc, true)
             .await?;
         matches!(done, Outcome::Done).then_some(())
     }

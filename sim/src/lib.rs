@@ -28,6 +28,7 @@ mod bus;
 mod calls;
 pub mod campaign;
 mod clock;
+mod compat;
 pub mod contract;
 mod control;
 mod disk;
@@ -59,8 +60,10 @@ mod world;
 
 pub use bugs::Bug;
 pub use campaign::Campaign;
-pub use event_log::{Level, Logged};
-pub use fault::{Fault, Moment, Planned, schedule};
+#[allow(deprecated)]
+pub use compat::{Logged, Planned};
+pub use event_log::{Level, LogSummary};
+pub use fault::{Fault, Moment, ScheduledFault, schedule};
 pub use finding::{Broken, Finding};
 pub use plan::{Call, Doing, Lane, Listed, Plan, Profile, Rates, Step, Steps, TableDeed};
 pub use run::{Report, Stats, Watch, run, run_on};

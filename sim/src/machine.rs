@@ -1,4 +1,4 @@
-//! The replicated state machines and their commands. Serialized names must not change: crashes truncate the encoding at a random
+//! The replicated state machines and their commands. Commands keep their serialized names: crashes truncate the encoding at a random
 //! byte, so another length would give a saved seed another run.
 
 use std::rc::Rc;
@@ -29,7 +29,7 @@ pub struct Entry {
 }
 
 /// The payload of a Raft entry, shared between replicas. `None` is a no-op, used as a read barrier.
-pub type Logged = Option<Rc<Entry>>;
+pub type EntryPayload = Option<Rc<Entry>>;
 
 impl Entry {
     /// The entry as bytes.
@@ -46,7 +46,7 @@ impl Entry {
 
 /// The state of a group.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Machine {
+pub enum StateMachine {
     /// A partition.
     Partition(Box<Partition>),
     /// The control plane.
@@ -71,25 +71,36 @@ impl From<Outcome> for Applied {
     }
 }
 
-impl Machine {
+impl StateMachine {
     /// Applies a command deterministically, so that all replicas reach the same state.
     pub fn apply(&mut self, entry: &Entry, bug: Option<Bug>) -> Applied {
         match (self, &*entry.command) {
             (Self::Partition(partition), Command::Partition(command)) => {
-                partition.apply(entry.at_us, command, bug)
+                let applied = partition.apply(entry.at_us, command, bug);
+                // A planted bug must be caught by the checker, not by a panic.
+                if bug.is_none() {
+                    partition.assert_invariants();
+                }
+                applied
             }
             (Self::Control(control), Command::Control(command)) => {
                 control.apply(entry.at_us, command, bug).into()
             }
-            _ => Outcome::Moved.into(),
+            _ => {
+                debug_assert!(
+                    false,
+                    "a command reached the wrong kind of group: {entry:?}"
+                );
+                Outcome::Moved.into()
+            }
         }
     }
 
     /// The highest timestamp in the state.
-    pub fn stamp_us(&self) -> i64 {
+    pub fn timestamp_us(&self) -> i64 {
         match self {
-            Self::Partition(partition) => partition.stamp_us,
-            Self::Control(control) => control.stamp_us,
+            Self::Partition(partition) => partition.timestamp_us,
+            Self::Control(control) => control.timestamp_us,
         }
     }
 

@@ -6,7 +6,7 @@ use lookback_protocol::error::{CancellationReason, ServiceError};
 use lookback_protocol::wire::{AnswerItem, Request, Response};
 
 use crate::control::{ControlRead, TableMap};
-use crate::machine::{Command, Logged, Machine};
+use crate::machine::{Command, EntryPayload, StateMachine};
 use crate::partition::PartitionRead;
 
 /// A node: a storage node, a router or a client.
@@ -37,21 +37,21 @@ pub enum Body {
     /// Between the replicas of a group.
     Raft(Rc<RaftMessage>),
     /// An RPC with its id.
-    Ask(u64, Ask),
+    Rpc(u64, Rpc),
     /// The answer to the RPC with this id.
     Answer(u64, Answer),
 }
 
 impl Body {
     /// Its kind, for the log.
-    pub fn word(&self) -> &'static str {
+    pub fn label(&self) -> &'static str {
         match self {
             Self::Raft(raft) => match &**raft {
                 RaftMessage::Protocol { .. } => "raft",
                 RaftMessage::Snapshot { .. } => "snapshot",
             },
-            Self::Ask(_, ask) => ask.word(),
-            Self::Answer(_, answer) => answer.word(),
+            Self::Rpc(_, rpc) => rpc.label(),
+            Self::Answer(_, answer) => answer.label(),
         }
     }
 }
@@ -66,7 +66,7 @@ pub enum RaftMessage {
         /// The library's message, which holds only log positions.
         message: noraft::Message,
         /// The payloads by log index.
-        entries: Vec<(u64, Logged)>,
+        entries: Vec<(u64, EntryPayload)>,
     },
     /// The state of the group at a position, for a replica that has fallen behind.
     Snapshot {
@@ -79,7 +79,7 @@ pub enum RaftMessage {
         /// The voting members.
         voters: Vec<NodeId>,
         /// The state.
-        machine: Rc<Machine>,
+        machine: Rc<StateMachine>,
     },
 }
 
@@ -94,7 +94,7 @@ impl RaftMessage {
 
 /// A request from one node to another.
 #[derive(Clone, Debug)]
-pub enum Ask {
+pub enum Rpc {
     /// A client's request, to a router.
     Client(Rc<Request>),
     /// To the leader of a group: a command for its log.
@@ -104,7 +104,7 @@ pub enum Ask {
     /// To the leader of the control plane: a read.
     Control(Rc<ControlRead>),
     /// Create a replica of a group with this state.
-    MakeGroup(GroupId, Rc<Machine>),
+    CreateGroup(GroupId, Rc<StateMachine>),
     /// Remove the replica of a group.
     DropGroup(GroupId),
     /// To the leader of a partition: seal the log, so that all future records are later than this time.
@@ -113,14 +113,14 @@ pub enum Ask {
     Archive(GroupId, u64),
 }
 
-impl Ask {
-    fn word(&self) -> &'static str {
+impl Rpc {
+    fn label(&self) -> &'static str {
         match self {
             Self::Client(_) => "request",
             Self::Propose(..) => "propose",
             Self::Read(..) => "read",
             Self::Control(_) => "control",
-            Self::MakeGroup(..) => "make-group",
+            Self::CreateGroup(..) => "make-group",
             Self::DropGroup(_) => "drop-group",
             Self::Seal(..) => "seal",
             Self::Archive(..) => "archive",
@@ -140,19 +140,19 @@ pub enum Answer {
     /// This node has no replica of the group.
     NoGroup,
     /// It is unknown whether the command will be applied.
-    Lost,
+    Unknown,
     /// Done.
     Done,
 }
 
 impl Answer {
-    fn word(&self) -> &'static str {
+    fn label(&self) -> &'static str {
         match self {
             Self::Client(_) => "answer",
             Self::Applied(_) => "applied",
             Self::NotLeader(_) => "not-leader",
             Self::NoGroup => "no-group",
-            Self::Lost => "lost",
+            Self::Unknown => "lost",
             Self::Done => "done",
         }
     }
@@ -168,11 +168,11 @@ pub enum Outcome {
     /// The transaction can commit at this time or later. For a split: the time at which it happened.
     Prepared(i64),
     /// The transaction is cancelled, with a reason for each failed action.
-    Refused(Rc<Vec<Option<CancellationReason>>>),
+    Cancelled(Rc<Vec<Option<CancellationReason>>>),
     /// The transaction's commit time; `None` if it was aborted.
     Decided(Option<i64>),
     /// An earlier attempt with the same token committed: its id and commit time.
-    DoneBefore(String, i64),
+    AlreadyCommitted(String, i64),
     /// The transaction's token is in use.
     InProgress,
     /// A transaction has locked one of the items.

@@ -25,9 +25,9 @@ pub struct ObjectStore {
     /// How many uploads in a thousand are torn.
     torn_per_mille: Cell<u32>,
     /// Whether checksums are verified. Only a planted bug turns this off.
-    compares: bool,
+    verifies_checksums: bool,
     /// How often an upload was sent again.
-    sent_again: Cell<u64>,
+    retried_uploads: Cell<u64>,
 }
 
 /// A call of the object store failed. A put may still have taken effect.
@@ -41,15 +41,15 @@ pub fn checksum(bytes: &[u8]) -> u32 {
 
 impl ObjectStore {
     /// An empty store with this minimum and maximum latency.
-    pub fn new(draws: Draws, latency_us: (i64, i64), compares: bool) -> Self {
+    pub fn new(draws: Draws, latency_us: (i64, i64), verifies_checksums: bool) -> Self {
         Self {
             objects: RefCell::default(),
             draws,
             latency_us: Cell::new(latency_us),
             errors_per_mille: Cell::new(0),
             torn_per_mille: Cell::new(0),
-            compares,
-            sent_again: Cell::new(0),
+            verifies_checksums,
+            retried_uploads: Cell::new(0),
         }
     }
 
@@ -64,8 +64,8 @@ impl ObjectStore {
     }
 
     /// How many truncated uploads were detected and retried.
-    pub fn sent_again(&self) -> u64 {
-        self.sent_again.get()
+    pub fn retried_uploads(&self) -> u64 {
+        self.retried_uploads.get()
     }
 
     /// Writes an object and verifies its checksum.
@@ -75,11 +75,11 @@ impl ObjectStore {
     pub async fn put(&self, name: &str, bytes: Vec<u8>) -> Result<(), ObjectError> {
         let bytes: Rc<[u8]> = bytes.into();
         for _ in 0..UPLOADS_MAX {
-            let held = self.upload(name, &bytes).await?;
-            if held == checksum(&bytes) || !self.compares {
+            let stored = self.upload(name, &bytes).await?;
+            if stored == checksum(&bytes) || !self.verifies_checksums {
                 return Ok(());
             }
-            self.sent_again.set(self.sent_again.get() + 1);
+            self.retried_uploads.set(self.retried_uploads.get() + 1);
         }
         Err(ObjectError)
     }
@@ -88,7 +88,7 @@ impl ObjectStore {
     async fn upload(&self, name: &str, bytes: &Rc<[u8]>) -> Result<u32, ObjectError> {
         let fails = self.wait().await;
         let torn = self.draws.chance(self.torn_per_mille.get());
-        let held = if torn {
+        let stored = if torn {
             let length = i64::try_from(bytes.len()).unwrap_or(0);
             let kept = self.draws.between(0, (length - 1).max(0));
             let kept = usize::try_from(kept).unwrap_or(0);
@@ -96,12 +96,12 @@ impl ObjectStore {
         } else {
             Rc::clone(bytes)
         };
-        let checksum = checksum(&held);
+        let checksum = checksum(&stored);
         if !fails || self.draws.chance(500) {
             let mut objects = self.objects.borrow_mut();
             // A truncated upload never overwrites an object.
             if !torn || !objects.contains_key(name) {
-                objects.insert(name.to_owned(), held);
+                objects.insert(name.to_owned(), stored);
             }
         }
         if fails {
@@ -155,8 +155,8 @@ impl ObjectStore {
 
     /// Waits for a call's latency, and returns whether the call fails.
     async fn wait(&self) -> bool {
-        let (least, most) = self.latency_us.get();
-        runtime::sleep_us(self.draws.between(least, most)).await;
+        let (min, max) = self.latency_us.get();
+        runtime::sleep_us(self.draws.between(min, max)).await;
         self.draws.chance(self.errors_per_mille.get())
     }
 }
@@ -168,15 +168,19 @@ mod tests {
     use crate::runtime::Pace;
 
     /// Uploads an object at this truncation rate. Returns the stored bytes and the number of retries.
-    fn uploaded(seed: u64, torn_per_mille: u32, compares: bool) -> (Option<Vec<u8>>, u64) {
+    fn uploaded(
+        seed: u64,
+        torn_per_mille: u32,
+        verifies_checksums: bool,
+    ) -> (Option<Vec<u8>>, u64) {
         let uploaded = runtime::run(seed, Pace::Exact, move || async move {
             let draws = Draws::new(seed, Stream::Objects);
-            let store = ObjectStore::new(draws, (1, 2), compares);
+            let store = ObjectStore::new(draws, (1, 2), verifies_checksums);
             store.set_torn_per_mille(torn_per_mille);
             let put = store.put("object", b"all of it".to_vec()).await;
-            let held = store.get("object").await.unwrap();
-            let held = held.filter(|_| put.is_ok()).map(|it| it.to_vec());
-            (held, store.sent_again())
+            let stored = store.get("object").await.unwrap();
+            let stored = stored.filter(|_| put.is_ok()).map(|it| it.to_vec());
+            (stored, store.retried_uploads())
         });
         uploaded.unwrap()
     }
@@ -184,20 +188,24 @@ mod tests {
     #[test]
     fn a_torn_upload_is_sent_again_until_it_is_whole() {
         let uploads: Vec<_> = (0..10).map(|seed| uploaded(seed, 300, true)).collect();
-        let whole = |held: &Option<Vec<u8>>| held.as_deref() == Some(b"all of it".as_slice());
-        assert!(uploads.iter().all(|(held, _)| whole(held)));
-        assert!(uploads.iter().any(|(_, sent_again)| *sent_again > 0));
+        let whole = |stored: &Option<Vec<u8>>| stored.as_deref() == Some(b"all of it".as_slice());
+        assert!(uploads.iter().all(|(stored, _)| whole(stored)));
+        assert!(
+            uploads
+                .iter()
+                .any(|(_, retried_uploads)| *retried_uploads > 0)
+        );
     }
 
     #[test]
-    fn what_is_always_torn_is_given_up() {
+    fn an_upload_that_is_always_torn_fails() {
         assert_eq!(uploaded(3, 1_000, true), (None, u64::from(UPLOADS_MAX)));
     }
 
     #[test]
-    fn who_compares_no_checksums_notices_nothing() {
-        let (held, sent_again) = uploaded(3, 1_000, false);
-        assert!(held.is_some_and(|held| held.len() < 9));
-        assert_eq!(sent_again, 0);
+    fn a_torn_upload_is_accepted_without_checksums() {
+        let (stored, retried_uploads) = uploaded(3, 1_000, false);
+        assert!(stored.is_some_and(|stored| stored.len() < 9));
+        assert_eq!(retried_uploads, 0);
     }
 }

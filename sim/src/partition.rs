@@ -15,10 +15,10 @@ use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::table::{AttributeDefinition, KeySchemaElement};
 use serde::{Deserialize, Serialize};
 
-pub use key::{hash_of, place_of};
+pub use key::{hash_of, storage_key_of};
 pub use read::PartitionRead;
-pub use transaction::{Decision, Member, Prepare};
-pub use write::{WriteRequest, early};
+pub use transaction::{Action, Decision, Prepare};
+pub use write::{WriteRequest, evaluate_early};
 
 use crate::bugs::Bug;
 use crate::machine::Applied;
@@ -26,7 +26,7 @@ use crate::message::{GroupId, NodeId, Outcome};
 
 /// A partition's identity, hash range, replicas and schema.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Meta {
+pub struct PartitionMeta {
     /// Its group.
     pub group: GroupId,
     /// Its table's id. A table that is recreated under the same name gets a new one.
@@ -67,7 +67,7 @@ pub struct Record {
 
 /// A partition's lifecycle state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Standing {
+pub enum PartitionStatus {
     /// It serves requests.
     Open,
     /// Its table was deleted.
@@ -80,15 +80,15 @@ pub enum Standing {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Partition {
     /// Its identity, hash range, replicas and schema.
-    pub meta: Meta,
+    pub meta: PartitionMeta,
     /// Its lifecycle state.
-    pub standing: Standing,
+    pub status: PartitionStatus,
     /// The latest time of a record or a seal.
-    pub stamp_us: i64,
+    pub timestamp_us: i64,
     /// The number of the last record.
     pub last: u64,
     /// The number of its parent's last record.
-    pub born: u64,
+    pub parent_last: u64,
     /// The items by storage key.
     pub items: BTreeMap<String, Slot>,
     /// The records that are not in the archive yet.
@@ -136,13 +136,13 @@ pub enum PartitionCommand {
 
 impl Partition {
     /// A partition without items.
-    pub fn new(meta: Meta, stamp_us: i64) -> Self {
+    pub fn new(meta: PartitionMeta, timestamp_us: i64) -> Self {
         Self {
             meta,
-            standing: Standing::Open,
-            stamp_us,
+            status: PartitionStatus::Open,
+            timestamp_us,
             last: 0,
-            born: 0,
+            parent_last: 0,
             items: BTreeMap::new(),
             records: Vec::new(),
             archived: 0,
@@ -156,7 +156,7 @@ impl Partition {
 
     /// Applies a command that a leader proposed when its clock showed `at_us`.
     pub fn apply(&mut self, at_us: i64, command: &PartitionCommand, bug: Option<Bug>) -> Applied {
-        if let Some(outcome) = self.refusal(command) {
+        if let Some(outcome) = self.answer_if_inactive(command) {
             return outcome.into();
         }
         match command {
@@ -170,14 +170,14 @@ impl Partition {
                 if let Some(lock) = lock.filter(|_| bug != Some(Bug::SealThroughALock)) {
                     return Outcome::Locked(lock).into();
                 }
-                self.stamp_us = self.stamp_us.max(*until_us);
+                self.timestamp_us = self.timestamp_us.max(*until_us);
                 Outcome::Sealed(self.last).into()
             }
             PartitionCommand::Close => match self.any_lock() {
                 Some(lock) => Outcome::Locked(lock).into(),
                 None => {
-                    self.standing = Standing::Closed;
-                    self.stamp(at_us);
+                    self.status = PartitionStatus::Closed;
+                    self.next_timestamp(at_us);
                     Outcome::Sealed(self.last).into()
                 }
             },
@@ -192,64 +192,92 @@ impl Partition {
             PartitionCommand::Load(items) => {
                 let rules = self.rules();
                 let changes = items.iter().filter_map(|item| {
-                    let place = place_of(rules.as_ref()?, item)?;
-                    Some((place, Some(item.clone())))
+                    let storage_key = storage_key_of(rules.as_ref()?, item)?;
+                    Some((storage_key, Some(item.clone())))
                 });
                 let changes = changes.collect();
-                let stamp_us = self.stamp(at_us);
-                self.record(stamp_us, changes);
+                let timestamp_us = self.next_timestamp(at_us);
+                self.record(timestamp_us, changes);
                 Outcome::Done.into()
             }
             PartitionCommand::SetTtl(attribute) => {
                 self.meta.ttl_attribute.clone_from(attribute);
                 Outcome::Done.into()
             }
-            PartitionCommand::Expire(now_s, places) => {
-                self.expire(at_us, *now_s, places, bug).into()
+            PartitionCommand::Expire(now_s, storage_keys) => {
+                self.expire(at_us, *now_s, storage_keys, bug).into()
             }
         }
     }
 
+    /// Asserts, in constant or logarithmic time, the invariants that hold after every command.
+    pub fn assert_invariants(&self) {
+        debug_assert!(
+            self.snapshotted <= self.archived,
+            "a snapshot is ahead of the archived log"
+        );
+        debug_assert_eq!(
+            self.archived + self.records.len() as u64,
+            self.last,
+            "every record must be either archived or pending"
+        );
+        debug_assert!(
+            self.records
+                .last()
+                .is_none_or(|record| record.at_us <= self.timestamp_us),
+            "a record is later than the partition's timestamp"
+        );
+        debug_assert!(
+            matches!(self.status, PartitionStatus::Open) || self.locks.is_empty(),
+            "a closed or split partition holds locks"
+        );
+        let outermost = [self.items.first_key_value(), self.items.last_key_value()];
+        debug_assert!(
+            outermost.iter().flatten().all(|(key, _)| self.holds(key)),
+            "an item is outside the partition's hash range"
+        );
+    }
+
     /// The answer of a closed or split partition; `None` if the command is to be applied.
-    fn refusal(&self, command: &PartitionCommand) -> Option<Outcome> {
+    fn answer_if_inactive(&self, command: &PartitionCommand) -> Option<Outcome> {
         let bookkeeping = matches!(
             command,
             PartitionCommand::Archived(..) | PartitionCommand::Decide(..)
         );
-        match &self.standing {
-            Standing::Open => None,
+        match &self.status {
+            PartitionStatus::Open => None,
             _ if bookkeeping => None,
             // A repeated split returns the time of the first.
-            Standing::Split(..) if matches!(command, PartitionCommand::Split(..)) => {
-                Some(Outcome::Prepared(self.stamp_us))
+            PartitionStatus::Split(..) if matches!(command, PartitionCommand::Split(..)) => {
+                Some(Outcome::Prepared(self.timestamp_us))
             }
             // Its log is final already.
             _ if matches!(command, PartitionCommand::Seal(_) | PartitionCommand::Close) => {
-                Some(match self.standing {
-                    Standing::Split(..) => Outcome::Moved,
+                Some(match self.status {
+                    PartitionStatus::Split(..) => Outcome::Moved,
                     _ => Outcome::Sealed(self.last),
                 })
             }
-            Standing::Closed => Some(Outcome::Gone),
-            Standing::Split(..) => Some(Outcome::Moved),
+            PartitionStatus::Closed => Some(Outcome::Gone),
+            PartitionStatus::Split(..) => Some(Outcome::Moved),
         }
     }
 
     /// The next timestamp: the proposer's time, raised to keep timestamps strictly increasing.
-    fn stamp(&mut self, at_us: i64) -> i64 {
-        self.stamp_us = at_us.max(self.stamp_us.saturating_add(1));
-        self.stamp_us
+    fn next_timestamp(&mut self, at_us: i64) -> i64 {
+        self.timestamp_us = at_us.max(self.timestamp_us.saturating_add(1));
+        self.timestamp_us
     }
 
     /// Applies changes and appends them to the change log.
     fn record(&mut self, at_us: i64, changes: Vec<(String, Option<AnswerItem>)>) {
         self.last += 1;
-        for (place, item) in &changes {
+        for (storage_key, item) in &changes {
             let slot = Slot {
                 item: item.clone(),
                 version: self.last,
             };
-            self.items.insert(place.clone(), slot);
+            self.items.insert(storage_key.clone(), slot);
         }
         self.records.push(Record {
             number: self.last,
@@ -260,12 +288,14 @@ impl Partition {
 
     /// The table's validation rules for items.
     pub fn rules(&self) -> Option<ItemRules> {
-        rules(&self.meta.key_schema, &self.meta.definitions)
+        let rules = rules(&self.meta.key_schema, &self.meta.definitions);
+        debug_assert!(rules.is_some(), "CreateTable accepted an invalid key");
+        rules
     }
 
     /// Whether a storage key is in this partition's hash range.
-    fn holds(&self, place: &str) -> bool {
-        self.meta.holds(place)
+    fn holds(&self, storage_key: &str) -> bool {
+        self.meta.holds(storage_key)
     }
 
     fn split(&mut self, at_us: i64, left: GroupId, right: GroupId, bug: Option<Bug>) -> Applied {
@@ -273,43 +303,44 @@ impl Partition {
             return Outcome::Locked(lock).into();
         }
         let middle = self.meta.low + (self.meta.high - self.meta.low) / 2 + 1;
-        let stamp_us = self.stamp(at_us);
-        self.standing = Standing::Split(left, right, middle);
+        let timestamp_us = self.next_timestamp(at_us);
+        self.status = PartitionStatus::Split(left, right, middle);
         Applied {
-            outcome: Outcome::Prepared(stamp_us),
+            outcome: Outcome::Prepared(timestamp_us),
             children: self.children(bug),
         }
     }
 
     /// The initial states of this partition's children; empty unless it was split.
     pub fn children(&self, bug: Option<Bug>) -> Vec<Self> {
-        let Standing::Split(left, right, middle) = self.standing else {
+        let PartitionStatus::Split(left, right, middle) = self.status else {
             return Vec::new();
         };
         let bounds = format!("{middle:08x}");
         let child = |group, low, high, upper: bool| {
             let mut child = Self::new(
-                Meta {
+                PartitionMeta {
                     group,
                     low,
                     high,
                     ..self.meta.clone()
                 },
-                self.stamp_us,
+                self.timestamp_us,
             );
             let items = self.items.iter();
-            let items = items.filter(|(place, _)| (place.as_str() >= bounds.as_str()) == upper);
+            let items =
+                items.filter(|(storage_key, _)| (storage_key.as_str() >= bounds.as_str()) == upper);
             let lost = usize::from(upper && bug == Some(Bug::SplitLosesTheBoundary));
             child.items = items
                 .skip(lost)
-                .map(|(place, slot)| (place.clone(), slot.clone()))
+                .map(|(storage_key, slot)| (storage_key.clone(), slot.clone()))
                 .collect();
             if bug == Some(Bug::ChildLogBeginsAnew) {
                 return child;
             }
             child.last = self.last;
             child.archived = self.last;
-            child.born = self.last;
+            child.parent_last = self.last;
             child.snapshotted = self.last;
             child.decisions.clone_from(&self.decisions);
             child.tokens.clone_from(&self.tokens);
@@ -322,10 +353,10 @@ impl Partition {
     }
 }
 
-impl Meta {
+impl PartitionMeta {
     /// Whether a storage key is in this partition's hash range.
-    pub fn holds(&self, place: &str) -> bool {
-        let hash = place
+    pub fn holds(&self, storage_key: &str) -> bool {
+        let hash = storage_key
             .get(..8)
             .and_then(|it| u32::from_str_radix(it, 16).ok());
         hash.is_some_and(|hash| (self.low..=self.high).contains(&hash))

@@ -28,12 +28,15 @@ use crate::plan::{Profile, Rates};
 use crate::system::{Answered, Store};
 use crate::time;
 
+#[allow(deprecated)]
+pub use crate::compat::{Plain, Verbs};
+
 /// The one-way latency of requests and responses.
 const LATENCY_US: i64 = 2_000;
 
 /// The operations of a simple store. Each returns `None` if its outcome is unknown. The adapter rejects requests for tables and
 /// backups that do not exist.
-pub trait Verbs {
+pub trait KeyValueStore {
     /// Creates an empty table.
     fn create(&self, table: &str) -> impl Future<Output = Option<()>>;
     /// Deletes a table.
@@ -59,51 +62,51 @@ pub trait Verbs {
 
 /// Implements [`Store`] on top of a [`KeyValueStore`].
 #[derive(Debug)]
-pub struct Plain<V> {
-    verbs: V,
+pub struct StoreAdapter<V> {
+    inner: V,
     /// The key schema of each table.
     tables: RefCell<BTreeMap<String, Vec<KeySchemaElement>>>,
     /// The description of each backup, and its table's key schema.
     backups: RefCell<BTreeMap<String, (BackupDetails, Vec<KeySchemaElement>)>>,
     /// How many backups were asked for.
-    numbered: Cell<u32>,
+    backup_count: Cell<u32>,
 }
 
-impl<V: Verbs> Plain<V> {
+impl<V: KeyValueStore> StoreAdapter<V> {
     /// A store without tables.
-    pub fn new(verbs: V) -> Rc<Self> {
+    pub fn new(inner: V) -> Rc<Self> {
         Rc::new(Self {
-            verbs,
+            inner,
             tables: RefCell::default(),
             backups: RefCell::default(),
-            numbered: Cell::new(0),
+            backup_count: Cell::new(0),
         })
     }
 
     /// The wrapped store.
-    pub fn verbs(&self) -> &V {
-        &self.verbs
+    pub fn inner(&self) -> &V {
+        &self.inner
     }
 
     /// Answers a request. `None` if its outcome is unknown.
     async fn answer(&self, request: Request) -> Answered {
-        match self.told(request).await {
+        match self.dispatch(request).await {
             Ok(response) => Some(Ok(response?)),
             Err(error) => Some(Err(error)),
         }
     }
 
-    async fn told(&self, request: Request) -> Result<Option<Response>, ServiceError> {
-        let verbs = &self.verbs;
+    async fn dispatch(&self, request: Request) -> Result<Option<Response>, ServiceError> {
+        let inner = &self.inner;
         let response: Option<Response> = match request {
             Request::CreateTable(input) => {
                 let name = input.table_name;
-                let made = verbs.create(&name).await;
-                self.enter(name, input.key_schema.unwrap_or_default());
+                let made = inner.create(&name).await;
+                self.register_table(name, input.key_schema.unwrap_or_default());
                 made.map(|()| CreateTableOutput::default().into())
             }
             Request::DescribeTable(input) => {
-                self.key_of(&input.table_name)?;
+                self.key_schema(&input.table_name)?;
                 let table = TableDescription {
                     table_status: Some("ACTIVE".to_owned()),
                     ..TableDescription::default()
@@ -111,8 +114,8 @@ impl<V: Verbs> Plain<V> {
                 Some(DescribeTableOutput { table: Some(table) }.into())
             }
             Request::DeleteTable(input) => {
-                self.key_of(&input.table_name)?;
-                let gone = verbs.drop(&input.table_name).await;
+                self.key_schema(&input.table_name)?;
+                let gone = inner.drop(&input.table_name).await;
                 self.tables.borrow_mut().remove(&input.table_name);
                 gone.map(|()| DeleteTableOutput::default().into())
             }
@@ -120,10 +123,10 @@ impl<V: Verbs> Plain<V> {
                 if input.condition_expression.is_none() && input.expected.is_none() =>
             {
                 let (key, item) = self.item(&input.table_name, input.item)?;
-                let old = verbs.write(&input.table_name, &key, Some(item)).await;
+                let old = inner.write(&input.table_name, &key, Some(item)).await;
                 old.map(|old| {
                     PutItemOutput {
-                        attributes: old.filter(|_| is_wanted(&input.return_values)),
+                        attributes: old.filter(|_| returns_old_item(&input.return_values)),
                         ..PutItemOutput::default()
                     }
                     .into()
@@ -133,10 +136,10 @@ impl<V: Verbs> Plain<V> {
                 if input.condition_expression.is_none() && input.expected.is_none() =>
             {
                 let (key, _) = self.item(&input.table_name, input.key)?;
-                let old = verbs.write(&input.table_name, &key, None).await;
+                let old = inner.write(&input.table_name, &key, None).await;
                 old.map(|old| {
                     DeleteItemOutput {
-                        attributes: old.filter(|_| is_wanted(&input.return_values)),
+                        attributes: old.filter(|_| returns_old_item(&input.return_values)),
                         ..DeleteItemOutput::default()
                     }
                     .into()
@@ -144,7 +147,7 @@ impl<V: Verbs> Plain<V> {
             }
             Request::GetItem(input) => {
                 let (key, _) = self.item(&input.table_name, input.key)?;
-                let read = verbs.read(&input.table_name, &key).await;
+                let read = inner.read(&input.table_name, &key).await;
                 read.map(|item| {
                     GetItemOutput {
                         item,
@@ -154,8 +157,8 @@ impl<V: Verbs> Plain<V> {
                 })
             }
             Request::Scan(input) => {
-                self.key_of(&input.table_name)?;
-                let items = verbs.scan(&input.table_name).await;
+                self.key_schema(&input.table_name)?;
+                let items = inner.scan(&input.table_name).await;
                 items.map(|items| {
                     ScanOutput {
                         items: Some(items),
@@ -176,44 +179,44 @@ impl<V: Verbs> Plain<V> {
             Request::RestoreTableFromBackup(input) => {
                 let (_, key) = self.backup(&input.backup_arn)?;
                 let name = input.target_table_name;
-                let restored = verbs.restore(&input.backup_arn, &name).await;
-                self.enter(name, key);
+                let restored = inner.restore(&input.backup_arn, &name).await;
+                self.register_table(name, key);
                 restored.map(|()| RestoreTableFromBackupOutput::default().into())
             }
-            _ => return Err(refused(ErrorCode::UnknownOperationException)),
+            _ => return Err(service_error(ErrorCode::UnknownOperationException)),
         };
         Ok(response)
     }
 
-    fn enter(&self, table: String, key: Vec<KeySchemaElement>) {
+    fn register_table(&self, table: String, key: Vec<KeySchemaElement>) {
         self.tables.borrow_mut().insert(table, key);
     }
 
-    fn key_of(&self, table: &str) -> Result<Vec<KeySchemaElement>, ServiceError> {
+    fn key_schema(&self, table: &str) -> Result<Vec<KeySchemaElement>, ServiceError> {
         let key = self.tables.borrow().get(table).cloned();
-        key.ok_or_else(|| refused(ErrorCode::ResourceNotFoundException))
+        key.ok_or_else(|| service_error(ErrorCode::ResourceNotFoundException))
     }
 
     /// Validates an item, and returns it with its serialized key.
     fn item(&self, table: &str, item: WireItem) -> Result<(String, AnswerItem), ServiceError> {
         let item = AnswerItem::from(item_from_wire(item)?);
-        let key = key_attributes(&self.key_of(table)?, &item);
+        let key = key_attributes(&self.key_schema(table)?, &item);
         // Serializing to memory cannot fail.
         Ok((serde_json::to_string(&key).unwrap_or_default(), item))
     }
 
     /// A backup is available once the request returns. Its creation time is the time of the request.
     async fn back_up(&self, table: &str) -> Result<Option<Response>, ServiceError> {
-        let key = self.key_of(table)?;
-        self.numbered.set(self.numbered.get() + 1);
+        let key = self.key_schema(table)?;
+        self.backup_count.set(self.backup_count.get() + 1);
         let details = BackupDetails {
-            backup_arn: format!("backup-{}", self.numbered.get()),
+            backup_arn: format!("backup-{}", self.backup_count.get()),
             backup_status: "AVAILABLE".to_owned(),
             backup_creation_date_time: Timestamp(time::now_us()),
             ..BackupDetails::default()
         };
         let arn = details.backup_arn.clone();
-        let made = self.verbs.back_up(table, &arn).await;
+        let made = self.inner.back_up(table, &arn).await;
         let entry = (details.clone(), key);
         self.backups.borrow_mut().insert(arn, entry);
         let backup_details = Some(details);
@@ -222,19 +225,19 @@ impl<V: Verbs> Plain<V> {
 
     fn backup(&self, arn: &str) -> Result<(BackupDetails, Vec<KeySchemaElement>), ServiceError> {
         let backup = self.backups.borrow().get(arn).cloned();
-        backup.ok_or_else(|| refused(ErrorCode::BackupNotFoundException))
+        backup.ok_or_else(|| service_error(ErrorCode::BackupNotFoundException))
     }
 }
 
-fn refused(code: ErrorCode) -> ServiceError {
+fn service_error(code: ErrorCode) -> ServiceError {
     ServiceError::new(code, "")
 }
 
-fn is_wanted(return_values: &Option<String>) -> bool {
+fn returns_old_item(return_values: &Option<String>) -> bool {
     return_values.as_deref() == Some("ALL_OLD")
 }
 
-impl<V: Verbs + 'static> Store for Plain<V> {
+impl<V: KeyValueStore + 'static> Store for StoreAdapter<V> {
     fn call(self: Rc<Self>, _client: u32, request: Request) -> LocalBoxFuture<'static, Answered> {
         Box::pin(async move {
             time::sleep_us(LATENCY_US).await;

@@ -9,7 +9,7 @@ pub use profile::{Profile, Rates};
 pub use step::{Call, Doing, Lane, Listed, Step, Steps, TableDeed};
 
 use crate::bugs::Bug;
-use crate::fault::{Planned, schedule};
+use crate::fault::{ScheduledFault, schedule};
 
 /// The version of the form that plans have as files.
 pub const VERSION: u32 = 1;
@@ -28,7 +28,7 @@ pub struct Plan {
     /// What the clients do, and what is done to the tables.
     pub steps: Steps,
     /// The faults, in the order of time.
-    pub faults: Vec<Planned>,
+    pub faults: Vec<ScheduledFault>,
     /// The cluster, the load, how the machines behave.
     pub profile: Profile,
 }

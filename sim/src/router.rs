@@ -3,7 +3,7 @@
 mod batch;
 mod catalogue;
 mod item;
-mod stretch;
+mod query;
 mod transaction;
 
 use std::cell::RefCell;
@@ -16,38 +16,38 @@ use lookback_protocol::item_op::ItemRules;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::{Request, Response, WireItem, item_from_wire};
 
-use crate::calls::Caller;
+use crate::calls::GroupClient;
 use crate::control::TableMap;
-use crate::host::{Host, Serve};
+use crate::host::{Host, Role};
 use crate::machine::Command;
-use crate::message::{Answer, Ask, Lock, NodeId, Outcome, RaftMessage};
-use crate::partition::{Meta, PartitionCommand, place_of, rules};
+use crate::message::{Answer, Lock, NodeId, Outcome, RaftMessage, Rpc};
+use crate::partition::{PartitionCommand, PartitionMeta, rules, storage_key_of};
 use crate::runtime;
 use crate::sometimes::Sometimes;
 
 /// How long a router retries one request.
-const PATIENCE_US: i64 = 6_000_000;
+const REQUEST_TIMEOUT_US: i64 = 6_000_000;
 /// Delay between retries.
 const RETRY_US: i64 = 15_000;
 /// How many times a request runs into a lock before the router resolves the lock's transaction.
-const MEETINGS: u32 = 40;
+const CONFLICTS_BEFORE_RESOLVING: u32 = 40;
 
 /// A router.
 pub struct Router {
     host: Rc<Host>,
-    caller: Caller,
+    caller: GroupClient,
     maps: RefCell<BTreeMap<String, Rc<TableMap>>>,
     /// The number of transaction attempts so far.
     attempts: std::cell::Cell<u64>,
     /// Keeps transaction ids unique across restarts.
-    born_us: i64,
+    started_us: i64,
 }
 
 /// The result of a client request.
-type Answered = Result<Response, ServiceError>;
+type ApiResult = Result<Response, ServiceError>;
 
 /// A table's partition map and item rules.
-struct Target {
+struct TableRoute {
     map: Rc<TableMap>,
     rules: ItemRules,
 }
@@ -57,16 +57,16 @@ impl Router {
     pub fn start(host: &Rc<Host>) -> Rc<Self> {
         let router = Rc::new(Self {
             host: Rc::clone(host),
-            caller: Caller::new(host),
+            caller: GroupClient::new(host),
             maps: RefCell::default(),
             attempts: std::cell::Cell::new(0),
-            born_us: runtime::elapsed_us(),
+            started_us: runtime::elapsed_us(),
         });
         host.serve(router.clone());
         router
     }
 
-    async fn answer(&self, request: &Request) -> Answered {
+    async fn answer(&self, request: &Request) -> ApiResult {
         match request {
             Request::GetItem(input) => self.get_item(input).await,
             Request::PutItem(_) | Request::UpdateItem(_) | Request::DeleteItem(_) => {
@@ -83,65 +83,67 @@ impl Router {
     }
 
     /// Looks a table up, in the cache first.
-    async fn target(&self, name: &str) -> Result<Target, ServiceError> {
-        let kept = self.maps.borrow().get(name).cloned();
-        let map = match kept {
+    async fn route(&self, name: &str) -> Result<TableRoute, ServiceError> {
+        let cached = self.maps.borrow().get(name).cloned();
+        let map = match cached {
             Some(map) => map,
             None => {
-                let map = self.caller.map(name).await.ok_or_else(no_answer)?;
+                let map = self.caller.map(name).await.ok_or_else(unknown_outcome)?;
                 let map = map.ok_or_else(no_such_table)?;
-                let kept = Rc::clone(&map);
-                self.maps.borrow_mut().insert(name.to_owned(), kept);
+                let cached = Rc::clone(&map);
+                self.maps.borrow_mut().insert(name.to_owned(), cached);
                 map
             }
         };
         let rules = rules(&map.key_schema, &map.definitions).ok_or_else(no_such_table)?;
-        Ok(Target { map, rules })
+        Ok(TableRoute { map, rules })
     }
 
     /// Drops a table's stale map from the cache.
-    fn forget(&self, name: &str) {
+    fn invalidate_map(&self, name: &str) {
         self.maps.borrow_mut().remove(name);
     }
 
     /// Sends an RPC to a partition, and retries while the map is stale or an item is locked.
-    async fn ask<T>(
+    async fn call<T>(
         &self,
         table: &str,
-        find: impl Fn(&Target) -> Result<(Meta, T), ServiceError>,
-        ask: impl Fn(&Meta, &T) -> (Ask, bool),
-    ) -> Result<(Outcome, Target), ServiceError> {
-        let mut met = 0;
-        let until_us = runtime::now_us() + PATIENCE_US;
+        find: impl Fn(&TableRoute) -> Result<(PartitionMeta, T), ServiceError>,
+        rpc: impl Fn(&PartitionMeta, &T) -> (Rpc, bool),
+    ) -> Result<(Outcome, TableRoute), ServiceError> {
+        let mut conflicts = 0;
+        let until_us = runtime::now_us() + REQUEST_TIMEOUT_US;
         while runtime::now_us() < until_us {
-            let target = self.target(table).await?;
-            let (meta, found) = find(&target)?;
-            let (asked, harmless) = ask(&meta, &found);
-            let outcome = self.caller.ask(meta.group, &meta.replicas, asked, harmless);
-            match outcome.await.ok_or_else(no_answer)? {
+            let route = self.route(table).await?;
+            let (meta, found) = find(&route)?;
+            let (request, idempotent) = rpc(&meta, &found);
+            let outcome = self
+                .caller
+                .call(meta.group, &meta.replicas, request, idempotent);
+            match outcome.await.ok_or_else(unknown_outcome)? {
                 Outcome::Moved | Outcome::Gone => {
                     self.host.world.sometimes.saw(Sometimes::OldMap);
-                    self.forget(table);
+                    self.invalidate_map(table);
                 }
                 Outcome::Locked(lock) => {
-                    met += 1;
-                    if met % MEETINGS == 0 {
-                        settle(&self.caller, &meta, &lock).await;
+                    conflicts += 1;
+                    if conflicts % CONFLICTS_BEFORE_RESOLVING == 0 {
+                        resolve_lock(&self.caller, &meta, &lock).await;
                     }
                 }
-                outcome => return Ok((outcome, target)),
+                outcome => return Ok((outcome, route)),
             }
             runtime::sleep_us(RETRY_US).await;
         }
-        Err(no_answer())
+        Err(unknown_outcome())
     }
 }
 
-impl Serve for Router {
-    fn ask(self: Rc<Self>, _from: NodeId, ask: Ask) -> LocalBoxFuture<'static, Answer> {
+impl Role for Router {
+    fn call(self: Rc<Self>, _from: NodeId, rpc: Rpc) -> LocalBoxFuture<'static, Answer> {
         Box::pin(async move {
-            match ask {
-                Ask::Client(request) => Answer::Client(self.answer(&request).await.into()),
+            match rpc {
+                Rpc::Client(request) => Answer::Client(self.answer(&request).await.into()),
                 _ => Answer::NoGroup,
             }
         })
@@ -150,25 +152,27 @@ impl Serve for Router {
     fn raft(&self, _message: Rc<RaftMessage>) {}
 }
 
-impl Target {
+impl TableRoute {
     /// The partition and storage key of an item or of a primary key.
-    fn locate(&self, subject: &WireItem) -> Result<(Meta, String), ServiceError> {
+    fn locate(&self, subject: &WireItem) -> Result<(PartitionMeta, String), ServiceError> {
         let subject = item_from_wire(subject.clone())?;
         self.locate_item(&subject)
     }
 
-    fn locate_item(&self, subject: &Item) -> Result<(Meta, String), ServiceError> {
-        let Some(place) = place_of(&self.rules, subject) else {
+    fn locate_item(&self, subject: &Item) -> Result<(PartitionMeta, String), ServiceError> {
+        let Some(storage_key) = storage_key_of(&self.rules, subject) else {
             self.rules.key.key_of_item(subject)?;
             return Err(ServiceError::validation("no key"));
         };
-        let meta = self.partition_of(&place).ok_or_else(no_answer)?;
-        Ok((meta.clone(), place))
+        let meta = self
+            .partition_of(&storage_key)
+            .ok_or_else(unknown_outcome)?;
+        Ok((meta.clone(), storage_key))
     }
 
     /// The partition that holds a storage key.
-    fn partition_of(&self, place: &str) -> Option<&Meta> {
-        let hash = u32::from_str_radix(place.get(..8)?, 16).ok()?;
+    fn partition_of(&self, storage_key: &str) -> Option<&PartitionMeta> {
+        let hash = u32::from_str_radix(storage_key.get(..8)?, 16).ok()?;
         let mut partitions = self.map.partitions.iter();
         partitions.find(|meta| (meta.low..=meta.high).contains(&hash))
     }
@@ -176,7 +180,7 @@ impl Target {
 
 /// Asks the decider about a lock's transaction, and commits or aborts it on this partition accordingly. An undecided transaction
 /// is aborted.
-pub async fn settle(caller: &Caller, meta: &Meta, lock: &Lock) -> Option<()> {
+pub async fn resolve_lock(caller: &GroupClient, meta: &PartitionMeta, lock: &Lock) -> Option<()> {
     let id = lock.transaction.clone();
     let decide = Command::Partition(PartitionCommand::Decide(id.clone(), None));
     let decided = caller.propose(lock.decider, &lock.replicas, decide).await?;
@@ -194,7 +198,7 @@ pub async fn settle(caller: &Caller, meta: &Meta, lock: &Lock) -> Option<()> {
 }
 
 /// The error for a request whose outcome is unknown.
-fn no_answer() -> ServiceError {
+fn unknown_outcome() -> ServiceError {
     ServiceError::new(ErrorCode::InternalServerError, "Internal server error")
 }
 

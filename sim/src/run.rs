@@ -6,7 +6,7 @@ use std::rc::Rc;
 use lookback_checker::{History, Options, Verdict, judge};
 
 use crate::Broken;
-use crate::event_log::{EventLog, Level, Logged};
+use crate::event_log::{EventLog, Level, LogSummary};
 use crate::plan::{Listed, Plan};
 use crate::recorder::Recorder;
 use crate::runtime::{self, Sleep};
@@ -57,7 +57,7 @@ pub struct Report {
     /// How often each rare situation happened, by name: those that did not have 0.
     pub sometimes: BTreeMap<&'static str, u64>,
     /// What it did.
-    pub logged: Logged,
+    pub logged: LogSummary,
     /// How much it was.
     pub stats: Stats,
     /// What was done, step by step, where that was asked for: a plan with these steps is the same run.
@@ -100,7 +100,7 @@ impl Report {
             unfinished: Vec::new(),
             broken: Vec::new(),
             sometimes: BTreeMap::new(),
-            logged: Logged::default(),
+            logged: LogSummary::default(),
             stats: Stats::default(),
             steps: None,
         }
@@ -113,7 +113,7 @@ struct Seen {
     unfinished: Vec<String>,
     broken: Vec<Broken>,
     sometimes: BTreeMap<&'static str, u64>,
-    logged: Logged,
+    logged: LogSummary,
     stats: Stats,
     steps: Option<Listed>,
 }

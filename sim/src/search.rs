@@ -5,7 +5,7 @@ use std::fmt;
 use crate::finding::Finding;
 use crate::plan::{Plan, Steps};
 use crate::run::{Watch, run_on};
-use crate::shrink::{Bound, Shrunk, shrink};
+use crate::shrink::{Budget, ShrinkResult, shrink};
 use crate::system::System;
 
 /// A finding, and the smallest plan that shows it.
@@ -18,7 +18,7 @@ pub struct Found {
     /// The same in a sentence.
     pub told: String,
     /// The plan, made small.
-    pub small: Shrunk,
+    pub small: ShrinkResult,
 }
 
 /// The first of these seeds whose run finds something, made small by so many runs at most; none where nothing is found.
@@ -32,7 +32,7 @@ pub fn search(
         let plan = plan(seed);
         let ended = run_on(system, &plan, Watch::default());
         let finding = Finding::all(&ended).into_iter().next()?;
-        let bound = Bound {
+        let bound = Budget {
             runs_max,
             go_on: &mut |_, _| true,
         };

@@ -9,15 +9,18 @@
 //!
 //! Deterministic: the same plan, finding and bound give the same result.
 
+mod cluster;
+mod coarse;
 mod gaps;
-mod machines;
 mod reduce;
-mod whole;
 
 use crate::finding::Finding;
 use crate::plan::{Listed, Plan, Steps};
 use crate::run::{Report, Watch, run_on};
 use crate::system::System;
+
+#[allow(deprecated)]
+pub use crate::compat::{Bound, Shrunk};
 
 /// How large a plan is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -47,7 +50,7 @@ impl Size {
 
 /// The result of shrinking.
 #[derive(Clone, Debug)]
-pub struct Shrunk {
+pub struct ShrinkResult {
     /// The smallest plan that was found.
     pub plan: Plan,
     /// The original size.
@@ -61,7 +64,7 @@ pub struct Shrunk {
 }
 
 /// Limits the effort of shrinking.
-pub struct Bound<'a> {
+pub struct Budget<'a> {
     /// The maximum number of runs.
     pub runs_max: u32,
     /// Called before each run with the number of runs so far and the current size. Returning false stops the search.
@@ -76,12 +79,12 @@ pub fn shrink(
     system: &dyn System,
     plan: &Plan,
     finding: &Finding,
-    bound: Bound<'_>,
-) -> Result<Shrunk, String> {
+    budget: Budget<'_>,
+) -> Result<ShrinkResult, String> {
     let plan = listed(system, plan)?;
-    let mut has =
+    let mut reproduces =
         |plan: &Plan| Finding::all(&run_on(system, plan, Watch::default())).contains(finding);
-    shrink_by(plan, &mut has, bound)
+    shrink_by(plan, &mut reproduces, budget)
         .ok_or_else(|| format!("with its steps listed the run has no {finding} any more"))
 }
 
@@ -100,79 +103,83 @@ pub fn listed(system: &dyn System, plan: &Plan) -> Result<Plan, String> {
 }
 
 /// Shrinks with any predicate for the finding. `None` if the original plan does not satisfy it.
-fn shrink_by(plan: Plan, has: &mut dyn FnMut(&Plan) -> bool, bound: Bound<'_>) -> Option<Shrunk> {
+fn shrink_by(
+    plan: Plan,
+    reproduces: &mut dyn FnMut(&Plan) -> bool,
+    budget: Budget<'_>,
+) -> Option<ShrinkResult> {
     let before = Size::of(&plan);
     let mut search = Search {
         plan,
-        has,
-        runs_max: bound.runs_max,
-        go_on: bound.go_on,
+        reproduces,
+        runs_max: budget.runs_max,
+        go_on: budget.go_on,
         runs: 0,
-        over: false,
+        exhausted: false,
         seeds: 0,
     };
     let plan = search.plan.clone();
-    if !search.holds(plan) {
+    if !search.try_plan(plan) {
         return None;
     }
-    search.seeds = SEEDS;
-    whole::cut_the_end(&mut search);
-    whole::leave_out(&mut search);
+    search.seeds = EXTRA_SEEDS;
+    coarse::truncate(&mut search);
+    coarse::remove_groups(&mut search);
     loop {
         let size = Size::of(&search.plan);
         reduce::faults(&mut search);
         reduce::steps(&mut search);
-        if search.over || Size::of(&search.plan) == size {
+        if search.exhausted || Size::of(&search.plan) == size {
             break;
         }
     }
     gaps::shorten(&mut search);
-    machines::simplify(&mut search);
-    whole::cut_the_end(&mut search);
-    Some(Shrunk {
+    cluster::simplify(&mut search);
+    coarse::truncate(&mut search);
+    Some(ShrinkResult {
         before,
         after: Size::of(&search.plan),
         runs: search.runs,
-        finished: !search.over,
+        finished: !search.exhausted,
         plan: search.plan,
     })
 }
 
 /// How many additional seeds each candidate is tried with.
-const SEEDS: u64 = 2;
+const EXTRA_SEEDS: u64 = 2;
 
 /// The state of the search, with the smallest failing plan so far.
 struct Search<'a> {
     plan: Plan,
-    has: &'a mut dyn FnMut(&Plan) -> bool,
+    reproduces: &'a mut dyn FnMut(&Plan) -> bool,
     runs_max: u32,
     go_on: &'a mut dyn FnMut(u32, Size) -> bool,
     runs: u32,
     /// Whether the budget is used up.
-    over: bool,
+    exhausted: bool,
     /// How many other seeds a plan is tried with.
     seeds: u64,
 }
 
 impl Search<'_> {
     /// Adopts the plan and returns true if it reproduces the finding with one of a few seeds.
-    fn holds(&mut self, plan: Plan) -> bool {
+    fn try_plan(&mut self, plan: Plan) -> bool {
         let seed = plan.seed;
         for other in 0..=self.seeds {
             let plan = Plan {
                 seed: seed.wrapping_add(other),
                 ..plan.clone()
             };
-            if self.over || self.runs >= self.runs_max {
-                self.over = true;
+            if self.exhausted || self.runs >= self.runs_max {
+                self.exhausted = true;
                 return false;
             }
             if !(self.go_on)(self.runs, Size::of(&self.plan)) {
-                self.over = true;
+                self.exhausted = true;
                 return false;
             }
             self.runs += 1;
-            if (self.has)(&plan) {
+            if (self.reproduces)(&plan) {
                 self.plan = plan;
                 return true;
             }
@@ -189,12 +196,12 @@ impl Search<'_> {
     }
 
     /// Tries the plan with other steps.
-    fn holds_with(&mut self, steps: Listed) -> bool {
+    fn try_steps(&mut self, steps: Listed) -> bool {
         let plan = Plan {
             steps: Steps::Listed(steps),
             ..self.plan.clone()
         };
-        self.holds(plan)
+        self.try_plan(plan)
     }
 }
 

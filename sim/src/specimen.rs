@@ -10,16 +10,16 @@ use lookback_protocol::wire::Request;
 
 use crate::contract::contract;
 use crate::draws::{Draws, Stream};
-use crate::fault::{Planned, happen};
+use crate::fault::{ScheduledFault, inject};
 use crate::host::Host;
-use crate::message::{Answer, Ask};
+use crate::message::{Answer, Rpc};
 use crate::plan::Profile;
 use crate::runtime::{self, Pace, Task};
 use crate::system::{Answered, Figures, Stage, Store, System};
 use crate::world::World;
 
 /// How long a client waits for an answer, in microseconds.
-pub const PATIENCE_US: i64 = 8_000_000;
+pub const CLIENT_TIMEOUT_US: i64 = 8_000_000;
 
 /// The built-in distributed store.
 #[derive(Clone, Copy, Debug, Default)]
@@ -93,8 +93,8 @@ impl Store for Cluster {
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, Answered> {
         Box::pin(async move {
             let (host, router) = self.client(client);
-            let ask = Ask::Client(Rc::new(request));
-            match host.ask(router?, ask, PATIENCE_US).await {
+            let rpc = Rpc::Client(Rc::new(request));
+            match host.call(router?, rpc, CLIENT_TIMEOUT_US).await {
                 Some(Answer::Client(ended)) => Some(Rc::unwrap_or_clone(ended)),
                 _ => None,
             }
@@ -105,12 +105,12 @@ impl Store for Cluster {
         let client = self.clients.borrow_mut().remove(&client);
         if let Some(client) = client {
             client.task.abort();
-            self.world.forget_client(&client.host);
+            self.world.remove_client(&client.host);
         }
     }
 
-    fn fault(self: Rc<Self>, planned: Planned) -> LocalBoxFuture<'static, ()> {
-        Box::pin(happen(Rc::clone(&self.world), planned))
+    fn fault(self: Rc<Self>, planned: ScheduledFault) -> LocalBoxFuture<'static, ()> {
+        Box::pin(inject(Rc::clone(&self.world), planned))
     }
 
     fn object(self: Rc<Self>, name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {

@@ -1,18 +1,18 @@
 //! A storage node: replicas of many groups over one disk.
 //!
 //! ```text
-//! messages, proposals, alarms ─> Raft ─> disk ─ sync ─> messages out ─> commands applied ─> proposers told
+//! messages, proposals, alarms ─> Raft ─> disk ─ sync ─> messages out ─> commands applied ─> proposers answered
 //! ```
 //!
 //! The node works in rounds. Input that arrives during a sync waits for the next round, so one sync serves many groups. An idle
 //! group sleeps, without timers or heartbeats, so simulating idle weeks costs nothing.
 
 mod alarms;
-mod ask;
 mod early;
 mod expiry;
 mod replica;
 mod round;
+mod rpc;
 mod wal;
 
 use std::cell::RefCell;
@@ -30,9 +30,9 @@ pub use wal::Records;
 use crate::bugs::Bug;
 use crate::control::Work;
 use crate::disk::{Disk, Piece};
-use crate::host::{Host, Serve};
-use crate::machine::{Command, Entry, Logged, Machine};
-use crate::message::{Answer, Ask, CONTROL, GroupId, NodeId, RaftMessage};
+use crate::host::{Host, Role};
+use crate::machine::{Command, Entry, EntryPayload, StateMachine};
+use crate::message::{Answer, CONTROL, GroupId, NodeId, RaftMessage, Rpc};
 use crate::partition::Partition;
 use crate::runtime;
 use crate::sometimes::Sometimes;
@@ -47,7 +47,7 @@ const AWAKE_US: i64 = 3_000_000;
 const LOST_BYTES: usize = 4_096;
 
 /// A payload for a group's log, and the channel for the answer.
-type Proposal = (GroupId, Logged, oneshot::Sender<Answer>);
+type Proposal = (GroupId, EntryPayload, oneshot::Sender<Answer>);
 
 /// A storage node.
 pub struct Storage {
@@ -57,7 +57,7 @@ pub struct Storage {
     replicas: RefCell<BTreeMap<GroupId, Replica>>,
     inbox: RefCell<Vec<Rc<RaftMessage>>>,
     proposals: RefCell<Vec<Proposal>>,
-    fresh: RefCell<Vec<(GroupId, Machine, oneshot::Sender<Answer>)>>,
+    new_groups: RefCell<Vec<(GroupId, StateMachine, oneshot::Sender<Answer>)>>,
     waker: RefCell<Option<Waker>>,
     /// The groups that have work for the next round.
     touched: RefCell<BTreeSet<GroupId>>,
@@ -81,7 +81,7 @@ impl Storage {
             replicas: RefCell::default(),
             inbox: RefCell::default(),
             proposals: RefCell::default(),
-            fresh: RefCell::default(),
+            new_groups: RefCell::default(),
             waker: RefCell::default(),
             touched: RefCell::default(),
             alarms: RefCell::default(),
@@ -92,12 +92,12 @@ impl Storage {
         });
         host.world
             .sometimes
-            .saw_if(disk.has_lost(), Sometimes::DiskHadLied);
-        let torn_too = host.world.plan.has(Bug::TornRecordAccepted);
+            .saw_if(disk.has_lost_data(), Sometimes::DiskHadLied);
+        let ignores_checksums = host.world.plan.has(Bug::TornRecordAccepted);
         for name in disk.names() {
             let group = name.strip_prefix("group-").and_then(|it| it.parse().ok());
             let mut file = disk.read(&name);
-            if torn_too {
+            if ignores_checksums {
                 // A file system that keeps lengths and loses contents.
                 match file.last_mut() {
                     Some(Piece::Bytes(bytes)) => bytes.resize(bytes.len() + LOST_BYTES, 0),
@@ -105,7 +105,7 @@ impl Storage {
                 }
             }
             if let Some(group) = group
-                && let Some(recovered) = wal::recover(&file, torn_too)
+                && let Some(recovered) = wal::recover(&file, ignores_checksums)
             {
                 host.world
                     .sometimes
@@ -113,9 +113,9 @@ impl Storage {
                 let torn = recovered.torn;
                 let mut replica = Replica::recovered(group, host.id, recovered);
                 // Rewrite the file, so that new records do not follow a torn one.
-                replica.rewrite = torn || torn_too;
+                replica.rewrite = torn || ignores_checksums;
                 // It sleeps until it gets a request.
-                storage.enter(replica, None);
+                storage.add_replica(replica, None);
             }
         }
         storage.make_children();
@@ -124,9 +124,9 @@ impl Storage {
     }
 
     /// Creates the control plane's replica unless it was recovered from disk.
-    pub fn found_control(&self, voters: &[NodeId], machine: Machine) {
+    pub fn bootstrap_control(&self, voters: &[NodeId], machine: StateMachine) {
         if !self.replicas.borrow().contains_key(&CONTROL) {
-            self.enter(
+            self.add_replica(
                 Replica::new(CONTROL, self.host.id, voters, machine),
                 Some(true),
             );
@@ -134,19 +134,19 @@ impl Storage {
     }
 
     /// Adds a replica: asleep (`None`), awake (`Some(false)`), or starting an election at once (`Some(true)`).
-    fn enter(&self, mut replica: Replica, eager: Option<bool>) {
+    fn add_replica(&self, mut replica: Replica, campaigns: Option<bool>) {
         let now_us = runtime::now_us();
-        replica.awake_until_us = match eager {
+        replica.awake_until_us = match campaigns {
             Some(_) => now_us + AWAKE_US,
             None => 0,
         };
-        replica.alarm_us = match eager {
+        replica.alarm_us = match campaigns {
             Some(true) => now_us,
             _ => now_us + self.election_us(),
         };
-        let forgiven = self.host.world.plan.has(Bug::LossForgiven);
-        let lacks = self.disk.may_lack(&Replica::file(replica.group));
-        replica.mistrusted = lacks && !forgiven;
+        let ignores_loss = self.host.world.plan.has(Bug::LossForgiven);
+        let lacks = self.disk.may_be_incomplete(&Replica::file(replica.group));
+        replica.untrusted = lacks && !ignores_loss;
         self.arm(&replica);
         self.touch(replica.group);
         self.replicas.borrow_mut().insert(replica.group, replica);
@@ -166,16 +166,16 @@ impl Storage {
     }
 
     /// Calls `inspect` on a group's replica, if this node has one.
-    pub fn look<T>(&self, group: GroupId, look: impl FnOnce(&Replica) -> T) -> Option<T> {
-        self.replicas.borrow().get(&group).map(look)
+    pub fn inspect<T>(&self, group: GroupId, inspect: impl FnOnce(&Replica) -> T) -> Option<T> {
+        self.replicas.borrow().get(&group).map(inspect)
     }
 
     /// Calls `inspect` on a partition's state, if this node has a replica.
-    pub fn partition<T>(&self, group: GroupId, look: impl FnOnce(&Partition) -> T) -> Option<T> {
+    pub fn partition<T>(&self, group: GroupId, inspect: impl FnOnce(&Partition) -> T) -> Option<T> {
         let replicas = self.replicas.borrow();
         match &replicas.get(&group)?.machine {
-            Machine::Partition(partition) => Some(look(partition)),
-            Machine::Control(_) => None,
+            StateMachine::Partition(partition) => Some(inspect(partition)),
+            StateMachine::Control(_) => None,
         }
     }
 
@@ -189,8 +189,8 @@ impl Storage {
         let replicas = self.replicas.borrow();
         let led = of.iter().filter_map(|group| replicas.get(group));
         let led = led.filter(|replica| match &replica.machine {
-            Machine::Partition(partition) => replica.leads() && !partition.records.is_empty(),
-            Machine::Control(_) => false,
+            StateMachine::Partition(partition) => replica.leads() && !partition.records.is_empty(),
+            StateMachine::Control(_) => false,
         });
         led.map(|replica| replica.group).collect()
     }
@@ -202,7 +202,7 @@ impl Storage {
 
     /// Whether this is the node's first upload of a log since it took over from an earlier leader.
     pub(crate) fn takes_over_log(&self, group: GroupId) -> bool {
-        let term = self.look(group, |replica| replica.raft.current_term().get());
+        let term = self.inspect(group, |replica| replica.raft.current_term().get());
         let term = term.unwrap_or(0);
         let before = self.archiving_terms.borrow_mut().insert(group, term);
         before != Some(term) && term > 1
@@ -222,12 +222,12 @@ impl Storage {
     }
 
     fn election_us(&self) -> i64 {
-        let (least, most) = ELECTION_US;
-        self.host.world.election_draws.between(least, most)
+        let (min, max) = ELECTION_US;
+        self.host.world.election_draws.between(min, max)
     }
 
     /// The timestamp for a new proposal.
-    pub fn stamp_us(&self) -> i64 {
+    pub fn timestamp_us(&self) -> i64 {
         if self.host.world.hybrid() {
             self.host.clock.hybrid_us()
         } else {
@@ -238,7 +238,7 @@ impl Storage {
     /// Puts a command into the log of a group that this node leads, and waits until it was applied.
     pub async fn propose(&self, group: GroupId, command: impl Into<Rc<Command>>) -> Answer {
         let entry = Entry {
-            at_us: self.stamp_us(),
+            at_us: self.timestamp_us(),
             command: command.into(),
         };
         self.submit(group, Some(Rc::new(entry))).await
@@ -250,23 +250,23 @@ impl Storage {
         self.submit(group, None).await
     }
 
-    async fn submit(&self, group: GroupId, logged: Logged) -> Answer {
-        match self.look(group, |replica| (replica.leads(), replica.leader())) {
+    async fn submit(&self, group: GroupId, payload: EntryPayload) -> Answer {
+        match self.inspect(group, |replica| (replica.leads(), replica.leader())) {
             None => return Answer::NoGroup,
             Some((false, leader)) => {
-                self.rouse(group);
+                self.keep_awake(group);
                 return Answer::NotLeader(leader.filter(|leader| *leader != self.host.id));
             }
             Some((true, _)) => {}
         }
         let (sender, receiver) = oneshot::channel();
-        self.proposals.borrow_mut().push((group, logged, sender));
+        self.proposals.borrow_mut().push((group, payload, sender));
         self.wake();
-        receiver.await.unwrap_or(Answer::Lost)
+        receiver.await.unwrap_or(Answer::Unknown)
     }
 
     /// Keeps a group awake for a while, because it got a request.
-    fn rouse(&self, group: GroupId) {
+    fn keep_awake(&self, group: GroupId) {
         let now_us = runtime::now_us();
         let election_us = self.election_us();
         if let Some(replica) = self.replicas.borrow_mut().get_mut(&group) {
@@ -280,11 +280,11 @@ impl Storage {
     }
 
     /// Creates a replica of a new group, and waits until it is on disk.
-    pub async fn make_group(&self, group: GroupId, machine: Machine) -> Answer {
+    pub async fn make_group(&self, group: GroupId, machine: StateMachine) -> Answer {
         let (sender, receiver) = oneshot::channel();
-        self.fresh.borrow_mut().push((group, machine, sender));
+        self.new_groups.borrow_mut().push((group, machine, sender));
         self.wake();
-        receiver.await.unwrap_or(Answer::Lost)
+        receiver.await.unwrap_or(Answer::Unknown)
     }
 
     /// Removes a replica and its file.
@@ -294,15 +294,15 @@ impl Storage {
         self.disk.remove(&Replica::file(group));
     }
 
-    fn enter_child(&self, child: Partition) {
+    fn add_child(&self, child: Partition) {
         let group = child.meta.group;
-        if self.look(group, |_| ()).is_none() {
+        if self.inspect(group, |_| ()).is_none() {
             let voters = child.meta.replicas.clone();
-            let eager = voters.first() == Some(&self.host.id);
-            let machine = Machine::Partition(Box::new(child));
-            self.enter(
+            let campaigns = voters.first() == Some(&self.host.id);
+            let machine = StateMachine::Partition(Box::new(child));
+            self.add_replica(
                 Replica::new(group, self.host.id, &voters, machine),
-                Some(eager),
+                Some(campaigns),
             );
         }
     }
@@ -313,15 +313,15 @@ impl Storage {
         for group in groups {
             let children = self.partition(group, |it| it.children(self.host.world.plan.bug));
             for child in children.unwrap_or_default() {
-                self.enter_child(child);
+                self.add_child(child);
             }
         }
     }
 }
 
-impl Serve for Storage {
-    fn ask(self: Rc<Self>, _from: NodeId, ask: Ask) -> LocalBoxFuture<'static, Answer> {
-        Box::pin(ask::answer(self, ask))
+impl Role for Storage {
+    fn call(self: Rc<Self>, _from: NodeId, rpc: Rpc) -> LocalBoxFuture<'static, Answer> {
+        Box::pin(rpc::answer(self, rpc))
     }
 
     fn raft(&self, message: Rc<RaftMessage>) {

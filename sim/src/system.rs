@@ -21,7 +21,7 @@ use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response};
 
 use crate::event_log::EventLog;
-use crate::fault::Planned;
+use crate::fault::ScheduledFault;
 use crate::plan::{Plan, Profile};
 use crate::recorder::Recorder;
 pub use crate::runtime::Pace;
@@ -56,7 +56,7 @@ pub trait Store {
     fn leave(&self, _client: u32) {}
 
     /// A fault happens and ends; what the store has no hook for does nothing. The store notes it by [`Stage::fault`].
-    fn fault(self: Rc<Self>, _planned: Planned) -> LocalBoxFuture<'static, ()> {
+    fn fault(self: Rc<Self>, _planned: ScheduledFault) -> LocalBoxFuture<'static, ()> {
         Box::pin(async {})
     }
 

@@ -18,7 +18,7 @@ use lookback_traffic::Traffic;
 
 use crate::plan::{Doing, Lane, Listed, Step, Steps};
 use crate::runtime;
-use crate::specimen::PATIENCE_US;
+use crate::specimen::CLIENT_TIMEOUT_US;
 use crate::system::{Answered, Stage, Store};
 
 pub use deeds::Tally;
@@ -173,7 +173,9 @@ impl Caller {
     /// A call that is not written down.
     async fn ask(&self, request: Request) -> Answered {
         let answer = Rc::clone(&self.of.store).call(self.number, request);
-        runtime::within_us(PATIENCE_US, answer).await.flatten()
+        runtime::within_us(CLIENT_TIMEOUT_US, answer)
+            .await
+            .flatten()
     }
 
     /// Puts something that this client did into the log.

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::bugs::Bug;
-use crate::bus::{Bus, Fate, Links};
+use crate::bus::{Bus, Links, SendResult};
 use crate::clock::Clock;
 use crate::control::Control;
 use crate::disk::Disk;
 use crate::draws::{Draws, Stream};
 use crate::event_log::EventLog;
 use crate::host::Host;
-use crate::machine::Machine;
+use crate::machine::StateMachine;
 use crate::message::{CONTROL, Envelope, GroupId, NodeId};
 use crate::object_store::ObjectStore;
 use crate::plan::Plan;
@@ -47,19 +47,18 @@ pub struct World {
     pub disk_draws: Draws,
     /// Random numbers for election timeouts.
     pub election_draws: Draws,
-    machines: RefCell<BTreeMap<NodeId, Machinery>>,
+    machines: RefCell<BTreeMap<NodeId, PhysicalMachine>>,
     leaders: RefCell<BTreeMap<GroupId, (u64, NodeId)>>,
     /// How many groups ever had a leader.
-    led: Cell<usize>,
-    lives: Cell<u64>,
+    groups_led: Cell<usize>,
 }
 
 /// A machine. Its clock and disk survive a crash of its process.
 #[derive(Debug)]
-struct Machinery {
+struct PhysicalMachine {
     clock: Rc<Clock>,
     disk: Rc<Disk>,
-    life: Option<(Rc<Host>, Option<Task>)>,
+    process: Option<(Rc<Host>, Option<Task>)>,
 }
 
 impl World {
@@ -88,12 +87,12 @@ impl World {
             } else {
                 offset_us
             };
-            let machinery = Machinery {
+            let machine = PhysicalMachine {
                 clock: Rc::new(Clock::new(offset_us, drift_ppm, skew_us)),
                 disk: Rc::new(Disk::new(profile.sync_us)),
-                life: None,
+                process: None,
             };
-            machines.insert(id, machinery);
+            machines.insert(id, machine);
         }
         Rc::new(Self {
             plan: Rc::clone(&stage.plan),
@@ -110,8 +109,7 @@ impl World {
             election_draws: draws(Stream::Elections),
             machines: RefCell::new(machines),
             leaders: RefCell::default(),
-            led: Cell::new(0),
-            lives: Cell::new(0),
+            groups_led: Cell::new(0),
         })
     }
 
@@ -147,13 +145,12 @@ impl World {
     pub fn start(self: &Rc<Self>, id: NodeId) {
         let (clock, disk) = {
             let machines = self.machines.borrow();
-            let Some(machine) = machines.get(&id).filter(|it| it.life.is_none()) else {
+            let Some(machine) = machines.get(&id).filter(|it| it.process.is_none()) else {
                 return;
             };
             (Rc::clone(&machine.clock), Rc::clone(&machine.disk))
         };
         self.log.event(name(id), "start", format_args!(""));
-        self.lives.set(self.lives.get() + 1);
         let host = Host::new(id, self, clock);
         let task = if id >= FIRST_ROUTER {
             Router::start(&host);
@@ -162,7 +159,7 @@ impl World {
         } else {
             let storage = Storage::start(&host, &disk);
             if self.control_nodes().contains(&id) {
-                storage.found_control(&self.control_nodes(), self.control_plane());
+                storage.bootstrap_control(&self.control_nodes(), self.control_plane());
             }
             let host = Rc::clone(&host);
             runtime::spawn(async move {
@@ -170,44 +167,44 @@ impl World {
             })
         };
         if let Some(machine) = self.machines.borrow_mut().get_mut(&id) {
-            machine.life = Some((host, Some(task)));
+            machine.process = Some((host, Some(task)));
         }
     }
 
-    fn control_plane(&self) -> Machine {
+    fn control_plane(&self) -> StateMachine {
         let partitions = self.plan.profile.partitions;
         let control = Control::new(self.storage_nodes(), partitions);
-        Machine::Control(Box::new(control))
+        StateMachine::Control(Box::new(control))
     }
 
     /// Simulates a node's power loss.
     pub fn crash(&self, id: NodeId) {
-        let life = {
+        let process = {
             let mut machines = self.machines.borrow_mut();
             let Some(machine) = machines.get_mut(&id) else {
                 return;
             };
-            let life = machine.life.take();
-            if life.is_some() {
+            let process = machine.process.take();
+            if process.is_some() {
                 machine.disk.crash(&self.disk_draws);
             }
-            life
+            process
         };
-        if let Some((host, task)) = life {
+        if let Some((host, task)) = process {
             self.log.event(name(id), "crash", format_args!(""));
             if let Some(task) = task {
                 task.abort();
             }
-            host.die();
+            host.kill();
         }
     }
 
     /// Whether a node is running.
-    pub fn lives(&self, id: NodeId) -> bool {
+    pub fn is_running(&self, id: NodeId) -> bool {
         let machines = self.machines.borrow();
         machines
             .get(&id)
-            .is_some_and(|machine| machine.life.is_some())
+            .is_some_and(|machine| machine.process.is_some())
     }
 
     /// Adds a client. Clients never crash.
@@ -215,17 +212,17 @@ impl World {
         let id = FIRST_CLIENT + number;
         let clock = Rc::new(Clock::new(0, 0, 0));
         let host = Host::new(id, self, Rc::clone(&clock));
-        let machinery = Machinery {
+        let machine = PhysicalMachine {
             clock,
             disk: Rc::new(Disk::new((0, 0))),
-            life: Some((Rc::clone(&host), None)),
+            process: Some((Rc::clone(&host), None)),
         };
-        self.machines.borrow_mut().insert(id, machinery);
+        self.machines.borrow_mut().insert(id, machine);
         host
     }
 
     /// Removes a client that has finished.
-    pub fn forget_client(&self, host: &Host) {
+    pub fn remove_client(&self, host: &Host) {
         self.machines.borrow_mut().remove(&host.id);
     }
 
@@ -243,41 +240,55 @@ impl World {
 
     /// Sends a message.
     pub fn send(&self, envelope: Envelope) {
-        let (from, to, word) = (envelope.from, envelope.to, envelope.body.word());
-        let fate = self.bus.send(envelope);
+        let (from, to, label) = (envelope.from, envelope.to, envelope.body.label());
+        let result = self.bus.send(envelope);
         if !self.log.is_tracing() {
             return;
         }
-        let what = if fate == Fate::Lost { "lose" } else { "send" };
+        let what = if result == SendResult::Lost {
+            "lose"
+        } else {
+            "send"
+        };
         self.log
-            .trace(name(from), what, format_args!("{word} to {}", name(to)));
+            .trace(name(from), what, format_args!("{label} to {}", name(to)));
     }
 
     /// Delivers a message, or drops it if the recipient is down.
     pub fn deliver(&self, envelope: Envelope) {
         let host = {
             let machines = self.machines.borrow();
-            let life = machines.get(&envelope.to).and_then(|it| it.life.as_ref());
-            life.map(|(host, _)| Rc::clone(host))
+            let process = machines
+                .get(&envelope.to)
+                .and_then(|it| it.process.as_ref());
+            process.map(|(host, _)| Rc::clone(host))
         };
         let Some(host) = host else { return };
         if self.log.is_tracing() {
             self.log.trace(
                 name(envelope.to),
                 "receive",
-                format_args!("{} from {}", envelope.body.word(), name(envelope.from)),
+                format_args!("{} from {}", envelope.body.label(), name(envelope.from)),
             );
         }
         host.receive(envelope);
     }
 
     /// Records that a node leads a group.
-    pub fn leads(&self, node: NodeId, replica: &Replica) {
+    pub fn record_leader(&self, node: NodeId, replica: &Replica) {
         let term = replica.raft.current_term().get();
         let mut leaders = self.leaders.borrow_mut();
         let known = leaders.get(&replica.group).copied();
+        // Raft elects one leader per term, unless a planted bug or a lying disk loses a vote.
+        debug_assert!(
+            self.plan.bug.is_some()
+                || self.any_disk_lost_data()
+                || known.is_none_or(|known| known.0 != term || known.1 == node),
+            "group {} has two leaders in term {term}",
+            replica.group
+        );
         if known.is_none() {
-            self.led.set(self.led.get() + 1);
+            self.groups_led.set(self.groups_led.get() + 1);
         }
         if known.is_none_or(|(known, _)| known < term) {
             leaders.insert(replica.group, (term, node));
@@ -290,6 +301,13 @@ impl World {
         }
     }
 
+    fn any_disk_lost_data(&self) -> bool {
+        self.machines
+            .borrow()
+            .values()
+            .any(|machine| machine.disk.has_lost_data())
+    }
+
     /// The most recently elected leader of a group.
     pub fn leader_of(&self, group: GroupId) -> Option<NodeId> {
         self.leaders.borrow().get(&group).map(|(_, node)| *node)
@@ -297,11 +315,11 @@ impl World {
 
     /// How many groups ever had a leader.
     pub fn groups_led(&self) -> usize {
-        self.led.get()
+        self.groups_led.get()
     }
 
     /// Removes a deleted group.
-    pub fn forget_group(&self, group: GroupId) {
+    pub fn remove_group(&self, group: GroupId) {
         self.leaders.borrow_mut().remove(&group);
     }
 
@@ -312,7 +330,7 @@ impl World {
 
     /// How often each rare situation happened, by name.
     pub fn sometimes(&self) -> BTreeMap<&'static str, u64> {
-        let again = self.objects.sent_again();
+        let again = self.objects.retried_uploads();
         let mut counts = self.sometimes.counts();
         counts.insert(Sometimes::TornUploadSentAgain.name(), again);
         counts
@@ -322,11 +340,11 @@ impl World {
     pub fn end(&self) {
         let machines = self.machines.take();
         for (_, machine) in machines {
-            if let Some((host, task)) = machine.life {
+            if let Some((host, task)) = machine.process {
                 if let Some(task) = task {
                     task.abort();
                 }
-                host.die();
+                host.kill();
             }
         }
     }

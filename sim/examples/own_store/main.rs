@@ -1,4 +1,4 @@
-//! A store of one's own, simulated: what a backup forgets is found, and the run that shows it is made small.
+//! Simulates a custom store whose backups lose writes, finds the bug, and shrinks the failing run.
 //!
 //! `RUSTFLAGS='--cfg madsim' cargo run -p lookback-sim --target-dir target/simulate --example own_store`; everything is in
 //! `store.rs`.

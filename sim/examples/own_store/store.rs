@@ -6,19 +6,19 @@ use std::rc::Rc;
 
 use lookback_checker::Contract;
 use lookback_protocol::wire::AnswerItem;
-use lookback_sim::plain::{self, Plain, Verbs};
+use lookback_sim::plain::{self, KeyValueStore, StoreAdapter};
 use lookback_sim::{Found, Plan, Profile, Stage, Store, System, search, time};
 
 type Items = BTreeMap<String, AnswerItem>;
 
-/// The store: one node, in memory. What is written lies in a buffer for a while before it is merged.
+/// The store: one node, in memory. Writes are buffered for a while before they are merged.
 #[derive(Default)]
-struct Own {
+struct BufferedStore {
     tables: RefCell<BTreeMap<String, Items>>,
     buffer: RefCell<BTreeMap<(String, String), Option<AnswerItem>>>,
 }
 
-impl Own {
+impl BufferedStore {
     fn merge(&self) {
         let mut tables = self.tables.borrow_mut();
         for ((table, key), item) in self.buffer.take() {
@@ -38,7 +38,7 @@ impl Own {
     }
 }
 
-impl Verbs for Own {
+impl KeyValueStore for BufferedStore {
     async fn create(&self, table: &str) -> Option<()> {
         let mut tables = self.tables.borrow_mut();
         tables.insert(table.to_owned(), Items::new());
@@ -69,7 +69,7 @@ impl Verbs for Own {
         Some(self.tables.borrow().get(table)?.values().cloned().collect())
     }
 
-    /// The bug: what is still in the buffer is not in the backup.
+    /// The bug: the backup misses buffered writes.
     async fn back_up(&self, table: &str, backup: &str) -> Option<()> {
         self.copy(table, backup)
     }
@@ -79,10 +79,10 @@ impl Verbs for Own {
     }
 }
 
-/// What is simulated, and what it promises: a backup is the table at one instant.
-struct OwnSystem;
+/// The system under test. Its contract: a backup is the table at one instant.
+struct BufferedSystem;
 
-impl System for OwnSystem {
+impl System for BufferedSystem {
     fn name(&self) -> &str {
         "a store of one's own"
     }
@@ -92,12 +92,12 @@ impl System for OwnSystem {
     }
 
     fn start(&self, _stage: &Stage) -> Rc<dyn Store> {
-        let store = Plain::new(Own::default());
+        let store = StoreAdapter::new(BufferedStore::default());
         let merging = Rc::clone(&store);
         time::spawn(async move {
             loop {
                 time::sleep_us(50_000).await;
-                merging.verbs().merge();
+                merging.inner().merge();
             }
         });
         store
@@ -106,17 +106,17 @@ impl System for OwnSystem {
 
 fn found() -> Option<Found> {
     let plan = |seed| Plan::new(seed, plain::profile(seed));
-    search(&OwnSystem, plan, 1..20, 500)
+    search(&BufferedSystem, plan, 1..20, 500)
 }
 
-/// Tells what is found.
+/// Prints the finding.
 pub fn main() {
     let told = found().map(|found| found.to_string());
     print!("{}", told.unwrap_or("nothing was found\n".to_owned()));
 }
 
 #[test]
-fn the_backup_that_forgets_is_found_and_made_small() {
+fn the_incomplete_backup_is_found_and_shrunk() {
     let told = found().map(|found| found.to_string()).unwrap_or_default();
     // A write, and a backup before it is merged.
     let steps: Vec<&str> = told.lines().skip(2).collect();

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use lookback_protocol::wire::AnswerItem;
 
-use super::{Snapshot, last_of, segments, snapshots};
+use super::{Snapshot, last_record_of, segments, snapshots};
 use crate::bugs::Bug;
 use crate::control::Source;
 use crate::object_store::ObjectError;
-use crate::partition::{Meta, Record};
+use crate::partition::{PartitionMeta, Record};
 use crate::sometimes::Sometimes;
 use crate::world::World;
 
@@ -17,14 +17,14 @@ type Items = BTreeMap<String, AnswerItem>;
 
 /// The point in time up to which the log is replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cut {
+pub struct RestorePoint {
     /// Later records are excluded.
     pub at_us: i64,
     /// Planted bug: deletions are ignored.
     pub keeps_deleted: bool,
 }
 
-impl From<i64> for Cut {
+impl From<i64> for RestorePoint {
     fn from(at_us: i64) -> Self {
         Self {
             at_us,
@@ -35,14 +35,14 @@ impl From<i64> for Cut {
 
 /// Why the archive cannot be read yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Missing {
+pub enum ReadError {
     /// A call of the object store failed.
     Object,
     /// A part of the log is not there yet.
     Log,
 }
 
-impl From<ObjectError> for Missing {
+impl From<ObjectError> for ReadError {
     fn from(_: ObjectError) -> Self {
         Self::Object
     }
@@ -55,66 +55,66 @@ impl From<ObjectError> for Missing {
 pub async fn items_at(
     world: &World,
     source: &Source,
-    cut: Cut,
+    point: RestorePoint,
     through: u64,
-) -> Result<Items, Missing> {
+) -> Result<Items, ReadError> {
     let (mut items, mut last) = (Items::new(), 0);
     // A partition starts with its parent's final items.
     for ancestor in &source.ancestors {
-        let reading = Reading {
+        let reader = PartitionReader {
             world,
             meta: ancestor,
-            cut: Cut {
+            point: RestorePoint {
                 at_us: i64::MAX,
-                ..cut
+                ..point
             },
             through: u64::MAX,
         };
-        (items, last) = reading.whole(items, last).await?;
+        (items, last) = reader.replay(items, last).await?;
     }
     if world.plan.has(Bug::RestoreWithoutTheParent) {
         items.clear();
     }
-    let reading = Reading {
+    let reader = PartitionReader {
         world,
         meta: &source.meta,
-        cut,
+        point,
         through,
     };
-    Ok(reading.whole(items, last).await?.0)
+    Ok(reader.replay(items, last).await?.0)
 }
 
 /// Whether there were records just before and just after the restore point.
 #[derive(Default)]
-struct Edges {
-    inside: bool,
-    outside: bool,
+struct NearbyRecords {
+    before: bool,
+    after: bool,
 }
 
-impl Edges {
-    fn meet(&mut self, cut_us: i64, at_us: i64, near_us: i64) {
-        if (cut_us.saturating_sub(near_us)..=cut_us).contains(&at_us) {
-            self.inside = true;
-        } else if (cut_us..=cut_us.saturating_add(near_us)).contains(&at_us) {
-            self.outside = true;
+impl NearbyRecords {
+    fn observe(&mut self, point_us: i64, at_us: i64, near_us: i64) {
+        if (point_us.saturating_sub(near_us)..=point_us).contains(&at_us) {
+            self.before = true;
+        } else if (point_us..=point_us.saturating_add(near_us)).contains(&at_us) {
+            self.after = true;
         }
     }
 }
 
 /// Reads one partition's archive.
-struct Reading<'a> {
+struct PartitionReader<'a> {
     world: &'a World,
-    meta: &'a Meta,
-    cut: Cut,
+    meta: &'a PartitionMeta,
+    point: RestorePoint,
     through: u64,
 }
 
-impl Reading<'_> {
+impl PartitionReader<'_> {
     /// Takes the partition's initial items and record number, and returns both as of the restore point.
-    async fn whole(&self, mut items: Items, mut last: u64) -> Result<(Items, u64), Missing> {
+    async fn replay(&self, mut items: Items, mut last: u64) -> Result<(Items, u64), ReadError> {
         let meta = self.meta;
         let (low, high) = (format!("{:08x}", meta.low), format!("{:08x}g", meta.high));
-        items.retain(|place, _| *place >= low && *place < high);
+        items.retain(|storage_key, _| *storage_key >= low && *storage_key < high);
         let (plan, seen) = (&self.world.plan, &self.world.sometimes);
         let mut snapshotted = false;
         if let Some(snapshot) = self.snapshot().await? {
@@ -125,14 +125,14 @@ impl Reading<'_> {
             }
         }
         let after = last;
-        let mut edges = Edges::default();
+        let mut nearby = NearbyRecords::default();
         let mut names = self.world.objects.list(&segments(meta.group)).await?;
         if plan.has(Bug::LastSegmentNotRead) && names.len() > 1 {
             names.pop();
         }
         for name in names {
             // Skip segments that the snapshot covers.
-            if snapshotted && last_of(&name).is_some_and(|end| end <= after) {
+            if snapshotted && last_record_of(&name).is_some_and(|end| end <= after) {
                 continue;
             }
             let Some(bytes) = self.world.objects.get(&name).await? else {
@@ -149,21 +149,21 @@ impl Reading<'_> {
                     continue;
                 }
                 if record.number != last + 1 {
-                    return Err(Missing::Log);
+                    return Err(ReadError::Log);
                 }
                 last = record.number;
                 let skipped = plan.has(Bug::LastRecordOfASegmentSkipped) && Some(last) == end;
-                edges.meet(self.cut.at_us, record.at_us, plan.skew_us());
-                if record.at_us <= self.cut.at_us && !skipped {
+                nearby.observe(self.point.at_us, record.at_us, plan.skew_us());
+                if record.at_us <= self.point.at_us && !skipped {
                     self.apply(&mut items, record, snapshotted);
                 }
             }
         }
         seen.saw_if(snapshotted && last > after, Sometimes::SnapshotThenLog);
-        seen.saw_if(edges.inside && edges.outside, Sometimes::OneInOneOut);
-        let blind = plan.has(Bug::LastSegmentNotRead);
-        if last < self.through && self.through != u64::MAX && !blind {
-            return Err(Missing::Log);
+        seen.saw_if(nearby.before && nearby.after, Sometimes::OneInOneOut);
+        let ignores_gaps = plan.has(Bug::LastSegmentNotRead);
+        if last < self.through && self.through != u64::MAX && !ignores_gaps {
+            return Err(ReadError::Log);
         }
         Ok((items, last))
     }
@@ -172,23 +172,23 @@ impl Reading<'_> {
         let kept = match self.world.plan.bug {
             Some(Bug::DeletionsLostAtRestore) => true,
             Some(Bug::DeletionsLostAfterASnapshot) => snapshotted,
-            _ => self.cut.keeps_deleted,
+            _ => self.point.keeps_deleted,
         };
-        for (place, item) in record.changes {
+        for (storage_key, item) in record.changes {
             match item {
                 Some(item) => {
-                    items.insert(place, item);
+                    items.insert(storage_key, item);
                 }
                 None if kept => {}
                 None => {
-                    items.remove(&place);
+                    items.remove(&storage_key);
                 }
             }
         }
     }
 
     /// The latest snapshot that has no change after the restore point.
-    async fn snapshot(&self) -> Result<Option<Snapshot>, Missing> {
+    async fn snapshot(&self) -> Result<Option<Snapshot>, ReadError> {
         let names = self.world.objects.list(&snapshots(self.meta.group)).await?;
         let newest = self.world.plan.has(Bug::NewestSnapshotTaken);
         for name in names.iter().rev() {
@@ -198,7 +198,7 @@ impl Reading<'_> {
             let Ok(snapshot) = serde_json::from_slice::<Snapshot>(&bytes) else {
                 continue;
             };
-            if snapshot.stamp_us <= self.cut.at_us || newest {
+            if snapshot.timestamp_us <= self.point.at_us || newest {
                 return Ok(Some(snapshot));
             }
         }

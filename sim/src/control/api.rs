@@ -18,14 +18,14 @@ use lookback_protocol::wire::table::{
 use lookback_protocol::wire::ttl::{UpdateTimeToLiveInput, UpdateTimeToLiveOutput};
 use lookback_protocol::wire::{Operation, Request, Response, Timestamp};
 
-use super::{Backup, Control, Origin, Stage, Table};
+use super::{Backup, Control, Origin, Table, TableState};
 use crate::bugs::Bug;
 use crate::partition::rules;
 
 /// The default recovery period (PITR-CONFIG).
 const RECOVERY_DAYS: i32 = 35;
 /// Planted bug: how far ahead an unsynchronised clock is.
-const FAST_US: i64 = 20_000_000;
+const FAST_CLOCK_AHEAD_US: i64 = 20_000_000;
 
 impl Control {
     /// Executes a client request.
@@ -38,7 +38,7 @@ impl Control {
         body: &str,
         bug: Option<Bug>,
     ) -> Result<Response, ServiceError> {
-        let operation = Operation::from_name(operation).ok_or_else(not_served)?;
+        let operation = Operation::from_name(operation).ok_or_else(unsupported)?;
         match Request::parse(operation, body.as_bytes())? {
             Request::CreateTable(input) => self.create_table(*input),
             Request::DeleteTable(input) => self.delete_table(&input),
@@ -48,8 +48,8 @@ impl Control {
             Request::UpdateContinuousBackups(input) => self.set_recovery(&input, bug),
             Request::UpdateTimeToLive(input) => self.set_ttl(*input),
             Request::RestoreTableFromBackup(input) => self.restore_backup(*input, bug),
-            Request::RestoreTableToPointInTime(input) => self.restore_past(*input, bug),
-            _ => Err(not_served()),
+            Request::RestoreTableToPointInTime(input) => self.restore_to_time(*input, bug),
+            _ => Err(unsupported()),
         }
     }
 
@@ -69,26 +69,26 @@ impl Control {
         }
         let table = Table {
             name: input.table_name,
-            stage: Stage::Creating,
+            state: TableState::Creating,
             partitions: Vec::new(),
             key_schema,
             definitions,
-            created_us: self.stamp_us,
+            created_us: self.timestamp_us,
             recovery_since_us: None,
             recovery_days: RECOVERY_DAYS,
             ttl_attribute: None,
-            ttl_known: true,
+            ttl_propagated: true,
             restored: None,
-            retired: false,
-            forgotten: false,
+            replicas_removed: false,
+            archive_deleted: false,
             collected_us: 0,
         };
-        let id = self.enter_table(table);
+        let id = self.insert_table(table);
         let table_description = self.tables.get(&id).map(Table::description);
         Ok(CreateTableOutput { table_description }.into())
     }
 
-    fn enter_table(&mut self, mut table: Table) -> u64 {
+    fn insert_table(&mut self, mut table: Table) -> u64 {
         let id = self.next_table;
         self.next_table += 1;
         table.partitions = self.new_partitions(id, &table.key_schema, &table.definitions);
@@ -106,7 +106,7 @@ impl Control {
         let id = self.names.get(name).copied();
         let found = id.and_then(|id| Some((id, self.tables.get_mut(&id)?)));
         match found {
-            Some((_, table)) if table.stage != Stage::Active => Err(ServiceError::new(
+            Some((_, table)) if table.state != TableState::Active => Err(ServiceError::new(
                 ErrorCode::ResourceInUseException,
                 format!("Table is in use: {name}"),
             )),
@@ -116,21 +116,21 @@ impl Control {
     }
 
     fn delete_table(&mut self, input: &DeleteTableInput) -> Result<Response, ServiceError> {
-        let stamp_us = self.stamp_us;
+        let timestamp_us = self.timestamp_us;
         let missing = ErrorCode::ResourceNotFoundException;
         let (id, table) = self.active(&input.table_name, missing)?;
-        table.stage = Stage::Deleting;
+        table.state = TableState::Deleting;
         let description = table.description();
         let name = table.name.clone();
         if table.recovery_since_us.is_some() {
             let backup = Backup {
                 name: format!("{name}$DeletedTableBackup"),
                 table: id,
-                at_us: stamp_us,
+                at_us: timestamp_us,
                 system: true,
                 available: false,
             };
-            self.backups.insert(backup_arn(&name, stamp_us), backup);
+            self.backups.insert(backup_arn(&name, timestamp_us), backup);
         }
         Ok(DeleteTableOutput {
             table_description: Some(description),
@@ -144,10 +144,10 @@ impl Control {
         bug: Option<Bug>,
     ) -> Result<Response, ServiceError> {
         let fast_us = match bug {
-            Some(Bug::MarkerOfAFastClock) => FAST_US,
+            Some(Bug::MarkerOfAFastClock) => FAST_CLOCK_AHEAD_US,
             _ => 0,
         };
-        let at_us = self.stamp_us + fast_us;
+        let at_us = self.timestamp_us + fast_us;
         let missing = ErrorCode::TableNotFoundException;
         let (table, _) = self.active(&input.table_name, missing)?;
         let arn = backup_arn(&input.table_name, at_us);
@@ -187,7 +187,7 @@ impl Control {
         input: &UpdateContinuousBackupsInput,
         bug: Option<Bug>,
     ) -> Result<Response, ServiceError> {
-        let stamp_us = self.stamp_us;
+        let timestamp_us = self.timestamp_us;
         let missing = ErrorCode::TableNotFoundException;
         let (_, table) = self.active(&input.table_name, missing)?;
         let wanted = &input.point_in_time_recovery_specification;
@@ -195,11 +195,11 @@ impl Control {
             table.recovery_since_us = None;
         } else if table.recovery_since_us.is_none() {
             let kept = bug == Some(Bug::WindowNotReset);
-            table.recovery_since_us = Some(if kept { table.created_us } else { stamp_us });
+            table.recovery_since_us = Some(if kept { table.created_us } else { timestamp_us });
         }
         table.recovery_days = wanted.recovery_period_in_days.unwrap_or(RECOVERY_DAYS);
         Ok(UpdateContinuousBackupsOutput {
-            continuous_backups_description: Some(table.continuous_backups(stamp_us)),
+            continuous_backups_description: Some(table.continuous_backups(timestamp_us)),
         }
         .into())
     }
@@ -210,7 +210,7 @@ impl Control {
         let wanted = input.time_to_live_specification;
         let attribute = wanted.attribute_name.clone();
         table.ttl_attribute = Some(attribute).filter(|_| wanted.enabled);
-        table.ttl_known = false;
+        table.ttl_propagated = false;
         Ok(UpdateTimeToLiveOutput {
             time_to_live_specification: Some(wanted),
         }
@@ -234,15 +234,15 @@ impl Control {
         .into())
     }
 
-    fn restore_past(
+    fn restore_to_time(
         &mut self,
         input: RestoreTableToPointInTimeInput,
         bug: Option<Bug>,
     ) -> Result<Response, ServiceError> {
-        let stamp_us = self.stamp_us;
+        let timestamp_us = self.timestamp_us;
         let name = input.source_table_name.unwrap_or_default();
         let (id, table) = self.active(&name, ErrorCode::TableNotFoundException)?;
-        let Some((earliest_us, latest_us)) = table.window_us(stamp_us) else {
+        let Some((earliest_us, latest_us)) = table.window_us(timestamp_us) else {
             return Err(ServiceError::new(
                 ErrorCode::PointInTimeRecoveryUnavailableException,
                 format!("Point in time recovery is not enabled for table '{name}'"),
@@ -280,22 +280,23 @@ impl Control {
                 format!("Table already exists: {name}"),
             ));
         }
-        let like = self.tables.get(&source).cloned();
-        let like = like.ok_or_else(|| no_table(ErrorCode::TableNotFoundException, &name))?;
-        let shared = like.partitions.clone();
-        let id = self.enter_table(Table {
+        let template = self.tables.get(&source).cloned();
+        let template =
+            template.ok_or_else(|| no_table(ErrorCode::TableNotFoundException, &name))?;
+        let shared = template.partitions.clone();
+        let id = self.insert_table(Table {
             name,
-            stage: Stage::Creating,
-            created_us: self.stamp_us,
+            state: TableState::Creating,
+            created_us: self.timestamp_us,
             recovery_since_us: None,
             recovery_days: RECOVERY_DAYS,
             ttl_attribute: None,
-            ttl_known: true,
+            ttl_propagated: true,
             restored: Some((origin, at_us)),
-            retired: false,
-            forgotten: false,
+            replicas_removed: false,
+            archive_deleted: false,
             collected_us: 0,
-            ..like
+            ..template
         });
         if bug == Some(Bug::TableSharesItsSource)
             && let Some(table) = self.tables.get_mut(&id)
@@ -343,6 +344,6 @@ pub(super) fn no_backup(arn: &str) -> ServiceError {
     )
 }
 
-pub(super) fn not_served() -> ServiceError {
+pub(super) fn unsupported() -> ServiceError {
     ServiceError::validation("the specimen does not serve this operation")
 }

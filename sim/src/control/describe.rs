@@ -1,6 +1,7 @@
 //! Read-only requests to the catalogue.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::time::DAY_US;
 use lookback_protocol::wire::backup::{
     BackupDescription, BackupSummary, DescribeBackupOutput, ListBackupsOutput,
 };
@@ -11,10 +12,8 @@ use lookback_protocol::wire::restore::RestoreSummary;
 use lookback_protocol::wire::table::{DescribeTableOutput, TableDescription};
 use lookback_protocol::wire::{Request, Response, Timestamp};
 
-use super::api::{no_backup, no_table, not_served};
-use super::{Control, Origin, Stage, Table};
-
-const DAY_US: i64 = 86_400_000_000;
+use super::api::{no_backup, no_table, unsupported};
+use super::{Control, Origin, Table, TableState};
 
 impl Control {
     /// Answers a read-only request.
@@ -73,11 +72,13 @@ impl Control {
                 let missing = ErrorCode::TableNotFoundException;
                 let table = table.ok_or_else(|| no_table(missing, &input.table_name))?;
                 Ok(DescribeContinuousBackupsOutput {
-                    continuous_backups_description: Some(table.continuous_backups(self.stamp_us)),
+                    continuous_backups_description: Some(
+                        table.continuous_backups(self.timestamp_us),
+                    ),
                 }
                 .into())
             }
-            _ => Err(not_served()),
+            _ => Err(unsupported()),
         }
     }
 
@@ -89,10 +90,10 @@ impl Control {
 impl Table {
     /// The table's description in responses.
     pub(super) fn description(&self) -> TableDescription {
-        let status = match self.stage {
-            Stage::Creating | Stage::Loading => "CREATING",
-            Stage::Active => "ACTIVE",
-            Stage::Deleting | Stage::Deleted => "DELETING",
+        let status = match self.state {
+            TableState::Creating | TableState::Loading => "CREATING",
+            TableState::Active => "ACTIVE",
+            TableState::Deleting | TableState::Deleted => "DELETING",
         };
         let restore_summary = self
             .restored
@@ -103,7 +104,7 @@ impl Table {
                     Origin::Table(_) => None,
                 },
                 restore_date_time: Timestamp(*at_us),
-                restore_in_progress: self.stage != Stage::Active,
+                restore_in_progress: self.state != TableState::Active,
                 ..RestoreSummary::default()
             });
         TableDescription {

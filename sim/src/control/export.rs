@@ -46,7 +46,7 @@ impl Control {
         &mut self,
         input: &ExportTableToPointInTimeInput,
     ) -> Result<Response, ServiceError> {
-        let stamp_us = self.stamp_us;
+        let timestamp_us = self.timestamp_us;
         let name = input.table_arn.rsplit('/').next().unwrap_or_default();
         let missing = ErrorCode::TableNotFoundException;
         let id = self.names.get(name).copied();
@@ -54,7 +54,7 @@ impl Control {
         let (Some(id), Some(table)) = (id, table) else {
             return Err(no_table(missing, name));
         };
-        let Some((earliest_us, latest_us)) = table.window_us(stamp_us) else {
+        let Some((earliest_us, latest_us)) = table.window_us(timestamp_us) else {
             return Err(ServiceError::new(
                 ErrorCode::PointInTimeRecoveryUnavailableException,
                 format!("Point in time recovery is not enabled for table '{name}'"),
@@ -85,7 +85,7 @@ impl Control {
             span,
             completed: false,
         };
-        let arn = format!("{}/export/{stamp_us:017}-00000000", input.table_arn);
+        let arn = format!("{}/export/{timestamp_us:017}-00000000", input.table_arn);
         let export_description = Some(export.description(&arn));
         self.exports.insert(arn, export);
         Ok(ExportTableToPointInTimeOutput { export_description }.into())
@@ -93,8 +93,8 @@ impl Control {
 
     pub(super) fn describe_export(&self, arn: &str) -> Result<Response, ServiceError> {
         let export = self.exports.get(arn).ok_or_else(|| {
-            let told = format!("Export not found: {arn}");
-            ServiceError::new(ErrorCode::ExportNotFoundException, told)
+            let message = format!("Export not found: {arn}");
+            ServiceError::new(ErrorCode::ExportNotFoundException, message)
         })?;
         Ok(DescribeExportOutput {
             export_description: Some(export.description(arn)),

@@ -2,34 +2,35 @@
 
 use super::{PartitionInfo, Table};
 use crate::message::GroupId;
-use crate::partition::Meta;
+use crate::partition::PartitionMeta;
 
 /// A partition that held items at a time.
 #[derive(Clone, Debug)]
 pub struct Source {
     /// The partition.
-    pub meta: Meta,
+    pub meta: PartitionMeta,
     /// The partitions that it was split from, oldest first.
-    pub ancestors: Vec<Meta>,
+    pub ancestors: Vec<PartitionMeta>,
     /// Whether it has been split since, which makes its log final.
     pub split: bool,
     /// Whether its replicas have been removed, in which case its whole log is archived.
-    pub retired: bool,
+    pub replicas_removed: bool,
 }
 
 impl Table {
     /// The partitions that held the items at this time.
     pub fn sources(&self, at_us: i64) -> Vec<Source> {
         let held = self.partitions.iter().filter(|part| {
-            let born_us = part.parent.and_then(|parent| self.split_us(parent));
+            let created_us = part.parent.and_then(|parent| self.split_us(parent));
             let split_us = self.split_us(part.meta.group);
-            born_us.is_none_or(|born| born <= at_us) && split_us.is_none_or(|split| at_us < split)
+            created_us.is_none_or(|parent_last| parent_last <= at_us)
+                && split_us.is_none_or(|split| at_us < split)
         });
         held.map(|part| Source {
             meta: part.meta.clone(),
             ancestors: self.ancestors(part),
             split: self.split_us(part.meta.group).is_some(),
-            retired: self.retired,
+            replicas_removed: self.replicas_removed,
         })
         .collect()
     }
@@ -38,7 +39,7 @@ impl Table {
         self.partition(group)?.split?.2
     }
 
-    fn ancestors(&self, part: &PartitionInfo) -> Vec<Meta> {
+    fn ancestors(&self, part: &PartitionInfo) -> Vec<PartitionMeta> {
         let mut ancestors = Vec::new();
         let mut parent = part.parent.and_then(|group| self.partition(group));
         while let Some(part) = parent {

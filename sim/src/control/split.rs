@@ -1,16 +1,16 @@
 //! Plans partition splits and records their completion.
 
-use super::{Control, PartitionInfo, Stage};
+use super::{Control, PartitionInfo, TableState};
 use crate::message::GroupId;
-use crate::partition::Meta;
+use crate::partition::PartitionMeta;
 
 impl Control {
-    pub(super) fn want_split(&mut self, table: u64, group: GroupId) {
+    pub(super) fn plan_split(&mut self, table: u64, group: GroupId) {
         let next = self.next_group;
         let Some(table) = self.tables.get_mut(&table) else {
             return;
         };
-        if table.stage != Stage::Active {
+        if table.state != TableState::Active {
             return;
         }
         let part = table
@@ -26,7 +26,7 @@ impl Control {
         }
     }
 
-    pub(super) fn was_split(&mut self, table: u64, group: GroupId, at_us: i64) {
+    pub(super) fn complete_split(&mut self, table: u64, group: GroupId, at_us: i64) {
         let Some(table) = self.tables.get_mut(&table) else {
             return;
         };
@@ -42,7 +42,7 @@ impl Control {
         let meta = part.meta.clone();
         let middle = meta.low + (meta.high - meta.low) / 2 + 1;
         let child = |group, low, high| PartitionInfo {
-            meta: Meta {
+            meta: PartitionMeta {
                 group,
                 low,
                 high,

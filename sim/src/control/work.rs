@@ -1,6 +1,6 @@
 //! Derives the pending background jobs from the catalogue.
 
-use super::{Control, Stage};
+use super::{Control, TableState};
 use crate::message::GroupId;
 
 /// A background job. The variants' names appear in the event log.
@@ -33,33 +33,37 @@ impl Control {
     pub fn work(&self) -> Vec<Work> {
         let mut work = Vec::new();
         for (id, table) in &self.tables {
-            match table.stage {
-                Stage::Creating => work.push(Work::Make(*id)),
-                Stage::Loading => work.push(Work::Load(*id)),
-                Stage::Deleting => work.push(Work::Close(*id)),
-                Stage::Deleted if !table.retired && !self.is_being_read(*id) => {
+            match table.state {
+                TableState::Creating => work.push(Work::Make(*id)),
+                TableState::Loading => work.push(Work::Load(*id)),
+                TableState::Deleting => work.push(Work::Close(*id)),
+                TableState::Deleted if !table.replicas_removed && !self.is_being_read(*id) => {
                     work.push(Work::Retire(*id));
                 }
-                Stage::Deleted if table.retired && !table.forgotten && !self.is_being_read(*id) => {
+                TableState::Deleted
+                    if table.replicas_removed
+                        && !table.archive_deleted
+                        && !self.is_being_read(*id) =>
+                {
                     work.push(Work::Forget(*id));
                 }
-                Stage::Active | Stage::Deleted => {}
+                TableState::Active | TableState::Deleted => {}
             }
             let splitting = table.partitions.iter();
             let splitting = splitting.filter(|it| matches!(it.split, Some((_, _, None))));
-            if table.stage == Stage::Active && self.is_worth_collecting(*id, table) {
+            if table.state == TableState::Active && self.needs_garbage_collection(*id, table) {
                 work.push(Work::Collect(*id));
             }
-            if table.stage == Stage::Active && !table.ttl_known {
+            if table.state == TableState::Active && !table.ttl_propagated {
                 work.push(Work::TellTtl(*id));
             }
-            if table.stage == Stage::Active {
+            if table.state == TableState::Active {
                 work.extend(splitting.map(|it| Work::Split(*id, it.meta.group)));
             }
         }
         for (arn, backup) in self.backups.iter().filter(|(_, it)| !it.available) {
             let closed = self.tables.get(&backup.table);
-            let closed = closed.is_some_and(|table| table.stage == Stage::Deleted);
+            let closed = closed.is_some_and(|table| table.state == TableState::Deleted);
             if !backup.system || closed {
                 work.push(Work::Build(arn.clone()));
             }

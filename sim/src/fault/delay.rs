@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
-use super::note;
+use super::record;
 use crate::message::NodeId;
 use crate::runtime;
 use crate::world::{World, name};
 
 pub(super) async fn delay(world: &Rc<World>, node: NodeId, times: i64, lasts_us: i64) {
-    note(
+    record(
         world,
         "slow-links",
         &format!("{} {times} times", name(node)),
@@ -20,5 +20,5 @@ pub(super) async fn delay(world: &Rc<World>, node: NodeId, times: i64, lasts_us:
     world.bus.change(|it| {
         it.slow.remove(&node);
     });
-    note(world, "fast-links", &name(node));
+    record(world, "fast-links", &name(node));
 }

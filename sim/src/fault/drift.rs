@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use super::note;
+use super::record;
 use crate::message::NodeId;
 use crate::runtime;
 use crate::world::{World, name};
@@ -14,10 +14,10 @@ pub(super) async fn drift(world: &Rc<World>, node: NodeId, ppm: i64, lasts_us: i
     let Some(clock) = world.clock(node) else {
         return;
     };
-    note(world, "clock-drifts", &format!("{} {ppm} ppm", name(node)));
+    record(world, "clock-drifts", &format!("{} {ppm} ppm", name(node)));
     for _ in 0..lasts_us / STEP_US {
         runtime::sleep_us(STEP_US).await;
         clock.jump(STEP_US * ppm / 1_000_000);
     }
-    note(world, "clock-steady", &name(node));
+    record(world, "clock-steady", &name(node));
 }

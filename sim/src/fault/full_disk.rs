@@ -2,16 +2,16 @@
 
 use std::rc::Rc;
 
-use super::note;
+use super::record;
 use crate::message::NodeId;
 use crate::runtime;
 use crate::world::{World, name};
 
 pub(super) async fn fill(world: &Rc<World>, node: NodeId, lasts_us: i64) {
     let Some(disk) = world.disk(node) else { return };
-    note(world, "full-disk", &name(node));
+    record(world, "full-disk", &name(node));
     disk.set_full(true);
     runtime::sleep_us(lasts_us).await;
     disk.set_full(false);
-    note(world, "disk-has-room", &name(node));
+    record(world, "disk-has-room", &name(node));
 }

@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use super::{crash, note};
+use super::{crash, record};
 use crate::message::NodeId;
 use crate::runtime;
 use crate::world::{World, name};
@@ -15,10 +15,10 @@ const DOWN_US: i64 = 400_000;
 
 pub(super) async fn lie(world: &Rc<World>, node: NodeId, lasts_us: i64) {
     let Some(disk) = world.disk(node) else { return };
-    note(world, "lying-disk", &name(node));
+    record(world, "lying-disk", &name(node));
     disk.set_lying(true);
     runtime::sleep_us(lasts_us).await;
     crash::crash(world, node, DOWN_US).await;
     disk.set_lying(false);
-    note(world, "honest-disk", &name(node));
+    record(world, "honest-disk", &name(node));
 }

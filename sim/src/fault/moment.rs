@@ -27,20 +27,25 @@ impl Moment {
 }
 
 /// Poll interval while waiting for the operation.
-const LOOK_US: i64 = 3_000;
+const POLL_INTERVAL_US: i64 = 3_000;
 /// The fault is skipped after this many polls.
-const LOOKS_MAX: i64 = 2_000;
+const POLLS_MAX: i64 = 2_000;
 
 /// Waits for the operation, then crashes the leader of the control plane (0) or of the group that `selector` picks.
-pub(super) async fn lose(world: &Rc<World>, moment: Moment, any: GroupId, lasts_us: i64) {
-    for _ in 0..LOOKS_MAX {
+pub(super) async fn crash_leader_during(
+    world: &Rc<World>,
+    moment: Moment,
+    selector: GroupId,
+    lasts_us: i64,
+) {
+    for _ in 0..POLLS_MAX {
         if world.sometimes.is_moment(moment) {
-            match (any, world.leader_of(CONTROL)) {
+            match (selector, world.leader_of(CONTROL)) {
                 (CONTROL, Some(leader)) => crash::crash(world, leader, lasts_us).await,
-                _ => crash::leader_loss(world, any, lasts_us).await,
+                _ => crash::leader_loss(world, selector, lasts_us).await,
             }
             return;
         }
-        runtime::sleep_us(LOOK_US).await;
+        runtime::sleep_us(POLL_INTERVAL_US).await;
     }
 }

@@ -2,14 +2,14 @@
 
 use std::rc::Rc;
 
-use super::note;
+use super::record;
 use crate::runtime;
 use crate::world::World;
 
 pub(super) async fn fail(world: &Rc<World>, per_mille: u32, lasts_us: i64) {
-    note(world, "objects-fail", &format!("{per_mille} of 1000 calls"));
+    record(world, "objects-fail", &format!("{per_mille} of 1000 calls"));
     world.objects.set_errors_per_mille(per_mille);
     runtime::sleep_us(lasts_us).await;
     world.objects.set_errors_per_mille(0);
-    note(world, "objects-work", "");
+    record(world, "objects-work", "");
 }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use futures::future::join_all;
 
-use super::{crash, note};
+use super::{crash, record};
 use crate::message::NodeId;
 use crate::runtime;
 use crate::world::World;
@@ -16,26 +16,26 @@ const RACKS: u32 = 3;
 pub(super) async fn rack(world: &Rc<World>, rack: u32, lasts_us: i64) {
     let nodes = world.storage_nodes().into_iter();
     let nodes: Vec<NodeId> = nodes.filter(|node| node % RACKS == rack % RACKS).collect();
-    note(world, "rack-outage", &format!("rack {}", rack % RACKS));
+    record(world, "rack-outage", &format!("rack {}", rack % RACKS));
     down(world, nodes, lasts_us).await;
 }
 
 /// All nodes of the control plane lose their power.
 pub(super) async fn control_plane(world: &Rc<World>, lasts_us: i64) {
-    note(world, "control-plane-outage", "");
+    record(world, "control-plane-outage", "");
     down(world, world.control_nodes(), lasts_us).await;
 }
 
 async fn down(world: &Rc<World>, nodes: Vec<NodeId>, lasts_us: i64) {
-    let crashes = nodes.into_iter().zip(0..).map(|(node, place)| {
-        let lasts_us = lasts_us + place * lasts_us / 4;
+    let crashes = nodes.into_iter().zip(0..).map(|(node, index)| {
+        let lasts_us = lasts_us + index * lasts_us / 4;
         crash::crash(world, node, lasts_us)
     });
     join_all(crashes).await;
 }
 
 /// Crashes a node repeatedly, each time soon after its restart.
-pub(super) async fn storm(world: &Rc<World>, node: NodeId, times: u32, lasts_us: i64) {
+pub(super) async fn crash_loop(world: &Rc<World>, node: NodeId, times: u32, lasts_us: i64) {
     let each_us = lasts_us / i64::from(2 * times.max(1));
     for _ in 0..times {
         crash::crash(world, node, each_us).await;

@@ -12,7 +12,7 @@ impl Job {
         let plan = &self.storage.host.world.plan;
         let mut table = self.table(backup.table)?;
         if plan.has(Bug::BackupOfAnotherIncarnation) {
-            table = self.first_of_the_name(&table)?;
+            table = self.first_with_same_name(&table)?;
         }
         let seen = &self.storage.host.world.sometimes;
         let _building = seen.doing(Activity::Build(backup.table));
@@ -35,6 +35,7 @@ impl Job {
             .put(&name, bytes)
             .await
             .ok()?;
-        self.put_down(ControlCommand::Built(arn.to_owned())).await
+        self.record_done(ControlCommand::Built(arn.to_owned()))
+            .await
     }
 }

@@ -10,11 +10,11 @@ impl Job {
     pub(super) async fn close(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
         for part in table.partitions.iter().filter(|part| part.serves()) {
-            match self.tell(&part.meta, PartitionCommand::Close).await? {
+            match self.propose(&part.meta, PartitionCommand::Close).await? {
                 Outcome::Sealed(_) => {}
                 // It was split before the deletion. Record the split, so that the retry closes its children.
                 Outcome::Moved => {
-                    self.children_of(id, part.meta.group).await?;
+                    self.ensure_split(id, part.meta.group).await?;
                     return None;
                 }
                 _ => return None,
@@ -22,8 +22,8 @@ impl Job {
         }
         let plan = &self.storage.host.world.plan;
         if plan.has(Bug::ArchiveForgottenTooEarly) {
-            self.forget_archive(&table).await?;
+            self.delete_archive(&table).await?;
         }
-        self.put_down(ControlCommand::Closed(id)).await
+        self.record_done(ControlCommand::Closed(id)).await
     }
 }

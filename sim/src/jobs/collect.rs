@@ -15,24 +15,24 @@ impl Job {
         for part in &table.partitions {
             self.collect_group(part.meta.group, oldest_us).await?;
         }
-        self.put_down(ControlCommand::Collected(id, oldest_us))
+        self.record_done(ControlCommand::Collected(id, oldest_us))
             .await
     }
 
     /// Deletes the archive of a deleted table that no job reads any more.
-    pub(super) async fn forget(&self, id: u64) -> Option<()> {
-        self.forget_archive(&self.table(id)?).await?;
-        self.put_down(ControlCommand::Forgotten(id)).await
+    pub(super) async fn purge(&self, id: u64) -> Option<()> {
+        self.delete_archive(&self.table(id)?).await?;
+        self.record_done(ControlCommand::ArchiveDeleted(id)).await
     }
 
-    pub(super) async fn forget_archive(&self, table: &Table) -> Option<()> {
+    pub(super) async fn delete_archive(&self, table: &Table) -> Option<()> {
         let world = &self.storage.host.world;
         for part in &table.partitions {
             let group = part.meta.group;
-            let mut gone = world.objects.list(&archive::segments(group)).await.ok()?;
-            gone.extend(world.objects.list(&archive::snapshots(group)).await.ok()?);
-            if !gone.is_empty() {
-                world.objects.delete(&gone).await.ok()?;
+            let mut obsolete = world.objects.list(&archive::segments(group)).await.ok()?;
+            obsolete.extend(world.objects.list(&archive::snapshots(group)).await.ok()?);
+            if !obsolete.is_empty() {
+                world.objects.delete(&obsolete).await.ok()?;
                 world.sometimes.saw(Sometimes::ArchiveForgotten);
             }
         }
@@ -49,7 +49,7 @@ impl Job {
             let Ok(snapshot) = serde_json::from_slice::<Snapshot>(&bytes?) else {
                 continue;
             };
-            if snapshot.stamp_us <= oldest_us {
+            if snapshot.timestamp_us <= oldest_us {
                 kept = Some((name.clone(), snapshot.last));
                 break;
             }
@@ -57,10 +57,10 @@ impl Job {
         let Some((kept, last)) = kept else {
             return Some(());
         };
-        let mut gone = segments_through(world, group, last).await?;
-        let count = gone.len();
-        gone.extend(snapshots.into_iter().filter(|name| *name < kept));
-        if gone.is_empty() {
+        let mut obsolete = segments_through(world, group, last).await?;
+        let count = obsolete.len();
+        obsolete.extend(snapshots.into_iter().filter(|name| *name < kept));
+        if obsolete.is_empty() {
             return Some(());
         }
         world.log.event(
@@ -68,7 +68,7 @@ impl Job {
             "collect",
             format_args!("group {group} through {last}"),
         );
-        objects.delete(&gone).await.ok()?;
+        objects.delete(&obsolete).await.ok()?;
         world
             .sometimes
             .saw_if(count > 0, Sometimes::SegmentsCollected);
@@ -79,13 +79,13 @@ impl Job {
 /// The segments that end at or before record `last`.
 async fn segments_through(world: &World, group: GroupId, last: u64) -> Option<Vec<String>> {
     let mut names = world.objects.list(&archive::segments(group)).await.ok()?;
-    names.retain(|name| archive::last_of(name).is_some_and(|it| it <= last));
+    names.retain(|name| archive::last_record_of(name).is_some_and(|it| it <= last));
     Some(names)
 }
 
 /// Planted bug: deletes the segments that end at or before record `last`.
 pub async fn delete_segments(world: &World, group: GroupId, last: u64) {
-    if let Some(gone) = segments_through(world, group, last).await {
-        let _deleted = world.objects.delete(&gone).await;
+    if let Some(obsolete) = segments_through(world, group, last).await {
+        let _deleted = world.objects.delete(&obsolete).await;
     }
 }

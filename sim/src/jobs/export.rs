@@ -2,17 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::AnswerItem;
 
-use super::{Cut, Job};
+use super::{Job, RestorePoint};
 use crate::archive::{Change, DataFile, Manifest, data_file, manifest};
 use crate::bugs::Bug;
 use crate::control::{ControlCommand, Export, Source, Span, Table};
 use crate::object_store::checksum;
 use crate::partition::key_attributes;
 use crate::sometimes::{Activity, Sometimes};
-
-const SECOND_US: i64 = 1_000_000;
 
 impl Job {
     pub(super) async fn export(&self, arn: &str) -> Option<()> {
@@ -42,7 +41,7 @@ impl Job {
         let bytes = serde_json::to_vec(&Manifest { files }).unwrap_or_default();
         let name = manifest(export.table, arn);
         world.objects.put(&name, bytes).await.ok()?;
-        self.put_down(ControlCommand::Exported(arn.to_owned()))
+        self.record_done(ControlCommand::Exported(arn.to_owned()))
             .await
     }
 
@@ -105,19 +104,19 @@ impl Job {
     ) -> Option<Vec<Change>> {
         let world = &self.storage.host.world;
         let mut old = self.items_before(table, source, from_us).await?;
-        let cut = Cut {
+        let point = RestorePoint {
             at_us: to_us - 1,
             keeps_deleted: world.plan.has(Bug::ChangesKeepWhatWasDeleted),
         };
-        let new = self.items_of_partition(source, cut).await?;
+        let new = self.items_of_partition(source, point).await?;
         let later = if world.plan.has(Bug::ChangesWithALaterOldImage) {
             let later_us = from_us + SECOND_US;
             Some(self.items_before(table, source, later_us).await?)
         } else {
             None
         };
-        let told = |place: &String, old: Option<AnswerItem>| match &later {
-            Some(later) => later.get(place).cloned(),
+        let old_image = |storage_key: &String, old: Option<AnswerItem>| match &later {
+            Some(later) => later.get(storage_key).cloned(),
             None => old,
         };
         let change = |item: &AnswerItem, old_image, new_image| Change {
@@ -127,16 +126,24 @@ impl Job {
             item: None,
         };
         let mut changes = Vec::new();
-        for (place, new) in new {
-            let old = old.remove(&place);
+        for (storage_key, new) in new {
+            let old = old.remove(&storage_key);
             if old.as_ref() != Some(&new) {
-                changes.push(change(&new, told(&place, old), Some(new.clone())));
+                changes.push(change(
+                    &new,
+                    old_image(&storage_key, old),
+                    Some(new.clone()),
+                ));
             }
         }
         let forgets = world.plan.has(Bug::ChangesForgetDeletions);
-        for (place, old) in old.into_iter().filter(|_| !forgets) {
+        for (storage_key, old) in old.into_iter().filter(|_| !forgets) {
             world.sometimes.saw(Sometimes::DeletionExported);
-            changes.push(change(&old, told(&place, Some(old.clone())), None));
+            changes.push(change(
+                &old,
+                old_image(&storage_key, Some(old.clone())),
+                None,
+            ));
         }
         Some(changes)
     }
@@ -152,11 +159,11 @@ impl Job {
         for earlier in table.sources(before_us - 1) {
             let (low, high) = (source.meta.low, source.meta.high);
             if earlier.meta.low <= high && low <= earlier.meta.high {
-                let cut = (before_us - 1).into();
-                items.extend(self.items_of_partition(&earlier, cut).await?);
+                let point = (before_us - 1).into();
+                items.extend(self.items_of_partition(&earlier, point).await?);
             }
         }
-        items.retain(|place, _| source.meta.holds(place));
+        items.retain(|storage_key, _| source.meta.holds(storage_key));
         Some(items)
     }
 }

@@ -1,5 +1,6 @@
 //! Loads the items of a restored table.
 
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::AnswerItem;
 
 use super::Job;
@@ -10,7 +11,6 @@ use crate::message::Outcome;
 use crate::partition::PartitionCommand;
 use crate::sometimes::Activity;
 
-const SECOND_US: i64 = 1_000_000;
 /// How many items are loaded by one command.
 const ITEMS_MAX: usize = 50;
 
@@ -20,27 +20,27 @@ impl Job {
         let world = &self.storage.host.world;
         let _restoring = world.sometimes.doing(Activity::Restore(id));
         if world.plan.has(Bug::ActiveBeforeItsItems) {
-            self.put_down(ControlCommand::Loaded(id)).await?;
+            self.record_done(ControlCommand::Loaded(id)).await?;
         }
-        let items = self.past_items(&table).await?;
+        let items = self.items_to_restore(&table).await?;
         for part in &table.partitions {
             let (low, high) = (part.meta.low, part.meta.high);
             let (low, high) = (format!("{low:08x}"), format!("{high:08x}g"));
             let here = items.iter();
-            let here = here.filter(|(place, _)| **place >= low && **place < high);
+            let here = here.filter(|(storage_key, _)| **storage_key >= low && **storage_key < high);
             let here: Vec<AnswerItem> = here.map(|(_, item)| item.clone()).collect();
             for items in here.chunks(ITEMS_MAX) {
                 let command = PartitionCommand::Load(items.to_vec());
-                if !matches!(self.tell(&part.meta, command).await?, Outcome::Done) {
+                if !matches!(self.propose(&part.meta, command).await?, Outcome::Done) {
                     return None;
                 }
             }
         }
-        self.put_down(ControlCommand::Loaded(id)).await
+        self.record_done(ControlCommand::Loaded(id)).await
     }
 
     /// The items to restore, by storage key.
-    async fn past_items(
+    async fn items_to_restore(
         &self,
         table: &Table,
     ) -> Option<std::collections::BTreeMap<String, AnswerItem>> {
@@ -56,7 +56,7 @@ impl Job {
                 };
                 let mut source = self.table(*source)?;
                 if plan.has(Bug::RestoreOfAnotherIncarnation) {
-                    source = self.first_of_the_name(&source)?;
+                    source = self.first_with_same_name(&source)?;
                 }
                 self.items_of(&source, at_us).await
             }

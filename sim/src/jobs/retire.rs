@@ -2,28 +2,28 @@
 
 use super::Job;
 use crate::control::ControlCommand;
-use crate::message::{Answer, Ask};
+use crate::message::{Answer, Rpc};
 
 /// Timeout for removing a replica.
-const PATIENCE_US: i64 = 1_000_000;
+const RPC_TIMEOUT_US: i64 = 1_000_000;
 
 impl Job {
     pub(super) async fn retire(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
         for part in &table.partitions {
-            self.put_away(&part.meta, u64::MAX).await?;
+            self.archive_log(&part.meta, u64::MAX).await?;
         }
         // Parents go first: a parent that survived a restart would recreate its children.
         for part in &table.partitions {
             for node in &part.meta.replicas {
-                let ask = Ask::DropGroup(part.meta.group);
-                let dropped = self.storage.host.ask(*node, ask, PATIENCE_US).await?;
+                let rpc = Rpc::DropGroup(part.meta.group);
+                let dropped = self.storage.host.call(*node, rpc, RPC_TIMEOUT_US).await?;
                 if !matches!(dropped, Answer::Done) {
                     return None;
                 }
             }
-            self.storage.host.world.forget_group(part.meta.group);
+            self.storage.host.world.remove_group(part.meta.group);
         }
-        self.put_down(ControlCommand::Retired(id)).await
+        self.record_done(ControlCommand::ReplicasRemoved(id)).await
     }
 }

@@ -8,11 +8,11 @@ use crate::sometimes::Activity;
 
 impl Job {
     pub(super) async fn split(&self, id: u64, group: GroupId) -> Option<()> {
-        self.children_of(id, group).await
+        self.ensure_split(id, group).await
     }
 
     /// Splits a partition unless it is split already, and records the split.
-    pub(super) async fn children_of(&self, id: u64, group: GroupId) -> Option<()> {
+    pub(super) async fn ensure_split(&self, id: u64, group: GroupId) -> Option<()> {
         let seen = &self.storage.host.world.sometimes;
         let _splitting = seen.doing(Activity::Split(id));
         let table = self.table(id)?;
@@ -21,9 +21,9 @@ impl Job {
             return Some(());
         };
         let command = PartitionCommand::Split(left, right);
-        match self.tell(&part.meta, command).await? {
+        match self.propose(&part.meta, command).await? {
             Outcome::Prepared(at_us) => {
-                self.put_down(ControlCommand::WasSplit(id, group, at_us))
+                self.record_done(ControlCommand::WasSplit(id, group, at_us))
                     .await
             }
             _ => None,

@@ -6,16 +6,17 @@ use crate::message::Outcome;
 use crate::partition::PartitionCommand;
 
 impl Job {
-    pub(super) async fn tell_ttl(&self, id: u64) -> Option<()> {
+    pub(super) async fn propagate_ttl(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
         let attribute = table.ttl_attribute.clone();
         for part in table.partitions.iter().filter(|part| part.serves()) {
             let command = PartitionCommand::SetTtl(attribute.clone());
             // If the partition was split in the meantime, the retry reaches its children.
-            if !matches!(self.tell(&part.meta, command).await?, Outcome::Done) {
+            if !matches!(self.propose(&part.meta, command).await?, Outcome::Done) {
                 return None;
             }
         }
-        self.put_down(ControlCommand::TtlKnown(id, attribute)).await
+        self.record_done(ControlCommand::TtlPropagated(id, attribute))
+            .await
     }
 }

@@ -2,7 +2,7 @@
 
 use lookback_protocol::value::AttributeValue;
 
-use super::{Partition, Standing};
+use super::{Partition, PartitionStatus};
 use crate::bugs::Bug;
 use crate::message::Outcome;
 
@@ -15,40 +15,42 @@ impl Partition {
         &mut self,
         at_us: i64,
         now_s: i64,
-        places: &[String],
+        storage_keys: &[String],
         bug: Option<Bug>,
     ) -> Outcome {
         let renewed_too = bug == Some(Bug::ExpiryIgnoresALaterPut);
         let due = self.expired(now_s);
-        let gone = places
-            .iter()
-            .filter(|place| due.contains(place) || renewed_too && !self.locks.contains_key(*place));
-        let changes: Vec<_> = gone.map(|place| (place.clone(), None)).collect();
+        let gone = storage_keys.iter().filter(|storage_key| {
+            due.contains(storage_key) || renewed_too && !self.locks.contains_key(*storage_key)
+        });
+        let changes: Vec<_> = gone
+            .map(|storage_key| (storage_key.clone(), None))
+            .collect();
         if bug == Some(Bug::ExpiryNotLogged) {
-            for (place, _) in &changes {
-                self.items.remove(place);
+            for (storage_key, _) in &changes {
+                self.items.remove(storage_key);
             }
         } else if !changes.is_empty() {
-            let stamp_us = self.stamp(at_us);
-            self.record(stamp_us, changes);
+            let timestamp_us = self.next_timestamp(at_us);
+            self.record(timestamp_us, changes);
         }
         Outcome::Done
     }
 
     /// The unlocked items that have expired by `now_s`.
     pub fn expired(&self, now_s: i64) -> Vec<String> {
-        let held = |place: &String| self.locks.contains_key(place);
+        let held = |storage_key: &String| self.locks.contains_key(storage_key);
         let due = self
             .expiries()
-            .filter(|(place, at_s)| *at_s < now_s && !held(place));
-        due.map(|(place, _)| place.clone()).collect()
+            .filter(|(storage_key, at_s)| *at_s < now_s && !held(storage_key));
+        due.map(|(storage_key, _)| storage_key.clone()).collect()
     }
 
     /// The earliest expiry time of an unlocked item.
     pub fn next_expiry_s(&self) -> Option<i64> {
         let free = self
             .expiries()
-            .filter(|(place, _)| !self.locks.contains_key(*place));
+            .filter(|(storage_key, _)| !self.locks.contains_key(*storage_key));
         free.map(|(_, at_s)| at_s).min()
     }
 
@@ -63,11 +65,13 @@ impl Partition {
     /// The storage key and expiry time, in seconds, of each item with a TTL.
     fn expiries(&self) -> impl Iterator<Item = (&String, i64)> {
         let attribute = self.meta.ttl_attribute.as_ref();
-        let attribute = attribute.filter(|_| matches!(self.standing, Standing::Open));
+        let attribute = attribute.filter(|_| matches!(self.status, PartitionStatus::Open));
         attribute.into_iter().flat_map(|attribute| {
-            self.items.iter().filter_map(|(place, slot)| {
+            self.items.iter().filter_map(|(storage_key, slot)| {
                 match slot.item.as_ref()?.get(attribute)? {
-                    AttributeValue::N(number) => Some((place, number.to_string().parse().ok()?)),
+                    AttributeValue::N(number) => {
+                        Some((storage_key, number.to_string().parse().ok()?))
+                    }
                     _ => None,
                 }
             })

@@ -16,16 +16,16 @@ pub fn hash_of(rules: &ItemRules, item: &Item) -> Option<u32> {
 }
 
 /// The storage key of an item or of a primary key.
-pub fn place_of(rules: &ItemRules, item: &Item) -> Option<String> {
+pub fn storage_key_of(rules: &ItemRules, item: &Item) -> Option<String> {
     let key = rules.key.key_of_item(item).ok()?;
     let hash = hash_of(rules, item)?;
-    let mut place = String::with_capacity(8 + 2 * key.as_bytes().len());
+    let mut storage_key = String::with_capacity(8 + 2 * key.as_bytes().len());
     // Writing to memory does not fail.
-    let _written = write!(place, "{hash:08x}");
+    let _written = write!(storage_key, "{hash:08x}");
     for byte in key.as_bytes() {
-        let _written = write!(place, "{byte:02x}");
+        let _written = write!(storage_key, "{byte:02x}");
     }
-    Some(place)
+    Some(storage_key)
 }
 
 /// Spreads the hashes of short, similar keys over the whole range.

@@ -3,7 +3,7 @@
 use std::ops::Bound;
 use std::rc::Rc;
 
-use super::{Partition, Slot, Standing};
+use super::{Partition, PartitionStatus, Slot};
 use crate::message::Outcome;
 
 /// A read of a partition.
@@ -12,7 +12,7 @@ pub enum PartitionRead {
     /// The items with these storage keys.
     Items(Vec<String>),
     /// A page of a range of storage keys.
-    Stretch {
+    Range {
         /// The prefix of the keys; empty for all.
         prefix: String,
         /// The exclusive start key.
@@ -27,34 +27,34 @@ pub enum PartitionRead {
 impl Partition {
     /// Answers a read. A strong read is blocked by a lock, because the item's value is undecided. A closed or split partition
     /// rejects reads unless a planted bug turns `checks_status` off.
-    pub fn read(&self, read: &PartitionRead, strong: bool, closed: bool) -> Outcome {
-        match self.standing {
-            _ if !closed => {}
-            Standing::Open => {}
-            Standing::Closed => return Outcome::Gone,
-            Standing::Split(..) => return Outcome::Moved,
+    pub fn read(&self, read: &PartitionRead, strong: bool, checks_status: bool) -> Outcome {
+        match self.status {
+            _ if !checks_status => {}
+            PartitionStatus::Open => {}
+            PartitionStatus::Closed => return Outcome::Gone,
+            PartitionStatus::Split(..) => return Outcome::Moved,
         }
         match read {
-            PartitionRead::Items(places) => self.items_at(places, strong),
-            PartitionRead::Stretch {
+            PartitionRead::Items(storage_keys) => self.items_at(storage_keys, strong),
+            PartitionRead::Range {
                 prefix,
                 after,
                 limit,
                 forward,
-            } => self.stretch(prefix, after.as_ref(), *limit, *forward, strong),
+            } => self.range_page(prefix, after.as_ref(), *limit, *forward, strong),
         }
     }
 
-    fn items_at(&self, places: &[String], strong: bool) -> Outcome {
-        let mut items = Vec::with_capacity(places.len());
-        for place in places {
-            if !self.holds(place) {
+    fn items_at(&self, storage_keys: &[String], strong: bool) -> Outcome {
+        let mut items = Vec::with_capacity(storage_keys.len());
+        for storage_key in storage_keys {
+            if !self.holds(storage_key) {
                 return Outcome::Moved;
             }
-            if let Some(lock) = self.lock_of(place).filter(|_| strong) {
+            if let Some(lock) = self.lock_of(storage_key).filter(|_| strong) {
                 return Outcome::Locked(lock);
             }
-            let slot = self.items.get(place);
+            let slot = self.items.get(storage_key);
             items.push((
                 slot.and_then(|slot| slot.item.clone()),
                 slot.map_or(0, |slot| slot.version),
@@ -63,7 +63,7 @@ impl Partition {
         Outcome::Items(Rc::new(items))
     }
 
-    fn stretch(
+    fn range_page(
         &self,
         prefix: &str,
         after: Option<&String>,
@@ -88,20 +88,23 @@ impl Partition {
             Box::new(range.rev())
         };
         let mut page = Vec::new();
-        for (place, slot) in range {
-            if let Some(lock) = self.lock_of(place).filter(|_| strong) {
+        for (storage_key, slot) in range {
+            if let Some(lock) = self.lock_of(storage_key).filter(|_| strong) {
                 return Outcome::Locked(lock);
             }
             let Some(item) = &slot.item else { continue };
             if page.len() == limit {
                 return Outcome::Page(Rc::new(page), true);
             }
-            page.push((place.clone(), item.clone()));
+            page.push((storage_key.clone(), item.clone()));
         }
         // A transaction that inserts an item locks a key that has no slot yet.
-        let held = self.locks.keys().find(|place| place.starts_with(prefix));
+        let held = self
+            .locks
+            .keys()
+            .find(|storage_key| storage_key.starts_with(prefix));
         if let Some(lock) = held
-            .and_then(|place| self.lock_of(place))
+            .and_then(|storage_key| self.lock_of(storage_key))
             .filter(|_| strong)
         {
             return Outcome::Locked(lock);

@@ -10,7 +10,7 @@ use lookback_protocol::wire::{AnswerItem, item_from_wire};
 use serde::{Deserialize, Serialize};
 
 use super::write::{WriteRequest, evaluate};
-use super::{Partition, place_of};
+use super::{Partition, storage_key_of};
 use crate::bugs::Bug;
 use crate::message::{GroupId, Lock, NodeId, Outcome};
 
@@ -26,14 +26,15 @@ pub struct Prepare {
     /// The decider's replicas.
     pub replicas: Vec<NodeId>,
     /// The actions.
-    pub members: Vec<Member>,
+    pub members: Vec<Action>,
 }
 
 /// One action of a transaction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Member {
+pub struct Action {
     /// Its index in the request.
-    pub place: usize,
+    #[serde(rename = "place")]
+    pub index: usize,
     /// The write or condition check.
     pub write: WriteRequest,
 }
@@ -46,7 +47,7 @@ pub struct Prepared {
     /// The decider's replicas.
     pub replicas: Vec<NodeId>,
     /// The storage keys that it has locked.
-    pub places: Vec<String>,
+    pub storage_keys: Vec<String>,
     /// The changes to apply on commit.
     pub changes: Vec<(String, Option<AnswerItem>)>,
 }
@@ -55,17 +56,21 @@ pub struct Prepared {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Decision {
     /// Undecided.
-    Open,
+    Pending,
     /// Committed at this time.
-    Took(i64),
+    Committed(i64),
     /// Aborted.
-    Never,
+    Aborted,
 }
 
 impl Partition {
     /// The lock on an item, if any.
-    pub(super) fn lock_of(&self, place: &str) -> Option<Lock> {
-        let id = self.locks.get(place)?;
+    pub(super) fn lock_of(&self, storage_key: &str) -> Option<Lock> {
+        let id = self.locks.get(storage_key)?;
+        debug_assert!(
+            self.prepared.contains_key(id),
+            "{id} holds a lock but is not prepared"
+        );
         let prepared = self.prepared.get(id)?;
         Some(Lock {
             transaction: id.clone(),
@@ -82,9 +87,11 @@ impl Partition {
         let decides = prepare.decider == self.meta.group;
         if let Some(known) = prepare.token.as_ref().and_then(|it| self.tokens.get(it)) {
             match self.decisions.get(known) {
-                Some(Decision::Took(at_us)) => return Outcome::DoneBefore(known.clone(), *at_us),
-                Some(Decision::Open) => return Outcome::InProgress,
-                Some(Decision::Never) | None => {}
+                Some(Decision::Committed(at_us)) => {
+                    return Outcome::AlreadyCommitted(known.clone(), *at_us);
+                }
+                Some(Decision::Pending) => return Outcome::InProgress,
+                Some(Decision::Aborted) | None => {}
             }
         }
         let Some(rules) = self.rules() else {
@@ -93,57 +100,61 @@ impl Partition {
         let mut prepared = Prepared {
             decider: prepare.decider,
             replicas: prepare.replicas.clone(),
-            places: Vec::new(),
+            storage_keys: Vec::new(),
             changes: Vec::new(),
         };
         let mut reasons: Vec<Option<CancellationReason>> = Vec::new();
         for member in &prepare.members {
             let subject = item_from_wire(member.write.subject().clone()).ok();
-            let found = subject.and_then(|subject| Some((place_of(&rules, &subject)?, subject)));
-            let Some((place, subject)) = found else {
-                refuse(
+            let found =
+                subject.and_then(|subject| Some((storage_key_of(&rules, &subject)?, subject)));
+            let Some((storage_key, subject)) = found else {
+                add_cancellation(
                     &mut reasons,
-                    member.place,
+                    member.index,
                     ServiceError::validation("no key"),
                 );
                 continue;
             };
-            if !self.holds(&place) {
+            if !self.holds(&storage_key) {
                 return Outcome::Moved;
             }
-            if let Some(lock) = self.lock_of(&place) {
+            if let Some(lock) = self.lock_of(&storage_key) {
                 return Outcome::Locked(lock);
             }
             let unchecked = bug == Some(Bug::CheckNotEvaluated);
             if unchecked && matches!(member.write, WriteRequest::Check(_)) {
                 continue;
             }
-            let existing = self.items.get(&place).and_then(|slot| slot.item.clone());
+            let existing = self
+                .items
+                .get(&storage_key)
+                .and_then(|slot| slot.item.clone());
             match evaluate(&rules, existing.as_deref(), &member.write, subject) {
                 Ok(evaluated) => {
                     if let Some(change) = evaluated.change {
                         let change = change.map(AnswerItem::from);
-                        prepared.changes.push((place.clone(), change));
+                        prepared.changes.push((storage_key.clone(), change));
                     }
-                    prepared.places.push(place);
+                    prepared.storage_keys.push(storage_key);
                 }
-                Err(error) => refuse(&mut reasons, member.place, error),
+                Err(error) => add_cancellation(&mut reasons, member.index, error),
             }
         }
         if !reasons.is_empty() {
-            return Outcome::Refused(Rc::new(reasons));
+            return Outcome::Cancelled(Rc::new(reasons));
         }
         if decides {
-            self.decisions.insert(prepare.id.clone(), Decision::Open);
+            self.decisions.insert(prepare.id.clone(), Decision::Pending);
             if let Some(token) = &prepare.token {
                 self.tokens.insert(token.clone(), prepare.id.clone());
             }
         }
-        for place in &prepared.places {
-            self.locks.insert(place.clone(), prepare.id.clone());
+        for storage_key in &prepared.storage_keys {
+            self.locks.insert(storage_key.clone(), prepare.id.clone());
         }
         self.prepared.insert(prepare.id.clone(), prepared);
-        Outcome::Prepared(self.stamp(at_us))
+        Outcome::Prepared(self.next_timestamp(at_us))
     }
 
     /// The first decision wins. An unknown transaction is aborted.
@@ -151,13 +162,13 @@ impl Partition {
         let decision = self
             .decisions
             .entry(id.to_owned())
-            .or_insert(Decision::Never);
-        if *decision == Decision::Open {
-            *decision = at.map_or(Decision::Never, Decision::Took);
+            .or_insert(Decision::Aborted);
+        if *decision == Decision::Pending {
+            *decision = at.map_or(Decision::Aborted, Decision::Committed);
         }
         Outcome::Decided(match decision {
-            Decision::Took(at) => Some(*at),
-            Decision::Open | Decision::Never => None,
+            Decision::Committed(at) => Some(*at),
+            Decision::Pending | Decision::Aborted => None,
         })
     }
 
@@ -169,11 +180,15 @@ impl Partition {
         let Some(prepared) = self.prepared.remove(id) else {
             return Outcome::Done;
         };
-        for place in &prepared.places {
-            self.locks.remove(place);
+        for storage_key in &prepared.storage_keys {
+            let owner = self.locks.remove(storage_key);
+            debug_assert!(
+                owner.is_none_or(|owner| owner == id),
+                "{id} released another transaction's lock"
+            );
         }
         if let Some(took_us) = at {
-            self.stamp_us = self.stamp_us.max(took_us);
+            self.timestamp_us = self.timestamp_us.max(took_us);
             if !prepared.changes.is_empty() {
                 self.record(took_us, prepared.changes);
             }
@@ -183,13 +198,17 @@ impl Partition {
 }
 
 /// Records why the action at `index` cancels its transaction.
-fn refuse(reasons: &mut Vec<Option<CancellationReason>>, place: usize, error: ServiceError) {
+fn add_cancellation(
+    reasons: &mut Vec<Option<CancellationReason>>,
+    index: usize,
+    error: ServiceError,
+) {
     let code = match error.code {
         ErrorCode::ConditionalCheckFailedException => "ConditionalCheckFailed",
         _ => "ValidationError",
     };
-    reasons.resize(reasons.len().max(place + 1), None);
-    if let Some(slot) = reasons.get_mut(place) {
+    reasons.resize(reasons.len().max(index + 1), None);
+    if let Some(slot) = reasons.get_mut(index) {
         *slot = Some(CancellationReason {
             code: code.to_owned(),
             message: error.message,

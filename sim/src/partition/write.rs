@@ -14,7 +14,7 @@ use lookback_protocol::wire::item::{
 use lookback_protocol::wire::{AnswerItem, Response, WireItem, item_from_wire};
 use serde::{Deserialize, Serialize};
 
-use super::{Partition, place_of};
+use super::{Partition, storage_key_of};
 use crate::bugs::Bug;
 use crate::message::Outcome;
 
@@ -60,29 +60,35 @@ impl Partition {
         let Some(rules) = self.rules() else {
             return Outcome::Gone;
         };
-        let refused = |error| Outcome::Response(Err(error).into());
+        let rejected = |error| Outcome::Response(Err(error).into());
         let subject = match item_from_wire(request.subject().clone()) {
             Ok(subject) => subject,
-            Err(error) => return refused(error),
+            Err(error) => return rejected(error),
         };
-        let Some(place) = place_of(&rules, &subject) else {
+        let Some(storage_key) = storage_key_of(&rules, &subject) else {
             let error = rules.key.key_of_argument(&subject).err();
-            return refused(error.unwrap_or_else(|| ServiceError::validation("no key")));
+            return rejected(error.unwrap_or_else(|| ServiceError::validation("no key")));
         };
-        if !self.holds(&place) {
+        if !self.holds(&storage_key) {
             return Outcome::Moved;
         }
-        let lock = self.lock_of(&place);
+        let lock = self.lock_of(&storage_key);
         if let Some(lock) = lock.filter(|_| bug != Some(Bug::WriteThroughALock)) {
             return Outcome::Locked(lock);
         }
-        let existing = self.items.get(&place).and_then(|slot| slot.item.clone());
+        let existing = self
+            .items
+            .get(&storage_key)
+            .and_then(|slot| slot.item.clone());
         match evaluate(&rules, existing.as_deref(), request, subject) {
-            Err(error) => refused(error),
+            Err(error) => rejected(error),
             Ok(evaluated) => {
-                let stamp_us = self.stamp(at_us);
+                let timestamp_us = self.next_timestamp(at_us);
                 if let Some(change) = evaluated.change {
-                    self.record(stamp_us, vec![(place, change.map(AnswerItem::from))]);
+                    self.record(
+                        timestamp_us,
+                        vec![(storage_key, change.map(AnswerItem::from))],
+                    );
                 }
                 Outcome::Response(Ok(evaluated.response).into())
             }
@@ -91,14 +97,14 @@ impl Partition {
 }
 
 /// Planted bug: evaluates a write against the current item and turns it into an unconditional one. `None` if that is impossible.
-pub fn early(
+pub fn evaluate_early(
     partition: &Partition,
     write: &WriteRequest,
 ) -> Option<Result<WriteRequest, ServiceError>> {
     let rules = partition.rules()?;
     let subject = item_from_wire(write.subject().clone()).ok()?;
-    let place = place_of(&rules, &subject)?;
-    let existing = partition.items.get(&place);
+    let storage_key = storage_key_of(&rules, &subject)?;
+    let existing = partition.items.get(&storage_key);
     let existing = existing.and_then(|slot| slot.item.clone());
     let evaluated = match evaluate(&rules, existing.as_deref(), write, subject) {
         Ok(evaluated) => evaluated,
@@ -280,11 +286,11 @@ fn returned(name: &Option<String>) -> ReturnValues {
 pub(super) fn values(
     values: Option<WireItem>,
 ) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
-    let judged = |values: WireItem| {
+    let validate = |values: WireItem| {
         let values = values.into_iter();
         values
             .map(|(name, value)| Ok((name, value.into_value()?)))
             .collect()
     };
-    values.map(judged).transpose()
+    values.map(validate).transpose()
 }

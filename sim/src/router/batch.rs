@@ -8,12 +8,12 @@ use lookback_protocol::wire::batch::{
 };
 use lookback_protocol::wire::item::{DeleteItemInput, PutItemInput};
 
-use super::{Answered, Router};
+use super::{ApiResult, Router};
 use crate::bugs::Bug;
 use crate::partition::WriteRequest;
 
 impl Router {
-    pub(super) async fn batch_get(&self, input: &BatchGetItemInput) -> Answered {
+    pub(super) async fn batch_get(&self, input: &BatchGetItemInput) -> ApiResult {
         let mut reads = Vec::new();
         for (table, wanted) in &input.request_items {
             let strong = wanted.consistent_read.unwrap_or(false);
@@ -37,7 +37,7 @@ impl Router {
         .into())
     }
 
-    pub(super) async fn batch_write(&self, input: &BatchWriteItemInput) -> Answered {
+    pub(super) async fn batch_write(&self, input: &BatchWriteItemInput) -> ApiResult {
         let mut writes = Vec::new();
         for (table, requests) in &input.request_items {
             for request in requests {
@@ -65,10 +65,10 @@ impl Router {
                 failed = Some(error);
             }
         }
-        let blind = self.host.world.plan.has(Bug::BatchTakenForDone);
-        match failed.filter(|_| !blind) {
+        let ignores_failures = self.host.world.plan.has(Bug::BatchTakenForDone);
+        match failed.filter(|_| !ignores_failures) {
             // Other writes of the batch may have succeeded, so its outcome is unknown, whatever the error was.
-            Some(_) => Err(super::no_answer()),
+            Some(_) => Err(super::unknown_outcome()),
             None => Ok(BatchWriteItemOutput {
                 unprocessed_items: Some(BTreeMap::new()),
                 ..BatchWriteItemOutput::default()

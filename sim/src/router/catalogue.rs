@@ -4,18 +4,18 @@ use std::rc::Rc;
 
 use lookback_protocol::wire::Request;
 
-use super::{Answered, Router, no_answer};
+use super::{ApiResult, Router, unknown_outcome};
 use crate::bugs::Bug;
 use crate::control::{ControlCommand, ControlRead};
 use crate::machine::Command;
-use crate::message::{Ask, CONTROL, Outcome};
+use crate::message::{CONTROL, Outcome, Rpc};
 use crate::runtime;
 
 /// Poll interval while waiting for a table's deletion.
-const LOOK_US: i64 = 50_000;
+const POLL_INTERVAL_US: i64 = 50_000;
 
 impl Router {
-    pub(super) async fn catalogue(&self, request: &Request) -> Answered {
+    pub(super) async fn catalogue(&self, request: &Request) -> ApiResult {
         let reads = matches!(
             request,
             Request::DescribeTable(_)
@@ -33,11 +33,11 @@ impl Router {
             let operation = request.operation().name().to_owned();
             let command = Command::Control(ControlCommand::Api(operation, body));
             let nodes = self.host.world.control_nodes();
-            let ask = Ask::Propose(CONTROL, Rc::new(command));
-            self.caller.ask(CONTROL, &nodes, ask, false).await
+            let rpc = Rpc::Propose(CONTROL, Rc::new(command));
+            self.caller.call(CONTROL, &nodes, rpc, false).await
         };
         let Some(Outcome::Response(answer)) = outcome else {
-            return Err(no_answer());
+            return Err(unknown_outcome());
         };
         let waits = !self.host.world.plan.has(Bug::DeletionAnsweredEarly);
         if let (true, Request::DeleteTable(input), Ok(_)) = (waits, request, &*answer) {
@@ -51,13 +51,13 @@ impl Router {
         &self,
         name: &str,
     ) -> Result<(), lookback_protocol::error::ServiceError> {
-        self.forget(name);
+        self.invalidate_map(name);
         loop {
-            let named = ControlRead::IsNamed(name.to_owned());
+            let named = ControlRead::TableExists(name.to_owned());
             match self.caller.control(named).await {
                 Some(Outcome::Gone) => return Ok(()),
-                Some(_) => runtime::sleep_us(LOOK_US).await,
-                None => return Err(no_answer()),
+                Some(_) => runtime::sleep_us(POLL_INTERVAL_US).await,
+                None => return Err(unknown_outcome()),
             }
         }
     }

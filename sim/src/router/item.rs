@@ -5,14 +5,14 @@ use std::rc::Rc;
 use lookback_protocol::wire::item::{GetItemInput, GetItemOutput, PutItemOutput};
 use lookback_protocol::wire::{AnswerItem, Request, WireItem};
 
-use super::{Answered, Router, no_answer};
+use super::{ApiResult, Router, unknown_outcome};
 use crate::bugs::Bug;
 use crate::machine::Command;
-use crate::message::{Ask, Outcome};
+use crate::message::{Outcome, Rpc};
 use crate::partition::{PartitionCommand, PartitionRead, WriteRequest};
 
 impl Router {
-    pub(super) async fn get_item(&self, input: &GetItemInput) -> Answered {
+    pub(super) async fn get_item(&self, input: &GetItemInput) -> ApiResult {
         let strong = input.consistent_read.unwrap_or(false);
         let item = self.read(&input.table_name, &input.key, strong).await?.0;
         Ok(GetItemOutput {
@@ -30,22 +30,22 @@ impl Router {
         strong: bool,
     ) -> Result<(Option<AnswerItem>, u64), lookback_protocol::error::ServiceError> {
         let (outcome, _) = self
-            .ask(
+            .call(
                 table,
-                |target| target.locate(key),
-                |meta, place| {
-                    let read = PartitionRead::Items(vec![place.clone()]);
-                    (Ask::Read(meta.group, Rc::new(read), strong), true)
+                |route| route.locate(key),
+                |meta, storage_key| {
+                    let read = PartitionRead::Items(vec![storage_key.clone()]);
+                    (Rpc::Read(meta.group, Rc::new(read), strong), true)
                 },
             )
             .await?;
         match outcome {
-            Outcome::Items(items) => items.first().cloned().ok_or_else(no_answer),
-            _ => Err(no_answer()),
+            Outcome::Items(items) => items.first().cloned().ok_or_else(unknown_outcome),
+            _ => Err(unknown_outcome()),
         }
     }
 
-    pub(super) async fn write_item(&self, request: &Request) -> Answered {
+    pub(super) async fn write_item(&self, request: &Request) -> ApiResult {
         let (table, write) = match request {
             Request::PutItem(input) => (&input.table_name, WriteRequest::Put((**input).clone())),
             Request::UpdateItem(input) => {
@@ -54,36 +54,36 @@ impl Router {
             Request::DeleteItem(input) => {
                 (&input.table_name, WriteRequest::Delete((**input).clone()))
             }
-            _ => return Err(no_answer()),
+            _ => return Err(unknown_outcome()),
         };
         self.write(table, write).await
     }
 
-    pub(super) async fn write(&self, table: &str, write: WriteRequest) -> Answered {
+    pub(super) async fn write(&self, table: &str, write: WriteRequest) -> ApiResult {
         let puts = matches!(write, WriteRequest::Put(_));
         let command = Rc::new(Command::Partition(PartitionCommand::Write(Box::new(write))));
-        let asked = self
-            .ask(
+        let result = self
+            .call(
                 table,
-                |target| match &*command {
+                |route| match &*command {
                     Command::Partition(PartitionCommand::Write(write)) => {
-                        target.locate(write.subject())
+                        route.locate(write.subject())
                     }
-                    _ => Err(no_answer()),
+                    _ => Err(unknown_outcome()),
                 },
-                |meta, _| (Ask::Propose(meta.group, Rc::clone(&command)), false),
+                |meta, _| (Rpc::Propose(meta.group, Rc::clone(&command)), false),
             )
             .await;
-        let silence = self.host.world.plan.has(Bug::SilenceTakenForYes);
-        let outcome = match asked {
-            Err(_) if silence && puts => {
+        let ignores_timeouts = self.host.world.plan.has(Bug::SilenceTakenForYes);
+        let outcome = match result {
+            Err(_) if ignores_timeouts && puts => {
                 return Ok(PutItemOutput::default().into());
             }
-            asked => asked?.0,
+            result => result?.0,
         };
         match outcome {
             Outcome::Response(answer) => (*answer).clone(),
-            _ => Err(no_answer()),
+            _ => Err(unknown_outcome()),
         }
     }
 }

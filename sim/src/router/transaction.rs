@@ -11,11 +11,14 @@ use lookback_protocol::wire::transaction::{
     TransactWriteItemsInput, TransactWriteItemsOutput,
 };
 
-use super::{Answered, MEETINGS, PATIENCE_US, RETRY_US, Router, no_answer, settle};
+use super::{
+    ApiResult, CONFLICTS_BEFORE_RESOLVING, REQUEST_TIMEOUT_US, RETRY_US, Router, resolve_lock,
+    unknown_outcome,
+};
 use crate::bugs::Bug;
 use crate::machine::Command;
 use crate::message::{GroupId, Outcome};
-use crate::partition::{Member, Meta, PartitionCommand, Prepare, WriteRequest};
+use crate::partition::{Action, PartitionCommand, PartitionMeta, Prepare, WriteRequest};
 use crate::runtime;
 use crate::sometimes::Sometimes;
 
@@ -24,33 +27,33 @@ const READS_MAX: usize = 12;
 
 /// The result of one attempt.
 enum Attempt {
-    Answer(Answered),
+    Answer(ApiResult),
     /// Nothing took effect; it can be tried again.
     Again,
 }
 
 impl Router {
-    pub(super) async fn transact_write(&self, input: &TransactWriteItemsInput) -> Answered {
-        let until_us = runtime::now_us() + PATIENCE_US;
-        let mut met = 0;
+    pub(super) async fn transact_write(&self, input: &TransactWriteItemsInput) -> ApiResult {
+        let until_us = runtime::now_us() + REQUEST_TIMEOUT_US;
+        let mut conflicts = 0;
         while runtime::now_us() < until_us {
-            match self.attempt(input, &mut met).await {
+            match self.attempt(input, &mut conflicts).await {
                 Attempt::Answer(answer) => return answer,
                 Attempt::Again => runtime::sleep_us(RETRY_US).await,
             }
         }
-        Err(no_answer())
+        Err(unknown_outcome())
     }
 
-    async fn attempt(&self, input: &TransactWriteItemsInput, met: &mut u32) -> Attempt {
+    async fn attempt(&self, input: &TransactWriteItemsInput, conflicts: &mut u32) -> Attempt {
         let (parts, decider) = match self.parts(input).await {
             Ok(parts) => parts,
             Err(error) => return Attempt::Answer(Err(error)),
         };
         let number = self.attempts.get();
         self.attempts.set(number + 1);
-        let id = format!("r{}-{}-{number}", self.host.id, self.born_us);
-        let prepare = |meta: &Meta, members: &Vec<Member>| {
+        let id = format!("r{}-{}-{number}", self.host.id, self.started_us);
+        let prepare = |meta: &PartitionMeta, members: &Vec<Action>| {
             let token = input.client_request_token.clone();
             let token = token.filter(|_| !self.host.world.plan.has(Bug::TokenForgotten));
             PartitionCommand::Prepare(Box::new(Prepare {
@@ -71,8 +74,8 @@ impl Router {
                 .values()
                 .filter(|(meta, _)| meta.group != decider.group);
             let others = others.map(|(meta, members)| {
-                let told = self.command(meta, prepare(meta, members));
-                async move { (meta, told.await) }
+                let proposal = self.command(meta, prepare(meta, members));
+                async move { (meta, proposal.await) }
             });
             outcomes.extend(join_all(others).await);
         }
@@ -82,33 +85,33 @@ impl Router {
         for (meta, outcome) in &outcomes {
             match outcome {
                 Some(Outcome::Prepared(us)) => at_us = at_us.max(*us),
-                Some(Outcome::DoneBefore(id, at_us)) => {
+                Some(Outcome::AlreadyCommitted(id, at_us)) => {
                     self.host.world.sometimes.saw(Sometimes::TokenSentAgain);
                     stop = Some(self.finish(id, *at_us, &parts).await);
                 }
                 Some(Outcome::InProgress) => stop = Some(Err(in_progress())),
-                Some(Outcome::Refused(why)) => merge(&mut reasons, why),
+                Some(Outcome::Cancelled(why)) => merge(&mut reasons, why),
                 Some(Outcome::Locked(lock)) => locks.push((*meta, lock.clone())),
                 Some(Outcome::Moved | Outcome::Gone) => {
                     for member in &input.transact_items {
-                        self.forget(table_of(member));
+                        self.invalidate_map(table_of(member));
                     }
                 }
-                Some(_) | None => stop = Some(Err(no_answer())),
+                Some(_) | None => stop = Some(Err(unknown_outcome())),
             }
         }
         let all = outcomes.len() == parts.len();
-        let good = all
+        let all_prepared = all
             && outcomes.iter().all(|(_, outcome)| match outcome {
                 Some(Outcome::Prepared(_)) => true,
                 // The others are only contacted after the decider has answered.
                 None => outcomes.len() > 1 && plan.has(Bug::CommittedWithoutAll),
                 Some(_) => false,
             });
-        if good {
+        if all_prepared {
             return Attempt::Answer(self.commit(&id, &decider, &parts, at_us).await);
         }
-        self.let_go(&id, &decider, &parts).await;
+        self.abort(&id, &decider, &parts).await;
         if let Some(answer) = stop {
             return Attempt::Answer(answer);
         }
@@ -117,9 +120,9 @@ impl Router {
             return Attempt::Answer(Err(cancelled(reasons)));
         }
         for (meta, lock) in locks {
-            *met += 1;
-            if met.is_multiple_of(MEETINGS) {
-                settle(&self.caller, meta, &lock).await;
+            *conflicts += 1;
+            if conflicts.is_multiple_of(CONFLICTS_BEFORE_RESOLVING) {
+                resolve_lock(&self.caller, meta, &lock).await;
             }
         }
         Attempt::Again
@@ -129,22 +132,22 @@ impl Router {
     async fn commit(
         &self,
         id: &str,
-        decider: &Meta,
-        parts: &BTreeMap<GroupId, (Meta, Vec<Member>)>,
+        decider: &PartitionMeta,
+        parts: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
         at_us: i64,
-    ) -> Answered {
+    ) -> ApiResult {
         let decide = PartitionCommand::Decide(id.to_owned(), Some(at_us));
         match self.command(decider, decide).await {
             Some(Outcome::Decided(Some(at_us))) => {
                 let mut parts = parts.clone();
                 if self.host.world.plan.has(Bug::TransactionHalfApplied) {
-                    self.let_go_others(id, decider, &mut parts).await;
+                    self.abort_others(id, decider, &mut parts).await;
                 }
                 self.finish(id, at_us, &parts).await
             }
             // A request that was blocked by its locks has aborted it.
             Some(Outcome::Decided(None)) => {
-                self.let_go(id, decider, parts).await;
+                self.abort(id, decider, parts).await;
                 let reason = CancellationReason {
                     code: "TransactionConflict".to_owned(),
                     message: None,
@@ -152,7 +155,7 @@ impl Router {
                 };
                 Err(cancelled(vec![Some(reason)]))
             }
-            _ => Err(no_answer()),
+            _ => Err(unknown_outcome()),
         }
     }
 
@@ -161,27 +164,27 @@ impl Router {
         &self,
         id: &str,
         at_us: i64,
-        parts: &BTreeMap<GroupId, (Meta, Vec<Member>)>,
-    ) -> Answered {
+        parts: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
+    ) -> ApiResult {
         let finish = parts.values().map(|(meta, _)| {
             let finish = PartitionCommand::Finish(id.to_owned(), Some(at_us));
             self.command(meta, finish)
         });
         for finished in join_all(finish).await {
             // It is committed regardless: the next request that runs into its locks completes it.
-            if !matches!(finished.ok_or_else(no_answer)?, Outcome::Done) {
-                return Err(no_answer());
+            if !matches!(finished.ok_or_else(unknown_outcome)?, Outcome::Done) {
+                return Err(unknown_outcome());
             }
         }
         Ok(TransactWriteItemsOutput::default().into())
     }
 
     /// Planted bug: aborts the transaction everywhere but at the decider.
-    async fn let_go_others(
+    async fn abort_others(
         &self,
         id: &str,
-        decider: &Meta,
-        parts: &mut BTreeMap<GroupId, (Meta, Vec<Member>)>,
+        decider: &PartitionMeta,
+        parts: &mut BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
     ) {
         let others = parts
             .values()
@@ -195,11 +198,11 @@ impl Router {
     }
 
     /// Aborts the transaction and releases its locks.
-    async fn let_go(
+    async fn abort(
         &self,
         id: &str,
-        decider: &Meta,
-        parts: &BTreeMap<GroupId, (Meta, Vec<Member>)>,
+        decider: &PartitionMeta,
+        parts: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
     ) {
         let decide = PartitionCommand::Decide(id.to_owned(), None);
         let decided = self.command(decider, decide).await;
@@ -213,32 +216,38 @@ impl Router {
         join_all(finish).await;
     }
 
-    async fn command(&self, meta: &Meta, command: PartitionCommand) -> Option<Outcome> {
+    async fn command(&self, meta: &PartitionMeta, command: PartitionCommand) -> Option<Outcome> {
         let command = Command::Partition(command);
-        let told = self.caller.propose(meta.group, &meta.replicas, command);
-        told.await
+        let proposal = self.caller.propose(meta.group, &meta.replicas, command);
+        proposal.await
     }
 
     /// Groups the actions by partition. Also returns the decider, which is the first action's partition.
     async fn parts(
         &self,
         input: &TransactWriteItemsInput,
-    ) -> Result<(BTreeMap<GroupId, (Meta, Vec<Member>)>, Meta), ServiceError> {
-        let mut parts: BTreeMap<GroupId, (Meta, Vec<Member>)> = BTreeMap::new();
+    ) -> Result<
+        (
+            BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
+            PartitionMeta,
+        ),
+        ServiceError,
+    > {
+        let mut parts: BTreeMap<GroupId, (PartitionMeta, Vec<Action>)> = BTreeMap::new();
         let mut decider = None;
-        for (place, member) in input.transact_items.iter().enumerate() {
-            let target = self.target(table_of(member)).await?;
-            let write = write_of(member).ok_or_else(no_answer)?;
-            let (meta, _) = target.locate(write.subject())?;
+        for (index, member) in input.transact_items.iter().enumerate() {
+            let route = self.route(table_of(member)).await?;
+            let write = write_of(member).ok_or_else(unknown_outcome)?;
+            let (meta, _) = route.locate(write.subject())?;
             decider.get_or_insert_with(|| meta.clone());
             let part = parts.entry(meta.group).or_insert((meta, Vec::new()));
-            part.1.push(Member { place, write });
+            part.1.push(Action { index, write });
         }
-        Ok((parts, decider.ok_or_else(no_answer)?))
+        Ok((parts, decider.ok_or_else(unknown_outcome)?))
     }
 
     /// Reads all items until two consecutive reads return the same versions, which then existed at one instant.
-    pub(super) async fn transact_get(&self, input: &TransactGetItemsInput) -> Answered {
+    pub(super) async fn transact_get(&self, input: &TransactGetItemsInput) -> ApiResult {
         let mut before: Option<Vec<_>> = None;
         for _ in 0..READS_MAX {
             let reads = input
@@ -282,7 +291,7 @@ fn table_of(member: &TransactWriteItem) -> &str {
 /// Converts an action to the equivalent single-item request.
 fn write_of(member: &TransactWriteItem) -> Option<WriteRequest> {
     /// Copies the fields that all four kinds of action share.
-    macro_rules! alone {
+    macro_rules! single_item_input {
         ($input:ident, $member:expr, $subject:ident, $condition:expr) => {
             $input {
                 table_name: $member.table_name,
@@ -298,23 +307,23 @@ fn write_of(member: &TransactWriteItem) -> Option<WriteRequest> {
     }
     let member = member.clone();
     if let Some(put) = member.put {
-        let input = alone!(PutItemInput, put, item, put.condition_expression);
+        let input = single_item_input!(PutItemInput, put, item, put.condition_expression);
         return Some(WriteRequest::Put(input));
     }
     if let Some(update) = member.update {
-        let input = alone!(UpdateItemInput, update, key, update.condition_expression);
+        let input = single_item_input!(UpdateItemInput, update, key, update.condition_expression);
         return Some(WriteRequest::Update(UpdateItemInput {
             update_expression: Some(update.update_expression),
             ..input
         }));
     }
     if let Some(delete) = member.delete {
-        let input = alone!(DeleteItemInput, delete, key, delete.condition_expression);
+        let input = single_item_input!(DeleteItemInput, delete, key, delete.condition_expression);
         return Some(WriteRequest::Delete(input));
     }
     let check = member.condition_check?;
     let condition = Some(check.condition_expression);
-    let input = alone!(DeleteItemInput, check, key, condition);
+    let input = single_item_input!(DeleteItemInput, check, key, condition);
     Some(WriteRequest::Check(input))
 }
 

@@ -12,7 +12,7 @@ const LONG_US: i64 = 100_000;
 /// The length that such a gap is shortened to.
 const SHORT_US: i64 = 1_000;
 /// The maximum number of gaps to shorten individually.
-const ONES_MAX: usize = 12;
+const INDIVIDUAL_GAPS_MAX: usize = 12;
 
 /// Shortens all gaps at once, then the longest one by one.
 pub(super) fn shorten(search: &mut Search<'_>) {
@@ -23,27 +23,27 @@ pub(super) fn shorten(search: &mut Search<'_>) {
         {
             continue;
         }
-        let plan = mapped(search, &|_, length_us| length_us.min(cap_us));
-        if search.holds(plan) || search.over {
+        let plan = with_resized_gaps(search, &|_, length_us| length_us.min(cap_us));
+        if search.try_plan(plan) || search.exhausted {
             break;
         }
     }
     let mut longest = gaps(&search.plan, &search.listed());
     longest.retain(|(_, length_us)| *length_us > LONG_US);
     longest.sort_by_key(|(_, length_us)| -length_us);
-    longest.truncate(ONES_MAX);
+    longest.truncate(INDIVIDUAL_GAPS_MAX);
     // The last first: shortening a gap moves whatever comes after it.
     longest.sort_by_key(|(from_us, _)| -from_us);
     for (from_us, _) in longest {
-        let plan = mapped(search, &|gap_us, length_us| {
+        let plan = with_resized_gaps(search, &|gap_us, length_us| {
             if gap_us == from_us {
                 SHORT_US
             } else {
                 length_us
             }
         });
-        search.holds(plan);
-        if search.over {
+        search.try_plan(plan);
+        if search.exhausted {
             return;
         }
     }
@@ -68,7 +68,7 @@ fn gaps(plan: &Plan, listed: &Listed) -> Vec<(i64, i64)> {
 }
 
 /// The plan with resized gaps. `length` maps a gap's start and old length to its new length.
-fn mapped(search: &Search<'_>, length: &dyn Fn(i64, i64) -> i64) -> Plan {
+fn with_resized_gaps(search: &Search<'_>, length: &dyn Fn(i64, i64) -> i64) -> Plan {
     let (mut plan, mut listed) = (search.plan.clone(), search.listed());
     let mut moved = vec![(0, 0)];
     let mut now_us = 0;
@@ -77,8 +77,8 @@ fn mapped(search: &Search<'_>, length: &dyn Fn(i64, i64) -> i64) -> Plan {
         moved.push((from_us + length_us, now_us));
     }
     let at = |us: i64| {
-        let place = moved.partition_point(|(known_us, _)| *known_us <= us);
-        let before = place.checked_sub(1).and_then(|place| moved.get(place));
+        let index = moved.partition_point(|(known_us, _)| *known_us <= us);
+        let before = index.checked_sub(1).and_then(|index| moved.get(index));
         before.map_or(us, |(known_us, now_us)| now_us + us - known_us)
     };
     for step in &mut listed.steps {

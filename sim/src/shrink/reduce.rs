@@ -6,9 +6,9 @@ use crate::plan::{Listed, Plan};
 /// Removes unnecessary steps.
 pub(super) fn steps(search: &mut Search<'_>) {
     let listed = search.listed();
-    parts(listed.steps, |steps| {
+    remove_chunks(listed.steps, |steps| {
         let listed = search.listed();
-        (!search.over).then(|| search.holds_with(Listed { steps, ..listed }))
+        (!search.exhausted).then(|| search.try_steps(Listed { steps, ..listed }))
     });
 }
 
@@ -18,12 +18,12 @@ pub(super) fn faults(search: &mut Search<'_>) {
     if faults.is_empty() {
         return;
     }
-    parts(faults, |faults| {
+    remove_chunks(faults, |faults| {
         let plan = Plan {
             faults,
             ..search.plan.clone()
         };
-        (!search.over).then(|| search.holds(plan))
+        (!search.exhausted).then(|| search.try_plan(plan))
     });
 }
 
@@ -31,14 +31,14 @@ pub(super) fn faults(search: &mut Search<'_>) {
 ///
 /// `reproduces` returns `None` once the budget is used up. Each candidate copies the list, so continuing would take quadratic
 /// time.
-fn parts<T: Clone>(mut list: Vec<T>, mut holds: impl FnMut(Vec<T>) -> Option<bool>) {
+fn remove_chunks<T: Clone>(mut list: Vec<T>, mut reproduces: impl FnMut(Vec<T>) -> Option<bool>) {
     let mut size = list.len();
     while size > 0 {
         let mut at = 0;
         while at < list.len() {
             let rest = list.iter().take(at).chain(list.iter().skip(at + size));
             let rest: Vec<T> = rest.cloned().collect();
-            match holds(rest.clone()) {
+            match reproduces(rest.clone()) {
                 Some(true) => list = rest,
                 Some(false) => at += size,
                 None => return,
@@ -58,37 +58,37 @@ mod tests {
 
     #[test]
     fn no_candidate_is_made_after_the_bound() {
-        let mut asked = 0;
-        parts(vec![0; 100], |_| {
-            asked += 1;
-            (asked < 3).then_some(false)
+        let mut attempts = 0;
+        remove_chunks(vec![0; 100], |_| {
+            attempts += 1;
+            (attempts < 3).then_some(false)
         });
-        assert_eq!(asked, 3);
+        assert_eq!(attempts, 3);
     }
 
     #[test]
-    fn what_is_needed_is_left_in_its_order() {
+    fn necessary_elements_are_kept_in_order() {
         let mut kept = Vec::new();
-        let mut asked = 0;
-        parts((0..100).collect(), |rest: Vec<u32>| {
-            asked += 1;
-            let holds = [7, 31, 93].iter().all(|it| rest.contains(it));
-            if holds {
+        let mut attempts = 0;
+        remove_chunks((0..100).collect(), |rest: Vec<u32>| {
+            attempts += 1;
+            let reproduces = [7, 31, 93].iter().all(|it| rest.contains(it));
+            if reproduces {
                 kept = rest;
             }
-            Some(holds)
+            Some(reproduces)
         });
         assert_eq!(kept, [7, 31, 93]);
-        assert!(asked < 60, "{asked}");
+        assert!(attempts < 60, "{attempts}");
     }
 
     #[test]
-    fn nothing_is_left_of_what_is_not_needed() {
-        let mut asked = 0;
-        parts(vec![1, 2, 3], |_| {
-            asked += 1;
+    fn an_unnecessary_list_is_removed_in_one_step() {
+        let mut attempts = 0;
+        remove_chunks(vec![1, 2, 3], |_| {
+            attempts += 1;
             Some(true)
         });
-        assert_eq!(asked, 1);
+        assert_eq!(attempts, 1);
     }
 }

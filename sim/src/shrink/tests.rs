@@ -1,7 +1,7 @@
 use lookback_traffic::DeedKind;
 
 use super::*;
-use crate::fault::{Fault, Planned};
+use crate::fault::{Fault, ScheduledFault};
 use crate::plan::{Doing, Lane, Profile, Step, TableDeed};
 
 /// Sixty steps of three clients on two tables, a second apart, and ten faults.
@@ -20,7 +20,7 @@ fn plan() -> Plan {
         steps: steps.collect(),
         read_at_end: true,
     };
-    let faults = (0..10).map(|number: u32| Planned {
+    let faults = (0..10).map(|number: u32| ScheduledFault {
         at_us: i64::from(number) * 6_000_000,
         lasts_us: 2_000_000,
         fault: Fault::Crash(number),
@@ -45,26 +45,26 @@ fn draws(plan: &Plan) -> Vec<u64> {
 }
 
 /// The finding needs two steps and a fault.
-fn needs(plan: &Plan) -> bool {
+fn has_finding(plan: &Plan) -> bool {
     let draws = draws(plan);
     let crash = plan.faults.iter().any(|it| it.fault == Fault::Crash(3));
     crash && draws.contains(&10) && draws.contains(&22)
 }
 
-fn shrunk(mut has: impl FnMut(&Plan) -> bool, runs_max: u32) -> Option<Shrunk> {
-    let bound = Bound {
+fn shrunk(mut reproduces: impl FnMut(&Plan) -> bool, runs_max: u32) -> Option<ShrinkResult> {
+    let budget = Budget {
         runs_max,
         go_on: &mut |_, _| true,
     };
-    shrink_by(plan(), &mut has, bound)
+    shrink_by(plan(), &mut reproduces, budget)
 }
 
 #[test]
-fn what_the_finding_needs_is_left_and_nothing_else() {
-    let shrunk = shrunk(needs, 1_000).unwrap();
+fn only_necessary_steps_and_faults_remain() {
+    let shrunk = shrunk(has_finding, 1_000).unwrap();
     assert_eq!(draws(&shrunk.plan), [10, 22]);
     assert_eq!(shrunk.plan.faults.len(), 1);
-    assert!(shrunk.finished && needs(&shrunk.plan));
+    assert!(shrunk.finished && has_finding(&shrunk.plan));
     let Steps::Listed(listed) = &shrunk.plan.steps else {
         panic!("drawn");
     };
@@ -97,22 +97,22 @@ fn a_gap_that_is_needed_stays() {
 }
 
 #[test]
-fn a_bound_ends_it_with_what_was_reached() {
-    let shrunk = shrunk(needs, 20).unwrap();
+fn an_exhausted_budget_returns_the_smallest_plan_so_far() {
+    let shrunk = shrunk(has_finding, 20).unwrap();
     assert!(!shrunk.finished && shrunk.runs == 20);
-    assert!(needs(&shrunk.plan));
+    assert!(has_finding(&shrunk.plan));
     assert!(shrunk.after.steps < shrunk.before.steps);
 }
 
 #[test]
-fn a_plan_without_the_finding_is_no_plan_to_shrink() {
+fn a_plan_without_the_finding_is_rejected() {
     assert!(shrunk(|_| false, 100).is_none());
 }
 
 #[test]
-fn a_finding_that_hangs_on_luck_is_found_by_another_seed() {
+fn a_timing_dependent_finding_is_reproduced_with_another_seed() {
     let shrunk = shrunk(
-        |plan| needs(plan) && plan.seed.is_multiple_of(2) != (draws(plan).len() > 30),
+        |plan| has_finding(plan) && plan.seed.is_multiple_of(2) != (draws(plan).len() > 30),
         2_000,
     );
     assert_eq!(draws(&shrunk.unwrap().plan), [10, 22]);

@@ -6,7 +6,7 @@ use super::Storage;
 use crate::bugs::Bug;
 use crate::machine::Command;
 use crate::message::{Answer, GroupId, Outcome};
-use crate::partition::{PartitionCommand, WriteRequest, early};
+use crate::partition::{PartitionCommand, WriteRequest, evaluate_early};
 
 /// The command to propose. It is unchanged unless one of these bugs is enabled.
 ///
@@ -25,10 +25,10 @@ pub(super) fn evaluated(
         WriteRequest::Update(_) => plan.has(Bug::UpdateBeforeTheLog),
         _ => plan.has(Bug::ConditionBeforeTheLog),
     };
-    if !wrong || storage.look(group, |replica| replica.leads()) != Some(true) {
+    if !wrong || storage.inspect(group, |replica| replica.leads()) != Some(true) {
         return Ok(command);
     }
-    let evaluated = storage.partition(group, |partition| early(partition, write));
+    let evaluated = storage.partition(group, |partition| evaluate_early(partition, write));
     match evaluated.flatten() {
         Some(Ok(write)) => {
             let command = PartitionCommand::Write(Box::new(write));

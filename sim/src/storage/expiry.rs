@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use lookback_protocol::time::SECOND_US;
+
 use super::Storage;
 use crate::machine::Command;
 use crate::message::GroupId;
@@ -10,7 +12,6 @@ use crate::partition::{Partition, PartitionCommand};
 use crate::runtime::{self, Sleep};
 use crate::sometimes::Sometimes;
 
-const SECOND_US: i64 = 1_000_000;
 /// The minimum delay between an item's expiry and its deletion.
 const LAG_S: i64 = 1;
 /// Delay between attempts.
@@ -34,7 +35,7 @@ impl Storage {
 
     fn led_with_expiry(&self, of: &BTreeSet<GroupId>) -> Vec<GroupId> {
         let due = of.iter().copied().filter(|group| {
-            let leads = self.look(*group, |replica| replica.leads());
+            let leads = self.inspect(*group, |replica| replica.leads());
             leads == Some(true) && self.next_expiry_s(*group).is_some()
         });
         due.collect()
@@ -58,7 +59,7 @@ impl Storage {
         let due = self.partition(group, |it| it.expired(expiry_s + 1));
         Sleep::until(clock.true_us_of(safe_us)).await;
         runtime::sleep_us(RETRY_US).await;
-        if self.look(group, |replica| replica.leads()) != Some(true) {
+        if self.inspect(group, |replica| replica.leads()) != Some(true) {
             return false;
         }
         let behind_us = clock.now_us() - 2 * world.plan.skew_us();

@@ -8,7 +8,7 @@ use noraft::{ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Node, Term};
 
 use super::wal::{Records, Recovered};
 use crate::bugs::Bug;
-use crate::machine::{Applied, Logged, Machine};
+use crate::machine::{Applied, EntryPayload, StateMachine};
 use crate::message::{Answer, GroupId, NodeId, Outcome, RaftMessage};
 use crate::sometimes::Sometimes;
 
@@ -23,9 +23,9 @@ pub struct Replica {
     /// The Raft library's state.
     pub raft: Node,
     /// The payloads of the log's entries, by index.
-    pub commands: BTreeMap<u64, Logged>,
+    pub commands: BTreeMap<u64, EntryPayload>,
     /// The state.
-    pub machine: Machine,
+    pub machine: StateMachine,
     /// The index of the last entry that was applied.
     pub applied: u64,
     /// The proposers that wait for an entry, by index: the entry's term and their reply channels.
@@ -41,11 +41,11 @@ pub struct Replica {
     /// Whether the whole file must be rewritten.
     pub rewrite: bool,
     /// Its disk lost synced data, so it does not vote until a leader has brought it up to date.
-    pub mistrusted: bool,
+    pub untrusted: bool,
     /// The last log position that a leader has sent since the node started.
-    told: Option<LogPosition>,
+    leader_last_position: Option<LogPosition>,
     /// The rare situations reached since the last round, for coverage counts.
-    pub met: Vec<Sometimes>,
+    pub situations: Vec<Sometimes>,
 }
 
 /// A Raft message and its recipient.
@@ -53,7 +53,7 @@ pub type Outbound = (NodeId, RaftMessage);
 
 impl Replica {
     /// A replica of a group that begins with this state.
-    pub fn new(group: GroupId, node: NodeId, voters: &[NodeId], machine: Machine) -> Self {
+    pub fn new(group: GroupId, node: NodeId, voters: &[NodeId], machine: StateMachine) -> Self {
         let recovered = Recovered {
             term: 0,
             vote: None,
@@ -87,9 +87,9 @@ impl Replica {
             heard_us: i64::MIN,
             awake_until_us: 0,
             rewrite: false,
-            mistrusted: false,
-            told: None,
-            met: Vec::new(),
+            untrusted: false,
+            leader_last_position: None,
+            situations: Vec::new(),
         }
     }
 
@@ -111,39 +111,39 @@ impl Replica {
 
     /// Appends a payload to the leader's log, and replies when it is applied. A no-op reuses an unsent entry if there is one,
     /// because that entry too is replicated after this call.
-    pub fn propose(&mut self, logged: Logged, tell: oneshot::Sender<Answer>) {
-        let shared = self.unsent.filter(|_| logged.is_none());
+    pub fn propose(&mut self, payload: EntryPayload, reply: oneshot::Sender<Answer>) {
+        let shared = self.unsent.filter(|_| payload.is_none());
         let position = shared.unwrap_or_else(|| self.raft.propose_command());
         if position == LogPosition::INVALID {
-            let _unheard = tell.send(Answer::NotLeader(self.leader()));
+            let _receiver_gone = reply.send(Answer::NotLeader(self.leader()));
             return;
         }
         let index = position.index.get();
         if shared.is_none() {
-            self.commands.insert(index, logged);
+            self.commands.insert(index, payload);
             self.unsent = Some(position);
         }
         let waiting = self.waiting.entry(index);
-        let (_, tell_all) = waiting.or_insert_with(|| (position.term.get(), Vec::new()));
-        tell_all.push(tell);
+        let (_, replies) = waiting.or_insert_with(|| (position.term.get(), Vec::new()));
+        replies.push(reply);
     }
 
     /// Handles a message from another replica.
-    pub fn take(&mut self, message: &RaftMessage, now_us: i64) {
+    pub fn receive(&mut self, message: &RaftMessage, now_us: i64) {
         match message {
             RaftMessage::Protocol {
                 message, entries, ..
             } => {
-                if let noraft::Message::AppendEntriesCall { entries: named, .. } = message {
-                    self.note_entries(message.term(), named, entries);
+                if let noraft::Message::AppendEntriesCall { entries: sent, .. } = message {
+                    self.store_payloads(message.term(), sent, entries);
                     self.heard_us = now_us;
                     if message.term() >= self.raft.current_term() {
-                        self.told = Some(named.last_position());
+                        self.leader_last_position = Some(sent.last_position());
                     }
                 }
                 // The library's only error would need an operator. The replica stays unchanged and the others continue.
                 let _conflict = self.raft.handle_message(message);
-                self.forget_lost_commands();
+                self.drop_truncated_commands();
             }
             RaftMessage::Snapshot {
                 term,
@@ -164,24 +164,24 @@ impl Replica {
 
     /// Stores the payloads of entries that the library may accept. If the log has a conflicting entry, the library either
     /// replaces the log from there or rejects the whole message.
-    fn note_entries(&mut self, term: Term, named: &LogEntries, commands: &[(u64, Logged)]) {
+    fn store_payloads(&mut self, term: Term, sent: &LogEntries, commands: &[(u64, EntryPayload)]) {
         if term < self.raft.current_term() {
             return;
         }
         let log = self.raft.log().entries();
-        if !log.contains(named.prev_position()) {
+        if !log.contains(sent.prev_position()) {
             return;
         }
-        let first = named.prev_position().index.get() + 1;
-        let replaced = (first..=named.last_position().index.get()).any(|index| {
+        let first = sent.prev_position().index.get() + 1;
+        let replaced = (first..=sent.last_position().index.get()).any(|index| {
             let (index, here) = (LogIndex::new(index), log.get_term(LogIndex::new(index)));
-            here.is_some() && here != named.get_term(index)
+            here.is_some() && here != sent.get_term(index)
         });
         if replaced {
-            self.met.push(Sometimes::EntriesReplaced);
+            self.situations.push(Sometimes::EntriesReplaced);
         }
         for (index, command) in commands {
-            let known = named.get_term(LogIndex::new(*index));
+            let known = sent.get_term(LogIndex::new(*index));
             let here = log.get_term(LogIndex::new(*index));
             if known.is_some() && here != known {
                 self.commands.insert(*index, command.clone());
@@ -190,25 +190,25 @@ impl Replica {
     }
 
     /// Drops the payloads of truncated entries. After a loss of leadership, waiting proposers get an unknown outcome.
-    fn forget_lost_commands(&mut self) {
+    fn drop_truncated_commands(&mut self) {
         let last = self.raft.log().last_position().index.get();
         self.commands.split_off(&(last + 1));
         if !self.leads() {
             let lost = std::mem::take(&mut self.waiting).into_values();
-            for tell in lost.flat_map(|(_, tell_all)| tell_all) {
-                let _unheard = tell.send(Answer::Lost);
+            for reply in lost.flat_map(|(_, replies)| replies) {
+                let _receiver_gone = reply.send(Answer::Unknown);
             }
         }
     }
 
-    fn install(&mut self, position: LogPosition, voters: &[NodeId], machine: &Machine) {
+    fn install(&mut self, position: LogPosition, voters: &[NodeId], machine: &StateMachine) {
         if !self
             .raft
             .handle_snapshot_installed(position, config(voters))
         {
             return;
         }
-        self.met.push(Sometimes::SnapshotInstalled);
+        self.situations.push(Sometimes::SnapshotInstalled);
         self.machine = machine.clone();
         self.applied = position.index.get();
         self.commands = self.commands.split_off(&(self.applied + 1));
@@ -226,13 +226,15 @@ impl Replica {
     /// current term is committed. Its own recovered log is no proof, because it may have led that term itself.
     pub fn regains_trust(&self) -> bool {
         let log = self.raft.log().entries();
-        let told = self.told.is_some_and(|told| log.contains(told));
+        let leader_last_position = self
+            .leader_last_position
+            .is_some_and(|leader_last_position| log.contains(leader_last_position));
         let term = log.get_term(self.raft.commit_index());
-        self.mistrusted && told && term == Some(self.raft.current_term())
+        self.untrusted && leader_last_position && term == Some(self.raft.current_term())
     }
 
     /// Whether the replica is idle: the whole log is committed and, for a leader, replicated to all followers.
-    pub fn is_settled(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         let last = self.raft.log().last_position().index;
         let follows = |peer| self.raft.follower_match_index(peer) == Some(last);
         let role = self.raft.role();
@@ -264,7 +266,7 @@ impl Replica {
     }
 
     /// The whole file: the state at the last entry that was applied, and the log after it.
-    pub fn whole_file(&mut self) -> Records {
+    pub fn checkpoint(&mut self) -> Records {
         self.rewrite = false;
         let mut records = Records::default();
         let at = LogIndex::new(self.applied);
@@ -289,7 +291,7 @@ impl Replica {
     }
 
     /// Whether the log is long enough to be compacted.
-    pub fn is_long(&self) -> bool {
+    pub fn needs_compaction(&self) -> bool {
         let snapshot = self.raft.log().snapshot_position().index.get();
         self.applied.saturating_sub(snapshot) >= ENTRIES_KEPT_MAX
     }
@@ -350,21 +352,25 @@ impl Replica {
             let here = self.raft.log().entries().get_entry(LogIndex::new(index));
             // After a log was replaced, a stale payload may remain at the index of an entry that is no command.
             let is_command = here == Some(noraft::LogEntry::Command);
-            let logged = self.commands.get(&index).filter(|_| is_command);
+            debug_assert!(
+                bug.is_some() || !is_command || self.commands.contains_key(&index),
+                "committed entry {index} has no payload"
+            );
+            let payload = self.commands.get(&index).filter(|_| is_command);
             self.applied = index;
-            let applied = match logged {
+            let applied = match payload {
                 Some(Some(entry)) => self.machine.apply(entry, bug),
                 _ => Outcome::Done.into(),
             };
-            if let Some((term, tell_all)) = self.waiting.remove(&index) {
+            if let Some((term, replies)) = self.waiting.remove(&index) {
                 let term_here = self.raft.log().entries().get_term(LogIndex::new(index));
-                for tell in tell_all {
+                for reply in replies {
                     let answer = if term_here == Some(Term::new(term)) {
                         Answer::Applied(applied.outcome.clone())
                     } else {
-                        Answer::Lost
+                        Answer::Unknown
                     };
-                    let _unheard = tell.send(answer);
+                    let _receiver_gone = reply.send(answer);
                 }
             }
             if !applied.children.is_empty() {

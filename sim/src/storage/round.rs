@@ -10,7 +10,7 @@ use futures::channel::oneshot;
 
 use super::{AWAKE_US, ELECTION_US, HEARTBEAT_US, Replica, Storage};
 use crate::bugs::Bug;
-use crate::machine::Machine;
+use crate::machine::StateMachine;
 use crate::message::{Answer, Body, CONTROL, GroupId, RaftMessage};
 use crate::runtime::{self, Sleep};
 use crate::sometimes::Sometimes;
@@ -20,15 +20,15 @@ impl Storage {
     pub async fn run(self: Rc<Self>) {
         loop {
             self.wait().await;
-            let (groups, mut told) = self.take_in();
+            let (groups, mut replies) = self.process_input();
             if self.write(&groups) && !self.host.world.plan.has(Bug::NoSync) {
                 self.disk.sync(&self.host.world.disk_draws).await;
             }
             self.send_out(&groups);
             self.apply(&groups);
-            self.settle_down(&groups);
-            for tell in told.drain(..) {
-                let _unheard = tell.send(Answer::Done);
+            self.finish_round(&groups);
+            for reply in replies.drain(..) {
+                let _receiver_gone = reply.send(Answer::Done);
             }
         }
     }
@@ -40,7 +40,7 @@ impl Storage {
             *self.waker.borrow_mut() = Some(context.waker().clone());
             let waiting = !self.inbox.borrow().is_empty()
                 || !self.proposals.borrow().is_empty()
-                || !self.fresh.borrow().is_empty()
+                || !self.new_groups.borrow().is_empty()
                 || !self.touched.borrow().is_empty();
             if waiting {
                 return Poll::Ready(());
@@ -60,20 +60,20 @@ impl Storage {
     }
 
     /// Feeds the pending input to Raft. Returns the affected groups, and the channels to acknowledge at the end of the round.
-    fn take_in(&self) -> (BTreeSet<GroupId>, Vec<oneshot::Sender<Answer>>) {
+    fn process_input(&self) -> (BTreeSet<GroupId>, Vec<oneshot::Sender<Answer>>) {
         let now_us = runtime::now_us();
-        let mut told = Vec::new();
-        for (group, machine, tell) in self.fresh.take() {
-            if self.look(group, |_| ()).is_none() {
+        let mut replies = Vec::new();
+        for (group, machine, reply) in self.new_groups.take() {
+            if self.inspect(group, |_| ()).is_none() {
                 let voters = match &machine {
-                    Machine::Partition(partition) => partition.meta.replicas.clone(),
-                    Machine::Control(_) => Vec::new(),
+                    StateMachine::Partition(partition) => partition.meta.replicas.clone(),
+                    StateMachine::Control(_) => Vec::new(),
                 };
-                let eager = voters.first() == Some(&self.host.id);
+                let campaigns = voters.first() == Some(&self.host.id);
                 let replica = Replica::new(group, self.host.id, &voters, machine);
-                self.enter(replica, Some(eager));
+                self.add_replica(replica, Some(campaigns));
             }
-            told.push(tell);
+            replies.push(reply);
         }
         let mut groups = self.touched.take();
         let due = self.alarms.borrow_mut().take_due(now_us);
@@ -82,20 +82,20 @@ impl Storage {
         for message in self.inbox.take() {
             if let Some(replica) = replicas.get_mut(&message.group()) {
                 groups.insert(replica.group);
-                let deaf = replica.mistrusted && is_vote(&message);
-                if !deaf && !disrupts(replica, &message, now_us) {
-                    replica.take(&message, now_us);
+                let abstains = replica.untrusted && is_vote(&message);
+                if !abstains && !disrupts(replica, &message, now_us) {
+                    replica.receive(&message, now_us);
                 }
                 if is_work(&message) {
                     replica.awake_until_us = now_us + AWAKE_US;
                 }
             }
         }
-        for (group, command, tell) in self.proposals.take() {
+        for (group, command, reply) in self.proposals.take() {
             if let Some(replica) = replicas.get_mut(&group) {
                 groups.insert(group);
                 replica.awake_until_us = now_us + AWAKE_US;
-                replica.propose(command, tell);
+                replica.propose(command, reply);
             }
         }
         for group in &groups {
@@ -105,7 +105,7 @@ impl Storage {
             if due.contains(group) && replica.alarm_us <= now_us {
                 replica.alarm_us = i64::MAX;
             }
-            if due.contains(group) && replica.alarm_us == i64::MAX && !replica.mistrusted {
+            if due.contains(group) && replica.alarm_us == i64::MAX && !replica.untrusted {
                 replica.raft.handle_election_timeout();
             }
             if std::mem::take(&mut replica.raft.actions_mut().set_election_timeout) {
@@ -117,7 +117,7 @@ impl Storage {
                     };
             }
         }
-        (groups, told)
+        (groups, replies)
     }
 
     /// Writes the state that must be durable before messages are sent. Returns whether anything was written.
@@ -129,8 +129,8 @@ impl Storage {
                 continue;
             };
             let file = Replica::file(replica.group);
-            if replica.rewrite || replica.is_long() {
-                self.disk.replace(&file, replica.whole_file());
+            if replica.rewrite || replica.needs_compaction() {
+                self.disk.replace(&file, replica.checkpoint());
                 wrote = true;
             } else if let Some(records) = replica.records() {
                 self.disk.append(&file, records);
@@ -151,7 +151,7 @@ impl Storage {
                 self.host.send(to, Body::Raft(Rc::new(message)));
             }
             if led {
-                self.host.world.leads(self.host.id, replica);
+                self.host.world.record_leader(self.host.id, replica);
             }
         }
     }
@@ -166,8 +166,8 @@ impl Storage {
                 let Some(replica) = replicas.get_mut(group) else {
                     continue;
                 };
-                for met in replica.met.drain(..) {
-                    world.sometimes.saw(met);
+                for situation in replica.situations.drain(..) {
+                    world.sometimes.saw(situation);
                 }
                 let before = replica.applied;
                 for applied in replica.apply(world.plan.bug) {
@@ -177,17 +177,17 @@ impl Storage {
             }
         }
         for child in children {
-            self.enter_child(child);
+            self.add_child(child);
         }
         if jobs {
-            crate::jobs::look(self);
+            crate::jobs::start_pending(self);
         }
         self.archive_soon(groups);
         self.expire_soon(groups);
     }
 
     /// Updates each replica's trust and timer, and puts idle groups to sleep.
-    fn settle_down(&self, groups: &BTreeSet<GroupId>) {
+    fn finish_round(&self, groups: &BTreeSet<GroupId>) {
         let now_us = runtime::now_us();
         let mut replicas = self.replicas.borrow_mut();
         for group in groups {
@@ -195,14 +195,14 @@ impl Storage {
                 continue;
             };
             if replica.regains_trust() {
-                replica.mistrusted = false;
-                self.disk.repaired(&Replica::file(*group));
+                replica.untrusted = false;
+                self.disk.mark_repaired(&Replica::file(*group));
                 self.host.world.sometimes.saw(Sometimes::TrustedAgain);
             }
             if replica.is_busy() {
                 self.touched.borrow_mut().insert(*group);
             }
-            if replica.is_settled() {
+            if replica.is_idle() {
                 // A leader sends one more heartbeat, from which its followers learn the commit index.
                 let last_us = if replica.leads() { HEARTBEAT_US } else { 0 };
                 replica.awake_until_us = replica.awake_until_us.min(now_us + last_us);

@@ -17,8 +17,8 @@ use noraft::{ClusterConfig, LogEntries, LogEntry, LogPosition, Term};
 
 pub use read::{Recovered, recover};
 
-use crate::disk::Written;
-use crate::machine::{Logged, Machine};
+use crate::disk::Encode;
+use crate::machine::{EntryPayload, StateMachine};
 
 /// Records of one write.
 #[derive(Debug, Default)]
@@ -32,9 +32,9 @@ enum Record {
     /// The vote in the current term.
     Vote(Option<noraft::NodeId>),
     /// Log entries and their payloads.
-    Append(LogEntries, BTreeMap<u64, Logged>),
+    Append(LogEntries, BTreeMap<u64, EntryPayload>),
     /// The state and the voters at a position.
-    Snapshot(LogPosition, ClusterConfig, Rc<Machine>),
+    Snapshot(LogPosition, ClusterConfig, Rc<StateMachine>),
 }
 
 impl Records {
@@ -49,21 +49,21 @@ impl Records {
     }
 
     /// Entries that replace everything after the position before them.
-    pub fn append(&mut self, entries: LogEntries, commands: &BTreeMap<u64, Logged>) {
+    pub fn append(&mut self, entries: LogEntries, commands: &BTreeMap<u64, EntryPayload>) {
         let first = entries.prev_position().index.get() + 1;
         let commands = commands.range(first..);
-        let commands = commands.map(|(index, logged)| (*index, logged.clone()));
+        let commands = commands.map(|(index, command)| (*index, command.clone()));
         let commands = commands.collect();
         self.0.push(Record::Append(entries, commands));
     }
 
     /// The state at a position, which supersedes all earlier entries.
-    pub fn snapshot(&mut self, at: LogPosition, config: ClusterConfig, machine: Machine) {
+    pub fn snapshot(&mut self, at: LogPosition, config: ClusterConfig, machine: StateMachine) {
         self.0.push(Record::Snapshot(at, config, Rc::new(machine)));
     }
 }
 
-impl Written for Records {
+impl Encode for Records {
     fn write_to(&self, out: &mut Vec<u8>) {
         for record in &self.0 {
             let payload = record.payload();
@@ -92,8 +92,8 @@ impl Record {
                 out.push(b'A');
                 position(out, entries.prev_position());
                 for (position, entry) in entries.iter_with_positions() {
-                    let asked = commands.get(&position.index.get());
-                    write_entry(out, &entry, asked);
+                    let command = commands.get(&position.index.get());
+                    write_entry(out, &entry, command);
                 }
             }
             Self::Snapshot(at, config, machine) => {
@@ -107,7 +107,7 @@ impl Record {
     }
 }
 
-fn write_entry(out: &mut Vec<u8>, entry: &LogEntry, asked: Option<&Logged>) {
+fn write_entry(out: &mut Vec<u8>, entry: &LogEntry, command: Option<&EntryPayload>) {
     match entry {
         LogEntry::Term(term) => {
             out.push(b't');
@@ -119,8 +119,11 @@ fn write_entry(out: &mut Vec<u8>, entry: &LogEntry, asked: Option<&Logged>) {
         }
         LogEntry::Command => {
             out.push(b'x');
-            let asked = asked.and_then(Option::as_ref);
-            bytes(out, &asked.map_or_else(Vec::new, |entry| entry.to_bytes()));
+            let command = command.and_then(Option::as_ref);
+            bytes(
+                out,
+                &command.map_or_else(Vec::new, |entry| entry.to_bytes()),
+            );
         }
     }
 }
@@ -158,7 +161,7 @@ mod tests {
     fn file() -> [Records; 2] {
         let mut config = ClusterConfig::new();
         config.voters.insert(noraft::NodeId::new(1));
-        let state = Machine::Control(Box::new(Control::new(vec![1, 2, 3], 2)));
+        let state = StateMachine::Control(Box::new(Control::new(vec![1, 2, 3], 2)));
         let mut before = Records::default();
         before.snapshot(LogPosition::ZERO, config, state);
         before.term(Term::new(3));
@@ -170,7 +173,7 @@ mod tests {
         [before, after]
     }
 
-    fn sealing() -> Logged {
+    fn sealing() -> EntryPayload {
         let command = Command::Partition(PartitionCommand::Seal(17));
         Some(Rc::new(Entry {
             at_us: 5,
@@ -199,14 +202,14 @@ mod tests {
     fn what_was_written_is_read_back() {
         let found = read(&bytes_of(&file())).unwrap();
         assert_eq!((found.term, found.vote), (3, Some(1)));
-        assert!(matches!(*found.machine, Machine::Control(_)));
+        assert!(matches!(*found.machine, StateMachine::Control(_)));
         assert_eq!(found.log.last_position().index.get(), 2);
-        let text = |logged: &Logged| format!("{logged:?}");
+        let text = |command: &EntryPayload| format!("{command:?}");
         assert_eq!(found.commands.get(&2).map(text), Some(text(&sealing())));
     }
 
     #[test]
-    fn bytes_say_what_records_say_wherever_the_file_is_divided() {
+    fn encoded_and_unencoded_records_recover_the_same_state() {
         let wanted = format!("{:?}", recover(&whole(file()), false).unwrap());
         let bytes = bytes_of(&file());
         assert_eq!(format!("{:?}", read(&bytes).unwrap()), wanted);
@@ -228,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn who_looks_at_no_checksums_takes_a_command_of_zeros_for_one_that_asks_nothing() {
+    fn without_checksums_a_zeroed_command_becomes_a_no_op() {
         let mut bytes = bytes_of(&file());
         let length = bytes.len();
         bytes[length - 20..].fill(0);
@@ -240,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn later_entries_replace_those_at_their_place() {
+    fn later_entries_replace_those_with_the_same_index() {
         let mut pieces = whole(file());
         let mut records = Records::default();
         let entries = [LogEntry::Term(Term::new(4))];

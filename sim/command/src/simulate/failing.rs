@@ -1,7 +1,7 @@
 //! A plan with a finding: shrunk, saved, reported.
 
 use indicatif::ProgressBar;
-use lookback_sim::shrink::{Bound, Shrunk, Size, shrink};
+use lookback_sim::shrink::{Budget, ShrinkResult, Size, shrink};
 use lookback_sim::{Finding, Plan, Specimen, Watch, run_on};
 
 use super::args::SimulateArgs;
@@ -29,13 +29,13 @@ impl Failing {
         runs_max: u32,
         bar: &ProgressBar,
         interrupt: &Interrupt,
-    ) -> Result<Shrunk, String> {
+    ) -> Result<ShrinkResult, String> {
         let mut go_on = |runs, size: Size| {
             bar.set_position(u64::from(runs));
             bar.set_message(format!("{} steps, {} faults", size.steps, size.faults));
             !interrupt.is_asked()
         };
-        let bound = Bound {
+        let bound = Budget {
             runs_max,
             go_on: &mut go_on,
         };

@@ -4,8 +4,8 @@ use super::*;
 use crate::control::Control;
 
 /// Node 1 after a restart: it led term 4, and its disk lost synced data.
-fn mistrusted() -> Replica {
-    let machine = Machine::Control(Box::new(Control::new(vec![1, 2, 3], 1)));
+fn untrusted() -> Replica {
+    let machine = StateMachine::Control(Box::new(Control::new(vec![1, 2, 3], 1)));
     let recovered = Recovered {
         term: 4,
         vote: Some(1),
@@ -15,7 +15,7 @@ fn mistrusted() -> Replica {
         torn: false,
     };
     let mut replica = Replica::recovered(7, 1, recovered);
-    replica.mistrusted = true;
+    replica.untrusted = true;
     replica
 }
 
@@ -27,7 +27,7 @@ fn at(term: u64, index: u64) -> LogPosition {
 }
 
 /// The first AppendEntries message of the leader of term 5, following `before`.
-fn told(before: LogPosition) -> RaftMessage {
+fn append_entries(before: LogPosition) -> RaftMessage {
     let entries = LogEntries::from_iter(before, [LogEntry::Term(Term::new(5))]);
     RaftMessage::Protocol {
         group: 7,
@@ -42,20 +42,20 @@ fn told(before: LogPosition) -> RaftMessage {
 }
 
 #[test]
-fn a_replica_that_led_the_term_is_not_its_own_witness() {
-    assert!(!mistrusted().regains_trust());
+fn its_own_log_does_not_make_a_replica_trusted() {
+    assert!(!untrusted().regains_trust());
 }
 
 #[test]
 fn a_replica_that_lacks_what_its_leader_has_stays_mistrusted() {
-    let mut replica = mistrusted();
-    replica.take(&told(at(4, 12)), 1);
+    let mut replica = untrusted();
+    replica.receive(&append_entries(at(4, 12)), 1);
     assert!(!replica.regains_trust());
 }
 
 #[test]
 fn a_leader_that_brings_a_replica_up_to_date_makes_it_trusted() {
-    let mut replica = mistrusted();
-    replica.take(&told(at(4, 9)), 1);
+    let mut replica = untrusted();
+    replica.receive(&append_entries(at(4, 9)), 1);
     assert!(replica.regains_trust());
 }

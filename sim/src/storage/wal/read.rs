@@ -7,7 +7,7 @@ use noraft::{ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Te
 
 use super::{Record, Records};
 use crate::disk::Piece;
-use crate::machine::{Entry, Logged, Machine};
+use crate::machine::{Entry, EntryPayload, StateMachine};
 use crate::message::NodeId;
 
 /// A replica's recovered state.
@@ -20,49 +20,49 @@ pub struct Recovered {
     /// The log after the snapshot.
     pub log: Log,
     /// The payloads of the log's entries, by index.
-    pub commands: BTreeMap<u64, Logged>,
+    pub commands: BTreeMap<u64, EntryPayload>,
     /// The state at the snapshot.
-    pub machine: Rc<Machine>,
+    pub machine: Rc<StateMachine>,
     /// Whether the file ended in an incomplete record.
     pub torn: bool,
 }
 
 /// Replays a file. `None` if it has no snapshot or is inconsistent. Only a planted bug sets `ignores_checksums`.
-pub fn recover(file: &[Piece<Records>], torn_too: bool) -> Option<Recovered> {
-    let mut reading = Reading::default();
+pub fn recover(file: &[Piece<Records>], ignores_checksums: bool) -> Option<Recovered> {
+    let mut recovery = Recovery::default();
     for piece in file {
         match piece {
             Piece::Whole(records) => {
                 for record in &records.0 {
-                    reading.take(record)?;
+                    recovery.replay(record)?;
                 }
             }
             Piece::Bytes(bytes) => {
                 let mut bytes = bytes.as_slice();
-                while let Some(payload) = next_record(&mut bytes, torn_too) {
-                    reading.take(&Record::read(payload)?)?;
+                while let Some(payload) = next_record(&mut bytes, ignores_checksums) {
+                    recovery.replay(&Record::read(payload)?)?;
                 }
                 if !bytes.is_empty() {
-                    reading.torn = true;
+                    recovery.torn = true;
                     break;
                 }
             }
         }
     }
-    reading.end()
+    recovery.end()
 }
 
 /// The state recovered so far.
 #[derive(Debug, Default)]
-struct Reading {
+struct Recovery {
     term: u64,
     vote: Option<NodeId>,
     torn: bool,
-    found: Option<Recovered>,
+    recovered: Option<Recovered>,
 }
 
-impl Reading {
-    fn take(&mut self, record: &Record) -> Option<()> {
+impl Recovery {
+    fn replay(&mut self, record: &Record) -> Option<()> {
         match record {
             Record::Term(term) => {
                 self.term = term.get();
@@ -72,16 +72,16 @@ impl Reading {
                 self.vote = vote.and_then(|node| NodeId::try_from(node.get()).ok());
             }
             Record::Append(entries, commands) => {
-                let found = self.found.as_mut()?;
+                let recovered = self.recovered.as_mut()?;
                 let first = entries.prev_position().index.get() + 1;
-                found.commands.split_off(&first);
+                recovered.commands.split_off(&first);
                 let commands = commands.iter();
-                let commands = commands.map(|(index, logged)| (*index, logged.clone()));
-                found.commands.extend(commands);
-                return found.log.append_suffix(entries).then_some(());
+                let commands = commands.map(|(index, command)| (*index, command.clone()));
+                recovered.commands.extend(commands);
+                return recovered.log.append_suffix(entries).then_some(());
             }
             Record::Snapshot(at, config, machine) => {
-                self.found = Some(Recovered {
+                self.recovered = Some(Recovered {
                     term: 0,
                     vote: None,
                     log: Log::new(config.clone(), LogEntries::new(*at)),
@@ -99,7 +99,7 @@ impl Reading {
             term: self.term,
             vote: self.vote,
             torn: self.torn,
-            ..self.found?
+            ..self.recovered?
         })
     }
 }
@@ -136,7 +136,7 @@ impl Record {
             b'S' => {
                 let at = take_position(payload)?;
                 let config = take_voters(payload)?;
-                let machine = Machine::from_bytes(take_bytes(payload)?)?;
+                let machine = StateMachine::from_bytes(take_bytes(payload)?)?;
                 Self::Snapshot(at, config, Rc::new(machine))
             }
             _ => return None,
@@ -144,12 +144,12 @@ impl Record {
     }
 }
 
-fn next_record<'f>(file: &mut &'f [u8], torn_too: bool) -> Option<&'f [u8]> {
+fn next_record<'f>(file: &mut &'f [u8], ignores_checksums: bool) -> Option<&'f [u8]> {
     let (length, rest) = file.split_first_chunk::<4>()?;
     let (checksum, rest) = rest.split_first_chunk::<4>()?;
     let length = usize::try_from(u32::from_le_bytes(*length)).ok()?;
     let (payload, rest) = rest.split_at_checked(length)?;
-    let whole = torn_too && payload.first().is_some_and(|kind| *kind != 0);
+    let whole = ignores_checksums && payload.first().is_some_and(|kind| *kind != 0);
     if !whole && crc32fast::hash(payload) != u32::from_le_bytes(*checksum) {
         return None;
     }

@@ -18,7 +18,7 @@ pub(super) fn simplify(search: &mut Search<'_>) {
         let mut plan = search.plan.clone();
         simplify(&mut plan.profile);
         if plan != search.plan {
-            search.holds(plan);
+            search.try_plan(plan);
         }
     }
 }

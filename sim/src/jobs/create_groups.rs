@@ -4,27 +4,27 @@ use std::rc::Rc;
 
 use super::Job;
 use crate::control::ControlCommand;
-use crate::machine::Machine;
-use crate::message::{Answer, Ask};
+use crate::machine::StateMachine;
+use crate::message::{Answer, Rpc};
 use crate::partition::Partition;
 
 /// Timeout for creating a replica.
-const PATIENCE_US: i64 = 1_000_000;
+const RPC_TIMEOUT_US: i64 = 1_000_000;
 
 impl Job {
-    pub(super) async fn make(&self, id: u64) -> Option<()> {
+    pub(super) async fn create_groups(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
         for part in &table.partitions {
             let partition = Partition::new(part.meta.clone(), 0);
-            let machine = Rc::new(Machine::Partition(Box::new(partition)));
+            let machine = Rc::new(StateMachine::Partition(Box::new(partition)));
             for node in &part.meta.replicas {
-                let ask = Ask::MakeGroup(part.meta.group, Rc::clone(&machine));
-                let made = self.storage.host.ask(*node, ask, PATIENCE_US).await?;
+                let rpc = Rpc::CreateGroup(part.meta.group, Rc::clone(&machine));
+                let made = self.storage.host.call(*node, rpc, RPC_TIMEOUT_US).await?;
                 if !matches!(made, Answer::Done) {
                     return None;
                 }
             }
         }
-        self.put_down(ControlCommand::Made(id)).await
+        self.record_done(ControlCommand::GroupsCreated(id)).await
     }
 }

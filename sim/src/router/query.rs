@@ -10,56 +10,56 @@ use lookback_protocol::value::Item;
 use lookback_protocol::wire::query::{QueryInput, QueryOutput, ScanInput, ScanOutput};
 use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire};
 
-use super::{Answered, Router, Target, no_answer};
+use super::{ApiResult, Router, TableRoute, unknown_outcome};
 use crate::bugs::Bug;
-use crate::message::{Ask, Outcome};
-use crate::partition::{PartitionRead, place_of};
+use crate::message::{Outcome, Rpc};
+use crate::partition::{PartitionRead, storage_key_of};
 
 /// The default page size.
 const PAGE_ITEMS_MAX: usize = 100;
 
 impl Router {
-    pub(super) async fn scan(&self, input: &ScanInput) -> Answered {
+    pub(super) async fn scan(&self, input: &ScanInput) -> ApiResult {
         if input.index_name.is_some() || input.filter_expression.is_some() {
-            return Err(not_served());
+            return Err(unsupported());
         }
         let table = input.table_name.as_str();
         let plan = &self.host.world.plan;
         let strong = input.consistent_read.unwrap_or(false) && !plan.has(Bug::ScanNotStrong);
         let limit = limit(input.limit);
-        let target = self.target(table).await?;
-        let mut after = start(&target, input.exclusive_start_key.as_ref())?;
+        let route = self.route(table).await?;
+        let mut after = start(&route, input.exclusive_start_key.as_ref())?;
         let mut items: Vec<AnswerItem> = Vec::new();
         let mut more = false;
         // The position reached so far, which selects the next partition.
-        let mut edge = after.clone().unwrap_or_default();
+        let mut position = after.clone().unwrap_or_default();
         loop {
             let left = limit - items.len();
-            let (outcome, target) = self
-                .ask(
+            let (outcome, route) = self
+                .call(
                     table,
-                    |target| {
-                        let meta = target.after(&edge).ok_or_else(no_answer)?;
+                    |route| {
+                        let meta = route.after(&position).ok_or_else(unknown_outcome)?;
                         Ok((meta.clone(), ()))
                     },
                     |meta, ()| {
-                        let read = PartitionRead::Stretch {
+                        let read = PartitionRead::Range {
                             prefix: String::new(),
                             after: after.clone(),
                             limit: left,
                             forward: true,
                         };
-                        (Ask::Read(meta.group, Rc::new(read), strong), true)
+                        (Rpc::Read(meta.group, Rc::new(read), strong), true)
                     },
                 )
                 .await?;
             let Outcome::Page(page, in_partition) = outcome else {
-                return Err(no_answer());
+                return Err(unknown_outcome());
             };
-            let first = after.as_ref() == Some(&edge);
+            let first = after.as_ref() == Some(&position);
             let skipped = usize::from(first && plan.has(Bug::ScanSkipsTheFirst));
             items.extend(page.iter().skip(skipped).map(|(_, item)| item.clone()));
-            let meta = target.after(&edge).ok_or_else(no_answer)?;
+            let meta = route.after(&position).ok_or_else(unknown_outcome)?;
             if in_partition {
                 more = true;
                 break;
@@ -68,14 +68,14 @@ impl Router {
                 break;
             }
             // Greater than every storage key of the partition.
-            edge = format!("{:08x}g", meta.high);
-            after = Some(edge.clone());
+            position = format!("{:08x}g", meta.high);
+            after = Some(position.clone());
             if items.len() >= limit {
                 more = true;
                 break;
             }
         }
-        let (count, last) = (count(&items), cursor(&target, &items, more));
+        let (count, last) = (count(&items), cursor(&route, &items, more));
         Ok(ScanOutput {
             items: Some(items),
             count,
@@ -86,47 +86,47 @@ impl Router {
         .into())
     }
 
-    pub(super) async fn query(&self, input: &QueryInput) -> Answered {
+    pub(super) async fn query(&self, input: &QueryInput) -> ApiResult {
         if input.index_name.is_some() || input.filter_expression.is_some() {
-            return Err(not_served());
+            return Err(unsupported());
         }
         let table = input.table_name.as_str();
         let strong = input.consistent_read.unwrap_or(false);
         let forward = input.scan_index_forward.unwrap_or(true);
         let limit = limit(input.limit);
-        let target = self.target(table).await?;
-        let (range, hash) = range(&target, input)?;
-        let prefix = prefix(&target, &hash)?;
-        let after = start(&target, input.exclusive_start_key.as_ref())?;
+        let route = self.route(table).await?;
+        let (range, hash) = range(&route, input)?;
+        let prefix = prefix(&route, &hash)?;
+        let after = start(&route, input.exclusive_start_key.as_ref())?;
         let (outcome, _) = self
-            .ask(
+            .call(
                 table,
-                |target| {
-                    let meta = target.partition_of(&prefix).ok_or_else(no_answer)?;
+                |route| {
+                    let meta = route.partition_of(&prefix).ok_or_else(unknown_outcome)?;
                     Ok((meta.clone(), ()))
                 },
                 |meta, ()| {
-                    let read = PartitionRead::Stretch {
+                    let read = PartitionRead::Range {
                         prefix: prefix.clone(),
                         after: after.clone(),
                         limit: usize::MAX,
                         forward,
                     };
-                    (Ask::Read(meta.group, Rc::new(read), strong), true)
+                    (Rpc::Read(meta.group, Rc::new(read), strong), true)
                 },
             )
             .await?;
         let Outcome::Page(page, _) = outcome else {
-            return Err(no_answer());
+            return Err(unknown_outcome());
         };
         let wanted = page.iter().map(|(_, item)| item).filter(|item| {
-            let key = target.rules.key.key_of_item(item);
+            let key = route.rules.key.key_of_item(item);
             key.is_ok_and(|key| range.contains(key.as_bytes()))
         });
         let mut items: Vec<AnswerItem> = wanted.take(limit + 1).cloned().collect();
         let more = items.len() > limit;
         items.truncate(limit);
-        let (count, last) = (count(&items), cursor(&target, &items, more));
+        let (count, last) = (count(&items), cursor(&route, &items, more));
         Ok(QueryOutput {
             items: Some(items),
             count,
@@ -138,11 +138,11 @@ impl Router {
     }
 }
 
-impl Target {
+impl TableRoute {
     /// The partition in which a scan continues after this storage key.
-    fn after(&self, place: &str) -> Option<&crate::partition::Meta> {
+    fn after(&self, storage_key: &str) -> Option<&crate::partition::PartitionMeta> {
         let mut partitions = self.map.partitions.iter();
-        partitions.find(|meta| format!("{:08x}g", meta.high).as_str() > place)
+        partitions.find(|meta| format!("{:08x}g", meta.high).as_str() > storage_key)
     }
 }
 
@@ -155,19 +155,19 @@ fn count(items: &[AnswerItem]) -> Option<i32> {
     i32::try_from(items.len()).ok()
 }
 
-fn start(target: &Target, key: Option<&WireItem>) -> Result<Option<String>, ServiceError> {
+fn start(route: &TableRoute, key: Option<&WireItem>) -> Result<Option<String>, ServiceError> {
     let Some(key) = key else { return Ok(None) };
     let key = item_from_wire(key.clone())?;
-    Ok(place_of(&target.rules, &key))
+    Ok(storage_key_of(&route.rules, &key))
 }
 
-fn cursor(target: &Target, items: &[AnswerItem], more: bool) -> Option<AnswerItem> {
+fn cursor(route: &TableRoute, items: &[AnswerItem], more: bool) -> Option<AnswerItem> {
     let last = items.last().filter(|_| more)?;
-    Some(AnswerItem::from(target.rules.key.key_attributes(last)))
+    Some(AnswerItem::from(route.rules.key.key_attributes(last)))
 }
 
 /// A query's key range, and an item that holds only its partition key.
-fn range(target: &Target, input: &QueryInput) -> Result<(KeyRange, Item), ServiceError> {
+fn range(route: &TableRoute, input: &QueryInput) -> Result<(KeyRange, Item), ServiceError> {
     let values = input.expression_attribute_values.clone();
     let values = values
         .map(|values| {
@@ -180,9 +180,9 @@ fn range(target: &Target, input: &QueryInput) -> Result<(KeyRange, Item), Servic
     let names = input.expression_attribute_names.as_ref();
     let mut placeholders = Placeholders::new(names, values.as_ref())?;
     let text = input.key_condition_expression.as_deref();
-    let text = text.ok_or_else(not_served)?;
+    let text = text.ok_or_else(unsupported)?;
     let terms = KeyTerms::parse(text, &mut placeholders)?;
-    let schema = &target.rules.key;
+    let schema = &route.rules.key;
     let condition = terms.for_schema(schema)?;
     let range = schema.key_range(&condition.hash, condition.range.as_ref())?;
     let mut hash = Item::new();
@@ -191,10 +191,10 @@ fn range(target: &Target, input: &QueryInput) -> Result<(KeyRange, Item), Servic
 }
 
 /// The common prefix of all storage keys with this partition key.
-fn prefix(target: &Target, hash: &Item) -> Result<String, ServiceError> {
-    let schema = &target.rules.key;
-    let value = hash.get(&schema.hash.name).ok_or_else(not_served)?;
-    let number = crate::partition::hash_of(&target.rules, hash).ok_or_else(not_served)?;
+fn prefix(route: &TableRoute, hash: &Item) -> Result<String, ServiceError> {
+    let schema = &route.rules.key;
+    let value = hash.get(&schema.hash.name).ok_or_else(unsupported)?;
+    let number = crate::partition::hash_of(&route.rules, hash).ok_or_else(unsupported)?;
     let mut prefix = format!("{number:08x}");
     for byte in schema.hash_prefix(value)? {
         prefix.push_str(&format!("{byte:02x}"));
@@ -202,6 +202,6 @@ fn prefix(target: &Target, hash: &Item) -> Result<String, ServiceError> {
     Ok(prefix)
 }
 
-fn not_served() -> ServiceError {
+fn unsupported() -> ServiceError {
     ServiceError::validation("the specimen serves neither indexes nor filters")
 }

@@ -9,21 +9,21 @@ use super::{Snapshot, segment, snapshot};
 use crate::bugs::Bug;
 use crate::machine::Command;
 use crate::message::{Answer, CONTROL, GroupId};
-use crate::partition::{Partition, PartitionCommand, Record, Standing};
+use crate::partition::{Partition, PartitionCommand, PartitionStatus, Record};
 use crate::runtime;
 use crate::storage::{Replica, Storage};
 
 /// How long records are collected before an upload.
-const GATHER_US: i64 = 300_000;
+const BATCH_DELAY_US: i64 = 300_000;
 /// Delay between retries.
 const RETRY_US: i64 = 100_000;
 /// Planted bug: how many times a leader polls for being deposed before it uploads its snapshot.
-const DEPOSED_LOOKS: u32 = 60;
+const DEPOSED_POLLS_MAX: u32 = 60;
 /// Planted bug: how many of its successor's records the deposed leader waits for.
 const DEPOSED_RECORDS: u64 = 4;
 
 /// The data of one upload.
-struct Load {
+struct Batch {
     records: Vec<Record>,
     snapshot: Option<Snapshot>,
     wants_split: Option<u64>,
@@ -38,8 +38,8 @@ impl Storage {
             }
             let storage = Rc::clone(self);
             self.host.spawn(async move {
-                runtime::sleep_us(GATHER_US).await;
-                while storage.archive(group).await.is_some_and(|left| left) {
+                runtime::sleep_us(BATCH_DELAY_US).await;
+                while storage.archive(group).await.is_some_and(|retry| retry) {
                     runtime::sleep_us(RETRY_US).await;
                 }
                 storage.end_archiving(group);
@@ -52,27 +52,27 @@ impl Storage {
         loop {
             // A split partition gets no more records, so any replica that has applied the split has them all.
             let done = self.partition(group, |it| {
-                matches!(it.standing, Standing::Split(..)) && it.archived >= it.last
+                matches!(it.status, PartitionStatus::Split(..)) && it.archived >= it.last
             });
             if done == Some(true) {
                 return Answer::Done;
             }
             // Only a leader that has applied all earlier entries knows the whole log.
-            let led = self.barrier(group).await;
-            if !matches!(led, Answer::Applied(_)) {
-                return if matches!(led, Answer::Lost) {
+            let barrier = self.barrier(group).await;
+            if !matches!(barrier, Answer::Applied(_)) {
+                return if matches!(barrier, Answer::Unknown) {
                     Answer::NotLeader(None)
                 } else {
-                    led
+                    barrier
                 };
             }
-            let there = self.partition(group, |it| it.archived >= through.min(it.last));
-            match there {
+            let is_archived = self.partition(group, |it| it.archived >= through.min(it.last));
+            match is_archived {
                 None => return Answer::NoGroup,
                 Some(true) => return Answer::Done,
                 Some(false) => {}
             }
-            if self.archive(group).await.is_none_or(|left| left) {
+            if self.archive(group).await.is_none_or(|retry| retry) {
                 runtime::sleep_us(RETRY_US).await;
             }
         }
@@ -80,7 +80,7 @@ impl Storage {
 
     /// Uploads the pending records and returns whether to retry. `None` if this node does not lead the partition.
     async fn archive(&self, group: GroupId) -> Option<bool> {
-        if !self.look(group, |replica| replica.leads())? {
+        if !self.inspect(group, |replica| replica.leads())? {
             return None;
         }
         let world = &self.host.world;
@@ -89,11 +89,11 @@ impl Storage {
             world.plan.profile.split_after,
         );
         let changes = world.plan.has(Bug::SnapshotOfTheChanges);
-        let load = self.partition(group, |it| load(it, every, split_after, changes))?;
+        let batch = self.partition(group, |it| next_batch(it, every, split_after, changes))?;
         if world.plan.has(Bug::SegmentReplaced) {
-            runtime::sleep_us(world.disk_draws.between(0, 3 * GATHER_US)).await;
+            runtime::sleep_us(world.disk_draws.between(0, 3 * BATCH_DELAY_US)).await;
         }
-        let Some(through) = load.records.last().map(|record| record.number) else {
+        let Some(through) = batch.records.last().map(|record| record.number) else {
             return Some(false);
         };
         let takes_over = self.takes_over_log(group);
@@ -102,14 +102,14 @@ impl Storage {
             let answer = self.propose(group, Command::Partition(command)).await;
             return matches!(answer, Answer::Applied(_)).then_some(false);
         }
-        let first = load.records.first().map_or(0, |record| record.number);
-        let mut records = load.records.as_slice();
+        let first = batch.records.first().map_or(0, |record| record.number);
+        let mut records = batch.records.as_slice();
         if let (true, [shorter @ .., _]) = (world.plan.has(Bug::SegmentCutShort), records) {
             records = shorter;
         }
         let doubled;
         if takes_over && world.plan.has(Bug::SegmentArchivedTwice) {
-            doubled = twice(records);
+            doubled = duplicated(records);
             records = &doubled;
         }
         // Serializing to memory cannot fail.
@@ -129,9 +129,9 @@ impl Storage {
             return Some(true);
         }
         let mut snapshotted = None;
-        if let Some(mut taken) = load.snapshot {
+        if let Some(mut taken) = batch.snapshot {
             if world.plan.has(Bug::SnapshotOlderThanItsName) {
-                runtime::sleep_us(3 * GATHER_US).await;
+                runtime::sleep_us(3 * BATCH_DELAY_US).await;
                 taken.last = self.partition(group, |it| it.last)?;
             }
             if world.plan.has(Bug::SnapshotOfAStaleLeader) {
@@ -146,10 +146,10 @@ impl Storage {
                 crate::jobs::delete_segments(world, group, taken.last).await;
             }
         }
-        if let Some(table) = load.wants_split {
+        if let Some(table) = batch.wants_split {
             let command = crate::control::ControlCommand::SplitWanted(table, group);
             let nodes = world.storage_nodes();
-            let caller = crate::calls::Caller::new(&self.host);
+            let caller = crate::calls::GroupClient::new(&self.host);
             let _asked = caller
                 .propose(CONTROL, &nodes, Command::Control(command))
                 .await;
@@ -162,9 +162,9 @@ impl Storage {
     /// Planted bug: waits until a new leader has written some records, and returns the last one's number. Returns `known` if no
     /// new leader appears.
     async fn last_of_the_next_leader(&self, group: GroupId, known: u64) -> u64 {
-        for _ in 0..DEPOSED_LOOKS {
+        for _ in 0..DEPOSED_POLLS_MAX {
             let last = self.partition(group, |it| it.last);
-            let follows = self.look(group, Replica::leads) == Some(false);
+            let follows = self.inspect(group, Replica::leads) == Some(false);
             if let Some(last) = last.filter(|last| follows && *last > known + DEPOSED_RECORDS) {
                 return last;
             }
@@ -175,7 +175,7 @@ impl Storage {
 }
 
 /// Planted bug: the records, followed by a renumbered copy.
-fn twice(records: &[Record]) -> Vec<Record> {
+fn duplicated(records: &[Record]) -> Vec<Record> {
     let last = records.last().map_or(0, |record| record.number);
     let again = records.iter().zip(last + 1..);
     let again = again.map(|(record, number)| Record {
@@ -185,16 +185,21 @@ fn twice(records: &[Record]) -> Vec<Record> {
     records.iter().cloned().chain(again).collect()
 }
 
-fn load(partition: &Partition, snapshot_every: u64, split_after: u64, changes: bool) -> Load {
-    let open = matches!(partition.standing, Standing::Open);
+fn next_batch(
+    partition: &Partition,
+    snapshot_every: u64,
+    split_after: u64,
+    changes: bool,
+) -> Batch {
+    let open = matches!(partition.status, PartitionStatus::Open);
     let due = partition.last.saturating_sub(partition.snapshotted) >= snapshot_every;
     let snapshot = (due && open).then(|| Snapshot {
         last: partition.last,
-        stamp_us: partition.stamp_us,
+        timestamp_us: partition.timestamp_us,
         items: items(partition, if changes { partition.snapshotted } else { 0 }),
     });
-    let grown = partition.last.saturating_sub(partition.born) >= split_after;
-    Load {
+    let grown = partition.last.saturating_sub(partition.parent_last) >= split_after;
+    Batch {
         records: partition.records.clone(),
         snapshot,
         wants_split: (grown && open).then_some(partition.meta.table),
@@ -206,7 +211,7 @@ fn items(partition: &Partition, after: u64) -> BTreeMap<String, AnswerItem> {
     let slots = partition.items.iter();
     slots
         .filter(|(_, slot)| slot.version > after || after == 0)
-        .filter_map(|(place, slot)| Some((place.clone(), slot.item.clone()?)))
+        .filter_map(|(storage_key, slot)| Some((storage_key.clone(), slot.item.clone()?)))
         .collect()
 }
 
@@ -215,13 +220,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_archived_twice_has_the_numbers_of_what_follows() {
+    fn duplicated_records_continue_the_numbering() {
         let record = |number| Record {
             number,
             at_us: 7,
             changes: Vec::new(),
         };
-        let doubled = twice(&[record(4), record(5), record(6)]);
+        let doubled = duplicated(&[record(4), record(5), record(6)]);
         let numbers: Vec<u64> = doubled.iter().map(|it| it.number).collect();
         assert_eq!(numbers, [4, 5, 6, 7, 8, 9]);
     }

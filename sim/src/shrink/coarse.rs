@@ -9,30 +9,30 @@ use crate::plan::{Doing, Listed, Plan, Step};
 const AFTER_US: i64 = 1_000_000;
 
 /// Truncates the plan to the shortest failing prefix that a bisection finds.
-pub(super) fn cut_the_end(search: &mut Search<'_>) {
+pub(super) fn truncate(search: &mut Search<'_>) {
     let times: BTreeSet<i64> = search.listed().steps.iter().map(|it| it.at_us).collect();
     let times: Vec<i64> = times.into_iter().collect();
     // Both bounds count distinct step times.
-    let (mut fails, mut holds) = (0, times.len());
-    while fails + 1 < holds {
-        let middle = fails.midpoint(holds);
+    let (mut too_short, mut long_enough) = (0, times.len());
+    while too_short + 1 < long_enough {
+        let middle = too_short.midpoint(long_enough);
         let Some(last_us) = middle.checked_sub(1).and_then(|at| times.get(at)) else {
             break;
         };
         let plan = cut(&search.plan, search.listed(), *last_us);
-        if search.holds(plan) {
-            holds = middle;
+        if search.try_plan(plan) {
+            long_enough = middle;
         } else {
-            fails = middle;
+            too_short = middle;
         }
-        if search.over {
+        if search.exhausted {
             return;
         }
     }
-    let last_us = holds.checked_sub(1).and_then(|at| times.get(at));
+    let last_us = long_enough.checked_sub(1).and_then(|at| times.get(at));
     let plan = cut(&search.plan, search.listed(), last_us.copied().unwrap_or(0));
     if plan != search.plan {
-        search.holds(plan);
+        search.try_plan(plan);
     }
 }
 
@@ -47,17 +47,17 @@ fn cut(plan: &Plan, mut listed: Listed, last_us: i64) -> Plan {
 }
 
 /// Tries to remove all faults, the final reads, each client's steps and each table.
-pub(super) fn leave_out(search: &mut Search<'_>) {
+pub(super) fn remove_groups(search: &mut Search<'_>) {
     if !search.plan.faults.is_empty() {
         let plan = Plan {
             faults: Vec::new(),
             ..search.plan.clone()
         };
-        search.holds(plan);
+        search.try_plan(plan);
     }
     if search.listed().read_at_end {
         let listed = search.listed();
-        search.holds_with(Listed {
+        search.try_steps(Listed {
             read_at_end: false,
             ..listed
         });
@@ -66,18 +66,18 @@ pub(super) fn leave_out(search: &mut Search<'_>) {
     for lane in lanes {
         let mut listed = search.listed();
         listed.steps.retain(|step| step.by != lane);
-        search.holds_with(listed);
+        search.try_steps(listed);
     }
     for table in search.listed().tables {
         let mut listed = search.listed();
         listed.tables.retain(|it| *it != table);
-        listed.steps.retain(|step| !names(step, &table));
-        search.holds_with(listed);
+        listed.steps.retain(|step| !uses_table(step, &table));
+        search.try_steps(listed);
     }
 }
 
 /// Whether a step uses a table.
-fn names(step: &Step, table: &str) -> bool {
+fn uses_table(step: &Step, table: &str) -> bool {
     match &step.doing {
         Doing::Deed(deed) => deed.table == table,
         Doing::Call(call) => {

@@ -1,9 +1,9 @@
 //! How much of a table's history must be retained.
 
-use super::{Control, Origin, Stage, Table};
+use super::{Control, Origin, Table, TableState};
 
 /// How much history must have expired before garbage collection runs.
-const WORTH_US: i64 = 8_000_000;
+const COLLECTION_THRESHOLD_US: i64 = 8_000_000;
 
 impl Control {
     /// The earliest time that the recovery window or a pending backup, export or restore of the table needs.
@@ -11,7 +11,7 @@ impl Control {
         let window = self
             .tables
             .get(&id)
-            .and_then(|it| it.window_us(self.stamp_us));
+            .and_then(|it| it.window_us(self.timestamp_us));
         let window = window.map(|(earliest_us, _)| earliest_us - 1);
         let backups = self.backups.values();
         let backups = backups.filter(|it| it.table == id && !it.available && !it.system);
@@ -22,7 +22,7 @@ impl Control {
             .chain(backups.map(|it| it.at_us))
             .chain(exports.map(|it| it.span.begins_us()))
             .chain(self.restores_of(id));
-        needed.min().unwrap_or(self.stamp_us)
+        needed.min().unwrap_or(self.timestamp_us)
     }
 
     /// Whether a backup, export or point-in-time restore of the table is in progress.
@@ -37,7 +37,7 @@ impl Control {
     /// The target times of the table's point-in-time restores in progress.
     fn restores_of(&self, id: u64) -> impl Iterator<Item = i64> {
         self.tables.values().filter_map(move |table| {
-            let reads = matches!(table.stage, Stage::Creating | Stage::Loading);
+            let reads = matches!(table.state, TableState::Creating | TableState::Loading);
             match &table.restored {
                 Some((Origin::Table(source), at_us)) if reads && *source == id => Some(*at_us),
                 _ => None,
@@ -45,8 +45,8 @@ impl Control {
         })
     }
 
-    pub(super) fn is_worth_collecting(&self, id: u64, table: &Table) -> bool {
-        self.oldest_needed_us(id).saturating_sub(table.collected_us) >= WORTH_US
+    pub(super) fn needs_garbage_collection(&self, id: u64, table: &Table) -> bool {
+        self.oldest_needed_us(id).saturating_sub(table.collected_us) >= COLLECTION_THRESHOLD_US
     }
 }
 
@@ -55,9 +55,9 @@ mod tests {
     use super::*;
     use crate::control::{ControlCommand, Work};
 
-    const DAY_US: i64 = 86_400_000_000;
+    use lookback_protocol::time::DAY_US;
 
-    fn ask(control: &mut Control, at_us: i64, operation: &str, body: &str) {
+    fn call(control: &mut Control, at_us: i64, operation: &str, body: &str) {
         let command = ControlCommand::Api(operation.to_owned(), body.to_owned());
         control.apply(at_us, &command, None);
     }
@@ -67,20 +67,20 @@ mod tests {
         let mut control = Control::new(vec![1, 2, 3], 1);
         let create = r#"{"TableName":"orders","KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],
             "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"}]}"#;
-        ask(&mut control, at_us - 2, "CreateTable", create);
-        control.apply(at_us - 1, &ControlCommand::Made(1), None);
+        call(&mut control, at_us - 2, "CreateTable", create);
+        control.apply(at_us - 1, &ControlCommand::GroupsCreated(1), None);
         let on = r#"{"TableName":"orders","PointInTimeRecoverySpecification":{"PointInTimeRecoveryEnabled":true}}"#;
-        ask(&mut control, at_us, "UpdateContinuousBackups", on);
+        call(&mut control, at_us, "UpdateContinuousBackups", on);
         control
     }
 
     #[test]
-    fn what_lies_outside_the_window_is_needed_no_more() {
+    fn history_before_the_recovery_window_is_not_retained() {
         let begun_us = 100 * DAY_US;
         let mut control = recoverable(begun_us);
         let mut later = |days: i64| {
             let at_us = begun_us + days * DAY_US;
-            control.apply(at_us, &ControlCommand::Collected(9, 0), None);
+            control.apply(at_us, &ControlCommand::Collected(1, 0), None);
             control.oldest_needed_us(1)
         };
         assert_eq!(later(34), begun_us - 1);
@@ -89,9 +89,9 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_table_is_forgotten_when_nobody_reads_it_any_more() {
+    fn a_deleted_table_keeps_its_archive_until_its_backup_is_built() {
         let mut control = recoverable(10);
-        ask(&mut control, 20, "DeleteTable", r#"{"TableName":"orders"}"#);
+        call(&mut control, 20, "DeleteTable", r#"{"TableName":"orders"}"#);
         assert_eq!(control.work(), [Work::Close(1)]);
         control.apply(30, &ControlCommand::Closed(1), None);
         let work = control.work();
@@ -100,9 +100,9 @@ mod tests {
         };
         control.apply(40, &ControlCommand::Built(arn.clone()), None);
         assert_eq!(control.work(), [Work::Retire(1)]);
-        control.apply(50, &ControlCommand::Retired(1), None);
+        control.apply(50, &ControlCommand::ReplicasRemoved(1), None);
         assert_eq!(control.work(), [Work::Forget(1)]);
-        control.apply(60, &ControlCommand::Forgotten(1), None);
+        control.apply(60, &ControlCommand::ArchiveDeleted(1), None);
         assert_eq!(control.work(), []);
     }
 }
