@@ -67,6 +67,8 @@ pub struct Service {
     pub(crate) leaves_unprocessed: bool,
     pub(crate) tenants: BTreeMap<Caller, Tenant>,
     pub(crate) stores: Stores,
+    /// See [`Service::with_deferred_restores`].
+    pub(crate) defers_restores: bool,
     throttle: Throttle,
     now_us: i64,
     sequence: u64,
@@ -145,7 +147,9 @@ impl Service {
             return Err(op::unknown_operation());
         }
         self.reach(now_us);
-        self.stores.finish_restores(self.now_us);
+        if !self.defers_restores {
+            self.stores.finish_restores(self.now_us);
+        }
         self.stores.tidy(self.now_us);
         self.settle(caller);
         self.settle_another();

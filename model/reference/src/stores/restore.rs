@@ -31,7 +31,13 @@ pub(crate) struct Restore {
 
 impl Stores {
     /// Begins a restore. Where its cut takes in later commits, too, it is of what there is now, and done at once.
-    pub fn restore(&mut self, restore: Restore) {
+    pub fn restore(&mut self, mut restore: Restore) {
+        if restore.cut.edges().0 > restore.at {
+            // A restore to the present instant. Excluding later commits allows it to be copied in batches.
+            restore.cut = Cut::Before {
+                first_out: restore.at,
+            };
+        }
         let is_over = restore.cut.edges().1 <= restore.at;
         self.hold(restore.source);
         if let Some(source) = self.get_mut(restore.source) {
@@ -58,6 +64,23 @@ impl Stores {
     /// Finishes one table.
     pub fn finish_restore(&mut self, target: StoreId) {
         self.finish(|restore| restore.target == target);
+    }
+
+    /// Whether a table is ACTIVE at `now_us` but still lacks items.
+    pub fn has_due_restores(&self, now_us: i64) -> bool {
+        self.restoring
+            .iter()
+            .any(|restore| restore.active_us <= now_us)
+    }
+
+    /// Copies one batch into `target` if it is ACTIVE and incomplete. Returns whether it did.
+    pub fn continue_due_restore(&mut self, target: StoreId, now_us: i64) -> bool {
+        let is_due = |restore: &Restore| restore.target == target && restore.active_us <= now_us;
+        let Some(index) = self.restoring.iter().position(is_due) else {
+            return false;
+        };
+        self.go_on(index, TAKEN_IN);
+        true
     }
 
     fn finish(&mut self, which: impl Fn(&Restore) -> bool) {

@@ -1,0 +1,86 @@
+//! Exposes unfinished work, so that a server can delay only the requests that depend on it.
+
+use crate::caller::Caller;
+use crate::service::Service;
+
+/// An export whose files are not written yet, or an import whose files are not read yet.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct PendingTransfer<'a> {
+    /// The account and region that requested it.
+    pub owner: &'a Caller,
+    /// The name of the exported or imported table.
+    pub table: &'a str,
+    /// The bucket that it writes or reads.
+    pub bucket: &'a str,
+    /// When the transfer is due, in microseconds since the Unix epoch.
+    pub due_us: i64,
+    /// True for an import, false for an export.
+    pub is_import: bool,
+    /// True for an import that has not created its table yet.
+    pub will_create_table: bool,
+}
+
+impl Service {
+    /// Stops [`Service::apply`] from completing all due restores before each request.
+    ///
+    /// The caller takes over that duty. While [`Service::has_due_restores`] is true, it must call [`Service::prepare_tables`]
+    /// before each request until that returns false. Otherwise the request may see an incomplete table.
+    #[must_use]
+    pub fn with_deferred_restores(mut self) -> Self {
+        self.defers_restores = true;
+        self
+    }
+
+    /// Whether a restored table is ACTIVE at `now_us` but still lacks items.
+    pub fn has_due_restores(&self, now_us: i64) -> bool {
+        self.stores.has_due_restores(now_us)
+    }
+
+    /// Copies one batch of a due restore or of an index backfill for the named tables of an account, in any region.
+    /// Returns false once those tables are complete. Unknown names are ignored.
+    pub fn prepare_tables(&mut self, now_us: i64, account: &str, names: &[&str]) -> bool {
+        let stores = &mut self.stores;
+        self.tenants
+            .range(Caller::new(account, "")..)
+            .take_while(|(owner, _)| owner.account == account)
+            .flat_map(|(_, tenant)| names.iter().filter_map(|name| tenant.tables.get(*name)))
+            .any(|table| {
+                stores.continue_due_restore(table.store, now_us)
+                    || stores
+                        .get_mut(table.store)
+                        .is_some_and(|store| store.fill_indexes())
+            })
+    }
+
+    /// The unfinished exports and imports of all accounts.
+    pub fn pending_transfers(&self) -> impl Iterator<Item = PendingTransfer<'_>> {
+        use crate::import::Stage;
+        self.tenants.iter().flat_map(|(owner, tenant)| {
+            let exports = tenant
+                .exports
+                .before(None, None)
+                .filter(|export| export.is_running());
+            let exports = exports.map(move |export| PendingTransfer {
+                owner,
+                table: export.table_arn.rsplit('/').next().unwrap_or_default(),
+                bucket: &export.request.s3_bucket,
+                due_us: export.ends_us,
+                is_import: false,
+                will_create_table: false,
+            });
+            let imports = tenant
+                .imports
+                .before(None)
+                .filter(|import| !matches!(import.stage, Stage::Ended(..)));
+            exports.chain(imports.map(move |import| PendingTransfer {
+                owner,
+                table: import.table_name(),
+                bucket: &import.request.s3_bucket_source.s3_bucket,
+                due_us: import.appears_us,
+                is_import: true,
+                will_create_table: import.stage == Stage::Waiting,
+            }))
+        })
+    }
+}
