@@ -1,4 +1,4 @@
-//! Errors in one line, and the exit statuses that go with them.
+//! One-line error messages and exit codes.
 
 use std::error::Error;
 use std::process::ExitCode;
@@ -7,24 +7,24 @@ use clap::error::ErrorKind;
 
 use crate::print;
 
-/// The run could not be made.
-pub const NOT_MADE: u8 = 2;
-/// The exit status of what was interrupted: that of a process which Ctrl-C has ended.
+/// Exit code of a command that could not run, as opposed to one that found a failure.
+pub const EXIT_ERROR: u8 = 2;
+/// Exit code after an interrupt, as shells report it for Ctrl-C.
 pub const INTERRUPTED: u8 = 130;
 
-/// Why a run could not be made: one line that says what to do.
+/// A command could not run. The message is one line and says what to do.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct NotMade(pub String);
+pub struct CommandError(pub String);
 
-/// Prints the error; gives the exit status.
-pub fn refuse(error: &NotMade) -> ExitCode {
+/// Prints the error and returns [`EXIT_ERROR`].
+pub fn report_error(error: &CommandError) -> ExitCode {
     crate::print_diagnostic(&format!("error: {error}"));
-    ExitCode::from(NOT_MADE)
+    ExitCode::from(EXIT_ERROR)
 }
 
-/// A wrong option gets one line; help and version are no errors.
-pub fn misused(error: &clap::Error) -> ExitCode {
+/// Prints a usage error on one line. Requests for help or the version are printed in full and succeed.
+pub fn report_usage_error(error: &clap::Error) -> ExitCode {
     if matches!(
         error.kind(),
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion
@@ -33,27 +33,27 @@ pub fn misused(error: &clap::Error) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let text = error.to_string();
-    let said: Vec<&str> = text
+    let lines: Vec<&str> = text
         .lines()
         .map(str::trim)
         .take_while(|line| !line.starts_with("Usage:") && !line.starts_with("For more information"))
         .filter(|line| !line.is_empty())
         .collect();
-    eprintln!("{} (see `lookback help`)", said.join(" "));
-    ExitCode::from(NOT_MADE)
+    eprintln!("{} (see `lookback help`)", lines.join(" "));
+    ExitCode::from(EXIT_ERROR)
 }
 
-/// An error and what caused it, in one line.
+/// Formats an error and its sources on one line.
 pub fn chain(error: &dyn Error) -> String {
-    let mut words = error.to_string();
+    let mut message = error.to_string();
     let mut cause = error.source();
     while let Some(inner) = cause {
         let text = inner.to_string();
-        if !words.contains(&text) {
-            words.push_str(": ");
-            words.push_str(&text);
+        if !message.contains(&text) {
+            message.push_str(": ");
+            message.push_str(&text);
         }
         cause = inner.source();
     }
-    words
+    message
 }

@@ -1,8 +1,8 @@
-//! Help that begins with what most users need.
+//! Keeps `-h` short.
 
 use clap::Command;
 
-/// Leaves the options that stand under a heading to `--help`: `-h` shows the others, and fits a screen.
+/// Hides options that have a help heading from `-h`, so that it fits on a screen. `--help` still shows them.
 pub fn with_short_help(command: Command) -> Command {
     command
         .mut_args(|option| {
@@ -19,7 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn short_help_leaves_out_what_stands_under_a_heading() {
+    fn short_help_hides_options_with_a_heading() {
         let flag = |name: &'static str| Arg::new(name).long(name).action(ArgAction::SetTrue);
         let inner = Command::new("inner")
             .arg(flag("common"))

@@ -1,19 +1,26 @@
-//! What the programs of this repository do alike: one-line errors, help, output, events, signals, files, the words of a command.
+//! Support code for Lookback's command-line programs.
+//!
+//! - Errors: [`CommandError`], [`report_error`].
+//! - Terminal output that is safe for untrusted text: [`print()`], [`print_diagnostic`], [`log()`].
+//! - Files: [`read`], and the atomic [`write()`].
+//! - Interrupts: [`listen`].
 
+mod compat;
 mod error;
-mod foreign;
 mod help;
 mod log;
 mod output;
 mod replace;
+mod sanitise;
 mod shell;
 mod signals;
 
-pub use error::{INTERRUPTED, NOT_MADE, NotMade, chain, misused, refuse};
-pub use foreign::{print_diagnostic, sanitised};
+pub use compat::*;
+pub use error::{CommandError, EXIT_ERROR, INTERRUPTED, chain, report_error, report_usage_error};
 pub use help::with_short_help;
 pub use log::log;
 pub use output::{print, print_verbatim, read, write};
 pub use replace::replace;
+pub use sanitise::{print_diagnostic, sanitised};
 pub use shell::{program, quote, relative};
 pub use signals::{Signals, listen};

@@ -1,136 +1,81 @@
-//! What happens beside the answers of a program: its events, on standard error.
+//! Prints `tracing` events on standard error.
 
-use std::fmt::{self, Write as _};
+use std::fmt;
 
-use tracing::field::{Field, Visit};
-use tracing::level_filters::LevelFilter;
-use tracing::span::{Attributes, Id, Record};
-use tracing::subscriber::Interest;
-use tracing::{Event, Level, Metadata, Subscriber};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::field::MakeExt as _;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::fmt::format::{Writer, debug_fn};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields, MakeWriter, layer};
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::registry::LookupSpan;
 
-/// Prints events of this level and graver ones from now on, one line each. Only those of this repository: the SDK has many of
-/// its own, and its errors are reported where they matter.
+/// Prints Lookback's events of at least this severity. Events of dependencies are omitted: the AWS SDK emits many, and
+/// commands report its errors themselves. Only the first call has an effect.
 pub fn log(level: Level) {
-    // Who calls twice has its events printed already.
-    let _ = tracing::subscriber::set_global_default(Log { level });
+    let _ = tracing::subscriber::set_global_default(subscriber(level, std::io::stderr));
 }
 
-/// Small on purpose: no spans, no filters to configure, nothing to build.
-struct Log {
+fn subscriber(
     level: Level,
+    output: impl for<'a> MakeWriter<'a> + Send + Sync + 'static,
+) -> impl Subscriber + Send + Sync {
+    // The default field formatter has its own escapes, which differ from those in the rest of the output.
+    let fields = debug_fn(|writer, field, value| match field.name() {
+        "message" => write!(writer, "{value:?}"),
+        name => write!(writer, "{name}={value:?}"),
+    });
+    tracing_subscriber::registry()
+        .with(
+            layer()
+                .fmt_fields(fields.delimited(" "))
+                .event_format(Diagnostic)
+                .with_writer(output),
+        )
+        .with(Targets::new().with_target("lookback", level))
 }
 
-impl Subscriber for Log {
-    fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        match self.enabled(metadata) {
-            true => Interest::always(),
-            false => Interest::never(),
-        }
-    }
+/// Formats an event as a sanitised `warning: message name=value`.
+struct Diagnostic;
 
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.is_event()
-            && *metadata.level() <= self.level
-            && metadata.target().starts_with("lookback")
-    }
-
-    fn max_level_hint(&self) -> Option<LevelFilter> {
-        Some(self.level.into())
-    }
-
-    fn event(&self, event: &Event<'_>) {
-        crate::print_diagnostic(&line(event));
-    }
-
-    fn new_span(&self, _: &Attributes<'_>) -> Id {
-        Id::from_u64(1)
-    }
-
-    fn record(&self, _: &Id, _: &Record<'_>) {}
-
-    fn record_follows_from(&self, _: &Id, _: &Id) {}
-
-    fn enter(&self, _: &Id) {}
-
-    fn exit(&self, _: &Id) {}
-}
-
-fn line(event: &Event<'_>) -> String {
-    let mut words = Words::default();
-    event.record(&mut words);
-    let level = match *event.metadata().level() {
-        Level::ERROR => "error",
-        Level::WARN => "warning",
-        _ => "note",
-    };
-    format!("{level}: {}{}", words.message, words.fields)
-}
-
-/// The message, then each field as `name=value`.
-#[derive(Default)]
-struct Words {
-    message: String,
-    fields: String,
-}
-
-impl Visit for Words {
-    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        // Writing to a text does not fail.
-        let _ = match field.name() {
-            "message" => write!(self.message, "{value:?}"),
-            name => write!(self.fields, " {name}={value:?}"),
-        };
+impl<S, N> FormatEvent<S, N> for Diagnostic
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let mut line = String::from(match *event.metadata().level() {
+            Level::ERROR => "error: ",
+            Level::WARN => "warning: ",
+            _ => "note: ",
+        });
+        context.format_fields(Writer::new(&mut line), event)?;
+        writeln!(writer, "{}", crate::sanitised(&line))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{Arc, Mutex};
-
     use super::*;
 
-    /// Keeps the lines instead of printing them.
-    struct Kept(Log, Arc<Mutex<Vec<String>>>);
-
-    impl Subscriber for Kept {
-        fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-            self.0.enabled(metadata)
-        }
-
-        fn event(&self, event: &Event<'_>) {
-            self.1.lock().unwrap().push(line(event));
-        }
-
-        fn new_span(&self, span: &Attributes<'_>) -> Id {
-            self.0.new_span(span)
-        }
-
-        fn record(&self, _: &Id, _: &Record<'_>) {}
-
-        fn record_follows_from(&self, _: &Id, _: &Id) {}
-
-        fn enter(&self, _: &Id) {}
-
-        fn exit(&self, _: &Id) {}
-    }
-
     #[test]
-    fn an_event_is_one_line_and_others_are_left_out() {
-        let lines = Arc::default();
-        let log = Kept(Log { level: Level::INFO }, Arc::clone(&lines));
-        tracing::subscriber::with_default(log, || {
+    fn events_are_filtered_formatted_and_sanitised() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        tracing::subscriber::with_default(subscriber(Level::INFO, file.reopen().unwrap()), || {
             let key = "in/1.json";
             tracing::info!(%key, line = 3, "an item was rejected");
-            tracing::error!("the server ended");
-            tracing::debug!("too small");
-            tracing::error!(target: "aws_smithy_runtime", "not ours");
+            tracing::error!("the server sent \u{1b}[31m");
+            tracing::debug!("below the level");
+            tracing::error!(target: "aws_smithy_runtime", "from a dependency");
         });
         assert_eq!(
-            *lines.lock().unwrap(),
-            [
-                "note: an item was rejected key=in/1.json line=3",
-                "error: the server ended"
-            ]
+            std::fs::read_to_string(file).unwrap(),
+            "note: an item was rejected key=in/1.json line=3\nerror: the server sent \\u001b[31m\n"
         );
     }
 }

@@ -4,20 +4,20 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::Path;
 
-use crate::NotMade;
+use crate::CommandError;
 
-/// Prints a [sanitised](crate::sanitised) text; a reader that has closed the pipe is no error.
+/// Prints [sanitised](crate::sanitised) text. A closed pipe is ignored.
 pub fn print(text: &str) {
     print_verbatim(&crate::sanitised(text));
 }
 
-/// Prints a text that holds this program's own CI commands. The caller sanitises its foreign parts.
+/// Prints text that contains this program's own CI commands. The caller must sanitise any untrusted parts.
 pub fn print_verbatim(text: &str) {
     let mut out = std::io::stdout().lock();
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
 
-/// The text of a user's file: without a byte-order mark.
+/// Reads a text file and strips its byte-order mark.
 ///
 /// # Errors
 /// It cannot be read, or is not in UTF-8.
@@ -30,7 +30,7 @@ pub fn read(path: &Path) -> io::Result<String> {
 ///
 /// # Errors
 /// It cannot be written.
-pub fn write(path: &Path, text: &str) -> Result<(), NotMade> {
+pub fn write(path: &Path, text: &str) -> Result<(), CommandError> {
     let folder = path
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty());
@@ -38,7 +38,7 @@ pub fn write(path: &Path, text: &str) -> Result<(), NotMade> {
         .map_or(Ok(()), fs::create_dir_all)
         .and_then(|()| crate::replace(path, text.as_bytes()).map(drop))
         .map_err(|error| {
-            NotMade(format!(
+            CommandError(format!(
                 "cannot write {}: {error}; give another file",
                 path.display()
             ))

@@ -32,7 +32,7 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<File> {
     Ok(file)
 }
 
-/// Where the path leads, if that is a regular file or nothing yet.
+/// Follows symbolic links. Returns the target if it is a regular file or does not exist.
 fn regular_target(path: &Path) -> Option<PathBuf> {
     let mut path = path.to_owned();
     for _ in 0..LINKS_MAX {
@@ -63,7 +63,7 @@ fn rename_over(path: &Path, bytes: &[u8]) -> io::Result<File> {
         .make_in(folder, |path| File::create_new(path))?;
     let mut file = new.as_file();
     if let Some(old) = old {
-        // Both as far as the user and the file system allow.
+        // Copy the owner and the permissions on a best-effort basis.
         #[cfg(unix)]
         {
             use std::os::unix::fs::{MetadataExt as _, fchown};

@@ -3,16 +3,17 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
-/// A text as one word of a shell.
+/// Quotes text as one shell argument.
 pub fn quote(text: &str) -> String {
-    let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=,@%+".contains(letter);
+    let plain =
+        |character: char| character.is_ascii_alphanumeric() || "-_./:=,@%+".contains(character);
     if !text.is_empty() && text.chars().all(plain) {
         return text.to_owned();
     }
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-/// How this program was started, as far as it can be typed again.
+/// The command that starts this program, for use in suggested command lines.
 pub fn program() -> String {
     let path = std::env::args().next().unwrap_or_default();
     let is_built_here = path.contains("/release/") || path.contains("/debug/");
@@ -25,7 +26,7 @@ pub fn program() -> String {
     }
 }
 
-/// A path below the working directory without that directory, so that a command from a CI log works in another checkout.
+/// Strips the working directory from a path, so that a command from a CI log works in another checkout.
 pub fn relative(path: &Path) -> &Path {
     match env::current_dir()
         .ok()

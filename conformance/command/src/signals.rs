@@ -1,6 +1,6 @@
-//! Ctrl-C and SIGTERM, one after the other: the first asks to clean up, the second to stop at once.
+//! Ctrl-C and SIGTERM. Commands clean up after the first signal and stop immediately after the second.
 
-use crate::NotMade;
+use crate::CommandError;
 
 /// The signals that end a run.
 #[derive(Debug)]
@@ -12,10 +12,10 @@ pub struct Signals {
 }
 
 impl Signals {
-    /// Listens from now on: the signals no longer end the process by themselves.
+    /// Installs handlers, so that the signals no longer terminate the process.
     ///
     /// # Errors
-    /// The system does not let this process listen.
+    /// A handler cannot be installed.
     #[cfg(unix)]
     pub fn new() -> std::io::Result<Self> {
         use tokio::signal::unix::{SignalKind, signal};
@@ -25,7 +25,7 @@ impl Signals {
         })
     }
 
-    /// Waits for the next one.
+    /// Waits for the next signal.
     #[cfg(unix)]
     pub async fn next(&mut self) {
         tokio::select! {
@@ -34,16 +34,16 @@ impl Signals {
         }
     }
 
-    /// Listens from now on: the signals no longer end the process by themselves.
+    /// Creates a listener. The handler is installed by the first call to [`Signals::next`].
     ///
     /// # Errors
-    /// The system does not let this process listen.
+    /// Never fails on this platform.
     #[cfg(not(unix))]
     pub fn new() -> std::io::Result<Self> {
         Ok(Self {})
     }
 
-    /// Waits for the next one.
+    /// Waits for the next signal.
     #[cfg(not(unix))]
     pub async fn next(&mut self) {
         if tokio::signal::ctrl_c().await.is_err() {
@@ -52,10 +52,10 @@ impl Signals {
     }
 }
 
-/// Listens for Ctrl-C and SIGTERM from now on. A command does so before its first request: what it makes, it can take away.
+/// Installs the signal handlers. Call this before the first request, so that an interrupted run can delete its resources.
 ///
 /// # Errors
-/// The system does not let this process listen: a run that could not clean up is not begun.
-pub fn listen() -> Result<Signals, NotMade> {
-    Signals::new().map_err(|error| NotMade(format!("cannot listen for Ctrl-C: {error}")))
+/// A handler cannot be installed. The command should not start, because it could not clean up.
+pub fn listen() -> Result<Signals, CommandError> {
+    Signals::new().map_err(|error| CommandError(format!("cannot listen for Ctrl-C: {error}")))
 }

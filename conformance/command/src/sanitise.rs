@@ -9,27 +9,28 @@ use lookback_files::is_hidden;
 pub fn sanitised(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     let mut is_line_start = true;
-    let mut letters = text.chars().peekable();
-    while let Some(letter) = letters.next() {
-        let is_active = match letter {
+    let mut characters = text.chars().peekable();
+    while let Some(character) = characters.next() {
+        let needs_escape = match character {
             '\n' | '\t' => false,
-            '\r' => letters.peek() != Some(&'\n'),
+            '\r' => characters.peek() != Some(&'\n'),
             // GitHub Actions skips white space before a command.
-            ':' => is_line_start && letters.peek() == Some(&':'),
+            ':' => is_line_start && characters.peek() == Some(&':'),
             // These commands are recognised anywhere in a line.
             '[' => ["##", "##vso", "##teamcity"]
                 .iter()
                 .any(|marker| safe.ends_with(marker)),
-            _ => is_hidden(letter),
+            _ => is_hidden(character),
         };
-        if is_active {
-            for unit in letter.encode_utf16(&mut [0; 2]) {
+        if needs_escape {
+            for unit in character.encode_utf16(&mut [0; 2]) {
                 safe.push_str(&format!("\\u{unit:04x}"));
             }
         } else {
-            safe.push(letter);
+            safe.push(character);
         }
-        is_line_start = letter == '\n' || (is_line_start && letter.is_whitespace() && !is_active);
+        is_line_start =
+            character == '\n' || (is_line_start && character.is_whitespace() && !needs_escape);
     }
     safe
 }
