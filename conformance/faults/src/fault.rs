@@ -1,4 +1,4 @@
-//! The kinds of faults, and what the service does with a call that one befalls.
+//! The kinds of faults and their effect on a call.
 
 use std::time::Duration;
 
@@ -9,38 +9,32 @@ use lookback_reference::Answer;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Fault {
-    /// The connection breaks before the request arrives: nothing was done.
+    /// The connection breaks before the request arrives. The request has no effect.
     LoseRequest,
-    /// The request is carried out, then the connection breaks: the program does not know.
+    /// The request is executed, but the connection breaks before the response.
     LoseAnswer,
-    /// Refused for its rate, with the error that this operation has for that. Nothing was done.
+    /// The request is rejected with its operation's throttling error and has no effect.
     Throttle,
-    /// HTTP 500, InternalServerError. Nothing was done: that it may have been is [`Fault::LoseAnswer`].
+    /// HTTP 500, InternalServerError. The request has no effect; for a failure with an effect, use [`Fault::LoseAnswer`].
     ServerError,
-    /// Carried out at once, answered so much later. A configured read time-out, or one of the attempt or the operation,
-    /// may pass before.
+    /// The request is executed immediately, but the response is delayed. This can trigger the client's timeouts.
     Slow(Duration),
-    /// A batch is carried out in part: the rest comes back in UnprocessedItems or UnprocessedKeys, to be sent again. Other
-    /// operations and batches of one are carried out.
+    /// Part of a batch is returned in UnprocessedItems or UnprocessedKeys. Other operations and one-item batches are unaffected.
     Unprocessed,
 }
 
-/// How the service is to carry out a call.
+/// How much of a request the service executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
-    /// All of it.
+    /// The whole request.
     Whole,
-    /// A batch only in part.
+    /// Only part of a batch.
     Part,
 }
 
 impl Fault {
-    /// What the service answers; `None`: the request never reaches it. `carry_out` asks the service.
-    pub fn befall(
-        &self,
-        operation: &str,
-        carry_out: impl FnOnce(Extent) -> Answer,
-    ) -> Option<Answer> {
+    /// Applies the fault to a call. `execute` passes the request to the service. Returns `None` if the request is lost.
+    pub fn apply(&self, operation: &str, execute: impl FnOnce(Extent) -> Answer) -> Option<Answer> {
         match self {
             Self::LoseRequest => None,
             Self::Throttle => Some(Answer::of_error(&throttled(operation))),
@@ -48,31 +42,31 @@ impl Fault {
                 ErrorCode::InternalServerError,
                 "Internal server error",
             ))),
-            Self::LoseAnswer | Self::Slow(_) => Some(carry_out(Extent::Whole)),
-            Self::Unprocessed => Some(carry_out(Extent::Part)),
+            Self::LoseAnswer | Self::Slow(_) => Some(execute(Extent::Whole)),
+            Self::Unprocessed => Some(execute(Extent::Part)),
         }
     }
 
-    /// Whether the connection breaks instead of an answer.
+    /// Whether the connection is closed without a response.
     pub fn breaks_connection(&self) -> bool {
         matches!(self, Self::LoseRequest | Self::LoseAnswer)
     }
 
-    /// How much later the answer arrives.
-    pub fn late(&self) -> Duration {
+    /// The delay of the response.
+    pub fn delay(&self) -> Duration {
         match self {
-            Self::Slow(late) => *late,
+            Self::Slow(delay) => *delay,
             _ => Duration::ZERO,
         }
     }
 }
 
-/// How an operation is refused for its rate: those on items for the table's throughput, the others for the account's.
+/// The throttling error: item operations exceed the table's throughput, all others the account's request rate.
 fn throttled(operation: &str) -> ServiceError {
-    let on_items = ["Item", "Items", "Query", "Scan"]
+    let is_item_operation = ["Item", "Items", "Query", "Scan"]
         .iter()
         .any(|end| operation.ends_with(end));
-    if on_items {
+    if is_item_operation {
         ServiceError::new(
             ErrorCode::ProvisionedThroughputExceededException,
             "The level of configured provisioned throughput for the table was exceeded. Consider increasing your \

@@ -1,8 +1,9 @@
-//! What goes wrong between a program and the service, on demand.
+//! Fault injection between a client and the service, shared by the reference server and `lookback-rehearsal`.
 //!
-//! A [`Plan`] says which call a [`Fault`] befalls; [`Fault::befall`] does it. Both are pure: the reference server and the
-//! rehearsals decide what a broken connection and a delay are.
+//! A [`Plan`] selects a [`Fault`] for each call, and [`Fault::apply`] computes the response. Neither does I/O: the caller
+//! closes the connection or delays the response.
 
+mod compat;
 mod fault;
 mod plan;
 

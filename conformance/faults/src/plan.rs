@@ -1,4 +1,4 @@
-//! Which call a fault befalls.
+//! Selects the calls that get a fault.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,16 +9,16 @@ use oorandom::Rand64;
 
 use crate::Fault;
 
-/// A call that arrives: one HTTP request, so that each retry of the SDK is a call of its own.
+/// One HTTP request. Each SDK retry is a separate call.
 #[derive(Clone, Debug)]
 pub struct Call<'a> {
-    /// Which of all calls, from 1.
+    /// Position among all calls, starting at 1.
     pub number: u64,
-    /// Which of the calls of this operation, from 1.
+    /// Position among the calls of this operation, starting at 1.
     pub nth: u64,
     /// The operation's name, like `PutItem`.
     pub operation: &'a str,
-    /// Who calls.
+    /// The calling account and region.
     pub caller: &'a Caller,
     /// When it arrives, on the service's clock.
     pub at: SystemTime,
@@ -26,37 +26,37 @@ pub struct Call<'a> {
     pub body: &'a [u8],
 }
 
-/// Which of the calls that a rule is about.
+/// Which of the matching calls trigger a rule.
 #[derive(Clone, Debug, PartialEq)]
 pub enum When {
-    /// This one, once: 1 is the next.
+    /// Only the nth call, where 1 is the next.
     Nth(u64),
-    /// Each with this probability, from 0 to 1, drawn from the seed and the number of the call since the rule was made.
+    /// Random calls, determined by the seed and the number of calls since the rule was added.
     Rate {
-        /// The probability.
+        /// The probability per call, from 0 to 1.
         rate: f64,
-        /// What is drawn from.
+        /// The random seed.
         seed: u64,
     },
 }
 
-/// One thing that is to go wrong.
+/// A fault and the calls to inject it into.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Rule {
     /// The operation's name, like `PutItem`; `None`: any.
     pub operation: Option<String>,
-    /// Which of its calls.
+    /// Which calls trigger the rule.
     pub when: When,
-    /// What happens to them.
+    /// The fault to inject.
     pub fault: Fault,
 }
 
 type Hook = Box<dyn FnMut(&Call<'_>) -> Option<Fault> + Send>;
 
-/// What is to go wrong.
+/// A set of fault rules and hooks.
 #[derive(Default)]
 pub struct Plan {
-    /// Each with the number of calls that it has seen.
+    /// Each rule with its count of matching calls.
     rules: Vec<(Rule, u64)>,
     hooks: Vec<Hook>,
     calls: u64,
@@ -71,17 +71,17 @@ impl fmt::Debug for Plan {
 }
 
 impl Plan {
-    /// Adds a rule. Where several are about one call, the first counts.
+    /// Adds a rule. If a call triggers several rules, the first wins.
     pub fn add(&mut self, rule: Rule) {
         self.rules.push((rule, 0));
     }
 
-    /// Asks about every call from now on.
+    /// Adds a callback that may choose a fault for each later call.
     pub fn hook(&mut self, hook: impl FnMut(&Call<'_>) -> Option<Fault> + Send + 'static) {
         self.hooks.push(Box::new(hook));
     }
 
-    /// The rules in force, as they would be made now: what has happened once is gone.
+    /// The remaining rules, with [`When::Nth`] counted from now.
     pub fn rules(&self) -> impl Iterator<Item = Rule> {
         self.rules.iter().map(|(rule, seen)| {
             let mut rule = rule.clone();
@@ -92,14 +92,14 @@ impl Plan {
         })
     }
 
-    /// Whether nothing is to go wrong.
+    /// Whether there are no rules and no hooks.
     pub fn is_empty(&self) -> bool {
         self.rules.is_empty() && self.hooks.is_empty()
     }
 
-    /// Counts a call, and says what goes wrong with it: what a rule says, else what the first hook says that says
-    /// something. Every hook sees every call.
-    pub fn strike(
+    /// Counts a call and returns its fault. Rules take precedence over hooks, and earlier hooks over later ones.
+    /// Every hook sees every call.
+    pub fn next_fault(
         &mut self,
         operation: &str,
         caller: &Caller,
@@ -120,12 +120,12 @@ impl Plan {
             at,
             body,
         };
-        let mut hooked = None;
+        let mut from_hook = None;
         for hook in &mut self.hooks {
-            let says = hook(&call);
-            hooked = hooked.or(says);
+            let fault = hook(&call);
+            from_hook = from_hook.or(fault);
         }
-        let mut ruled = None;
+        let mut from_rule = None;
         self.rules.retain_mut(|(rule, seen)| {
             if rule
                 .operation
@@ -135,22 +135,22 @@ impl Plan {
                 return true;
             }
             *seen += 1;
-            let struck = match rule.when {
-                // The next call is the earliest there is.
+            let triggered = match rule.when {
+                // `Nth(0)` behaves like `Nth(1)`.
                 When::Nth(nth) => *seen >= nth,
-                When::Rate { rate, seed } => draw(seed, *seen) < rate,
+                When::Rate { rate, seed } => random_fraction(seed, *seen) < rate,
             };
-            if struck && ruled.is_none() {
-                ruled = Some(rule.fault.clone());
+            if triggered && from_rule.is_none() {
+                from_rule = Some(rule.fault.clone());
             }
-            !struck || matches!(rule.when, When::Rate { .. })
+            !triggered || matches!(rule.when, When::Rate { .. })
         });
-        ruled.or(hooked)
+        from_rule.or(from_hook)
     }
 }
 
-/// From 0 up to 1.
-fn draw(seed: u64, number: u64) -> f64 {
+/// A deterministic random number in `0.0..1.0`.
+fn random_fraction(seed: u64, number: u64) -> f64 {
     Rand64::new((u128::from(seed) << 64) | u128::from(number)).rand_float()
 }
 
@@ -173,47 +173,50 @@ mod tests {
         }
     }
 
-    fn strikes(plan: &mut Plan, operations: &[&str]) -> Vec<Option<Fault>> {
-        let strike =
-            |operation: &&str| plan.strike(operation, &caller(), SystemTime::UNIX_EPOCH, b"{}");
-        operations.iter().map(strike).collect()
+    fn faults_for(plan: &mut Plan, operations: &[&str]) -> Vec<Option<Fault>> {
+        let next_fault =
+            |operation: &&str| plan.next_fault(operation, &caller(), SystemTime::UNIX_EPOCH, b"{}");
+        operations.iter().map(next_fault).collect()
     }
 
     #[test]
-    fn the_nth_call_is_counted_from_the_rule_and_struck_once() {
+    fn an_nth_rule_counts_from_its_creation_and_fires_once() {
         let mut plan = Plan::default();
-        strikes(&mut plan, &["PutItem"; 3]);
+        faults_for(&mut plan, &["PutItem"; 3]);
         plan.add(rule(Some("PutItem"), When::Nth(2), Fault::LoseAnswer));
         plan.add(rule(None, When::Nth(4), Fault::Throttle));
-        let struck = strikes(&mut plan, &["PutItem", "GetItem", "PutItem"]);
-        assert_eq!(struck, [None, None, Some(Fault::LoseAnswer)]);
+        let triggered = faults_for(&mut plan, &["PutItem", "GetItem", "PutItem"]);
+        assert_eq!(triggered, [None, None, Some(Fault::LoseAnswer)]);
         let left: Vec<Rule> = plan.rules().collect();
         assert_eq!(left, [rule(None, When::Nth(1), Fault::Throttle)]);
-        assert_eq!(strikes(&mut plan, &["Scan"]), [Some(Fault::Throttle)]);
+        assert_eq!(faults_for(&mut plan, &["Scan"]), [Some(Fault::Throttle)]);
         assert!(plan.is_empty());
     }
 
     #[test]
-    fn a_rate_is_drawn_from_its_seed_alone() {
-        let struck = |seed| {
+    fn a_rate_rule_depends_only_on_its_seed() {
+        let triggered = |seed| {
             let mut plan = Plan::default();
-            strikes(&mut plan, &["GetItem"; 5]);
+            faults_for(&mut plan, &["GetItem"; 5]);
             plan.add(rule(
                 None,
                 When::Rate { rate: 0.25, seed },
                 Fault::ServerError,
             ));
-            strikes(&mut plan, &["GetItem"; 400])
+            faults_for(&mut plan, &["GetItem"; 400])
         };
-        let count = struck(7).iter().flatten().count();
+        let count = triggered(7).iter().flatten().count();
         assert!((60..140).contains(&count), "{count}");
-        assert_eq!(struck(7), struck(7));
-        assert_ne!(struck(7), struck(8));
+        assert_eq!(triggered(7), triggered(7));
+        assert_ne!(triggered(7), triggered(8));
         for (rate, all) in [(0.0, 0), (1.0, 50)] {
             let mut plan = Plan::default();
             plan.add(rule(None, When::Rate { rate, seed: 1 }, Fault::ServerError));
             assert_eq!(
-                strikes(&mut plan, &["Scan"; 50]).iter().flatten().count(),
+                faults_for(&mut plan, &["Scan"; 50])
+                    .iter()
+                    .flatten()
+                    .count(),
                 all
             );
         }
@@ -224,9 +227,9 @@ mod tests {
         let mut plan = Plan::default();
         plan.hook(|call| (call.nth == 2).then_some(Fault::ServerError));
         plan.add(rule(Some("Scan"), When::Nth(1), Fault::Throttle));
-        let struck = strikes(&mut plan, &["Scan", "Scan", "Query"]);
+        let triggered = faults_for(&mut plan, &["Scan", "Scan", "Query"]);
         assert_eq!(
-            struck,
+            triggered,
             [Some(Fault::Throttle), Some(Fault::ServerError), None]
         );
     }

@@ -1,4 +1,4 @@
-//! Whose time it is.
+//! Time sources for a rehearsal.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -16,30 +16,28 @@ pub struct Clock(Kind);
 #[derive(Clone, Debug, Default)]
 enum Kind {
     #[default]
-    Own,
-    Of(SharedTimeSource, SharedAsyncSleep),
+    Virtual,
+    External(SharedTimeSource, SharedAsyncSleep),
 }
 
 impl Clock {
-    /// Stands still while anybody has something to do, and jumps to the next due instant when all who are left sleep, be it
-    /// in the SDK or in [`Rehearsal::sleep`](crate::Rehearsal::sleep).
+    /// The built-in virtual clock. It jumps to the next deadline when all tasks are sleeping, in the SDK or in
+    /// [`Rehearsal::sleep`](crate::Rehearsal::sleep).
     ///
-    /// It sees the tasks of its own thread. While another thread computes, or something waits for a socket or for another
-    /// timer, it may jump nevertheless.
+    /// It only detects activity on its own thread, so it may jump while a task waits for another thread, a socket or another timer.
     pub fn own() -> Self {
         Self::default()
     }
 
-    /// Tokio's timer. Under `#[tokio::test(start_paused = true)]` tokio jumps when all tasks are idle, whatever they
-    /// wait for; without it, time passes as it does. Make the rehearsal inside the runtime.
+    /// Tokio's timer: virtual time under `#[tokio::test(start_paused = true)]`, otherwise real time.
+    /// Create the rehearsal inside the runtime.
     pub fn tokio() -> Self {
         Self::of(TokioTime(tokio::time::Instant::now()), TokioSleep::new())
     }
 
-    /// Any other clock: what it shows from now on, and how to wait for it. The rehearsal's time begins at its own start and
-    /// runs with that of `source`.
+    /// A custom clock. The rehearsal keeps its own start time and advances at the rate of `source`.
     pub fn of(source: impl TimeSource + 'static, sleep: impl AsyncSleep + 'static) -> Self {
-        Self(Kind::Of(
+        Self(Kind::External(
             SharedTimeSource::new(source),
             SharedAsyncSleep::new(sleep),
         ))
@@ -55,73 +53,73 @@ impl TimeSource for TokioTime {
     }
 }
 
-/// A clock at work: what the SDK and the service are bound to.
+/// The running clock, shared by the SDK and the service.
 #[derive(Clone, Debug)]
 pub(crate) struct Time(Arc<Running>);
 
 #[derive(Debug)]
 enum Running {
-    Own(Arc<Timers>),
-    Of {
+    Virtual(Arc<Timers>),
+    External {
         source: SharedTimeSource,
         sleep: SharedAsyncSleep,
-        begun: SystemTime,
-        moved: Mutex<Moved>,
+        started: SystemTime,
+        offset: Mutex<Offset>,
     },
 }
 
-/// By how much the service's clock is ahead of the one that it runs with.
+/// The offset of the service's clock from an external time source.
 #[derive(Debug)]
-struct Moved {
+struct Offset {
     ahead_us: i64,
-    /// The latest instant that was shown: the floor of what comes.
-    shown_us: i64,
+    /// The latest reading. No later reading is smaller.
+    latest_us: i64,
 }
 
 impl Time {
-    /// Begins at this instant, in microseconds since the Unix epoch.
+    /// Starts the clock at `start_us`, in microseconds since the Unix epoch.
     pub fn new(clock: Clock, start_us: i64) -> Self {
         Self(Arc::new(match clock.0 {
-            Kind::Own => Running::Own(Arc::new(Timers::new(start_us))),
-            Kind::Of(source, sleep) => Running::Of {
-                begun: source.now(),
+            Kind::Virtual => Running::Virtual(Arc::new(Timers::new(start_us))),
+            Kind::External(source, sleep) => Running::External {
+                started: source.now(),
                 source,
                 sleep,
-                moved: Mutex::new(Moved {
+                offset: Mutex::new(Offset {
                     ahead_us: start_us,
-                    shown_us: start_us,
+                    latest_us: start_us,
                 }),
             },
         }))
     }
 
-    /// Microseconds since the Unix epoch; never before what it was.
+    /// The current time, in microseconds since the Unix epoch. Never decreases.
     pub fn now_us(&self) -> i64 {
         self.advance(Duration::ZERO)
     }
 
-    /// Lets time pass, and says what it is then.
+    /// Advances the clock and returns the new time.
     pub fn advance(&self, duration: Duration) -> i64 {
         let us = microseconds(duration);
         match &*self.0 {
-            Running::Own(timers) if us == 0 => timers.now_us(),
-            Running::Own(timers) => {
+            Running::Virtual(timers) if us == 0 => timers.now_us(),
+            Running::Virtual(timers) => {
                 timers.advance(us);
                 timers.now_us()
             }
-            Running::Of {
+            Running::External {
                 source,
-                begun,
-                moved,
+                started,
+                offset,
                 ..
             } => {
                 let passed_us =
-                    microseconds(source.now().duration_since(*begun).unwrap_or_default());
-                let mut moved = moved.lock().unwrap_or_else(PoisonError::into_inner);
-                moved.ahead_us = moved.ahead_us.saturating_add(us).min(END_US);
-                let now_us = moved.ahead_us.saturating_add(passed_us).min(END_US);
-                moved.shown_us = moved.shown_us.max(now_us);
-                moved.shown_us
+                    microseconds(source.now().duration_since(*started).unwrap_or_default());
+                let mut offset = offset.lock().unwrap_or_else(PoisonError::into_inner);
+                offset.ahead_us = offset.ahead_us.saturating_add(us).min(END_US);
+                let now_us = offset.ahead_us.saturating_add(passed_us).min(END_US);
+                offset.latest_us = offset.latest_us.max(now_us);
+                offset.latest_us
             }
         }
     }
@@ -136,18 +134,18 @@ impl TimeSource for Time {
 impl AsyncSleep for Time {
     fn sleep(&self, duration: Duration) -> Sleep {
         match &*self.0 {
-            Running::Own(timers) => Sleep::new(timers.sleep(duration)),
-            Running::Of { sleep, .. } => sleep.sleep(duration),
+            Running::Virtual(timers) => Sleep::new(timers.sleep(duration)),
+            Running::External { sleep, .. } => sleep.sleep(duration),
         }
     }
 }
 
-/// What is longer than the calendar is as long as the calendar.
+/// Converts to microseconds, saturating on overflow.
 fn microseconds(duration: Duration) -> i64 {
     i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
 }
 
-/// The instant so many microseconds after the Unix epoch.
+/// Converts from microseconds since the Unix epoch.
 pub(crate) fn instant(us: i64) -> SystemTime {
     UNIX_EPOCH + Duration::from_micros(u64::try_from(us).unwrap_or_default())
 }

@@ -1,4 +1,4 @@
-//! Where the SDK would open a connection.
+//! An SDK HTTP connector that calls the model instead of the network.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,13 +12,13 @@ use aws_smithy_runtime_api::client::result::ConnectorError;
 use aws_smithy_types::body::SdkBody;
 use lookback_reference::{CONTENT_TYPE, answer_headers};
 
-use crate::world::{Reply, World};
+use crate::backend::{Backend, Reply};
 
-/// The HTTP client that asks this world.
-pub(crate) fn http_client(world: Arc<World>) -> SharedHttpClient {
+/// An HTTP client backed by the rehearsal's model.
+pub(crate) fn http_client(backend: Arc<Backend>) -> SharedHttpClient {
     http_client_fn(move |settings, _components| {
         SharedHttpConnector::new(Connector {
-            world: Arc::clone(&world),
+            backend: Arc::clone(&backend),
             read_timeout: settings.read_timeout(),
         })
     })
@@ -26,23 +26,23 @@ pub(crate) fn http_client(world: Arc<World>) -> SharedHttpClient {
 
 #[derive(Debug)]
 struct Connector {
-    world: Arc<World>,
+    backend: Arc<Backend>,
     read_timeout: Option<Duration>,
 }
 
 impl HttpConnector for Connector {
     fn call(&self, request: HttpRequest) -> HttpConnectorFuture {
-        let reply = self.world.answer(&request);
-        let world = Arc::clone(&self.world);
+        let reply = self.backend.answer(&request);
+        let backend = Arc::clone(&self.backend);
         let read_timeout = self.read_timeout;
         HttpConnectorFuture::new(async move {
-            let waited = read_timeout.map_or(reply.late, |most| reply.late.min(most));
+            let waited = read_timeout.map_or(reply.delay, |timeout| reply.delay.min(timeout));
             if !waited.is_zero() {
-                world.time.sleep(waited).await;
+                backend.time.sleep(waited).await;
             }
-            // What the SDK may draw now is the pause before the next attempt or poll.
-            world.seed_draws();
-            if waited < reply.late {
+            // The SDK may now pick a random delay for its next retry or poll.
+            backend.seed_sdk_rng();
+            if waited < reply.delay {
                 return Err(ConnectorError::timeout(
                     "the answer took longer than the read time-out".into(),
                 ));
@@ -56,15 +56,19 @@ fn response(reply: Reply) -> Result<HttpResponse, ConnectorError> {
     let Some(answer) = reply.answer else {
         return Err(ConnectorError::io("the connection broke".into()));
     };
-    let odd = |error: &dyn std::error::Error| ConnectorError::other(error.to_string().into(), None);
+    let connector_error =
+        |error: &dyn std::error::Error| ConnectorError::other(error.to_string().into(), None);
     let headers = answer_headers(reply.id, reply.now_us, CONTENT_TYPE, &answer.body);
-    let status = answer.status.try_into().map_err(|error| odd(&error))?;
+    let status = answer
+        .status
+        .try_into()
+        .map_err(|error| connector_error(&error))?;
     let mut response = HttpResponse::new(status, SdkBody::from(answer.body));
     for (name, value) in headers {
         response
             .headers_mut()
             .try_insert(name, value)
-            .map_err(|error| odd(&error))?;
+            .map_err(|error| connector_error(&error))?;
     }
     Ok(response)
 }

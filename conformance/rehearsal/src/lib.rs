@@ -32,20 +32,19 @@
 //! # tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(test()).unwrap();
 //! ```
 //!
-//! - [`Rehearsal::new`] is the friendly service; [`Rehearsal::with`] takes [`Choices`]: what the live service was recorded
-//!   to do, or the worst that is legal, drawn from a seed. Code that was only tested on a friendly service may fail on
-//!   the real one: run each test with all three.
-//! - [`Rehearsal::advance`] lets time pass. [`Rehearsal::fail_nth`] and [`Rehearsal::fail_when`] lose requests and answers,
-//!   throttle, break, delay: the faults that `lookback serve` has at `/_lookback/faults`. [`Setup::recorded`] keeps every call and its answer.
-//! - [`Rehearsal::client_of`] is another account or region; [`Rehearsal::bind`] puts a configuration of your own on the
-//!   rehearsal.
+//! - [`Rehearsal::new`] has exact backups and short delays. [`Rehearsal::with`] takes other [`Choices`]: the behaviour recorded
+//!   from AWS, or the worst that its documentation allows. Run each test with all three.
+//! - [`Rehearsal::advance`] moves the clock. [`Rehearsal::fail_nth`] and [`Rehearsal::fail_when`] inject a [`Fault`].
+//!   [`Setup::recorded`] keeps every request and response.
+//! - [`Rehearsal::client_of`] returns a client for another account or region. [`Rehearsal::bind`] connects your own SDK
+//!   configuration.
 //!
 //! # Time
 //!
 //! Sleeps on the SDK's timer and on [`Rehearsal::sleep`] are in virtual time. The [`Clock`] decides how that passes:
 //!
-//! - [`Clock::own`], the default, stands still while the program has something to do, and jumps to the next due instant when
-//!   everything waits for it. It needs no runtime: any executor will do. It knows nothing of other timers.
+//! - [`Clock::own`], the default, jumps to the next deadline when all tasks are sleeping. It works with any executor, but
+//!   ignores other timers.
 //! - [`Clock::tokio`] is tokio's: under `#[tokio::test(start_paused = true)]` the program's own `tokio::time::sleep`
 //!   and the SDK's waiters share one virtual time.
 //! - [`Clock::of`] takes any other. With madsim's (`tests/rehearsal/in_madsim.rs` has the ten lines, and runs
@@ -55,20 +54,19 @@
 //!
 //! # What is guaranteed
 //!
-//! The same program with the same [`Choices`] on one thread gives the same calls, answers and instants, to the byte: the
-//! jitter of retries and waiters and the tokens of idempotent calls follow from the seed as well. For that, `fastrand`'s generator
-//! of the thread, from which the SDK draws, is seeded when an operation begins and at each answer. The members of maps, which the SDK writes in
-//! the order of its hashes, are put in order before the service sees them. With several threads the order of calls is the
-//! scheduler's.
+//! On one thread, the same program with the same [`Choices`] produces identical requests, responses and timestamps. This
+//! includes retry jitter and idempotency tokens: the SDK uses `fastrand`'s thread-local generator, which is seeded at the start
+//! of each operation and at each response. The SDK serialises maps in hash order, so their keys are sorted before the service
+//! sees them. With several threads, the order of calls depends on the scheduler.
 
+mod backend;
 mod clock;
 mod connector;
-mod draws;
 mod rehearsal;
+mod seeding;
 mod setup;
 mod timers;
 mod transcript;
-mod world;
 
 pub use clock::Clock;
 pub use lookback_faults::{Call, Fault};

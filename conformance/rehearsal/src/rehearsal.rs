@@ -13,21 +13,21 @@ use aws_smithy_runtime::client::retries::RetryPartition;
 use lookback_faults::{Call, Fault, Rule, When};
 use lookback_reference::Choices;
 
+use crate::backend::Backend;
 use crate::clock::instant;
 use crate::connector::http_client;
-use crate::draws::SeededDraws;
+use crate::seeding::SeedSdkRng;
 use crate::setup::Setup;
 use crate::transcript::Exchange;
-use crate::world::World;
 
-/// The account that calls by default.
+/// The default account.
 const ACCOUNT: &str = "111122223333";
 const REGION: &str = "us-east-1";
 
-/// A service of its own, a clock of its own, and any number of clients. Clones share both.
+/// An isolated service with its clock, for any number of clients. Clones share the service and the clock.
 #[derive(Clone, Debug)]
 pub struct Rehearsal {
-    world: Arc<World>,
+    backend: Arc<Backend>,
 }
 
 impl Default for Rehearsal {
@@ -37,23 +37,23 @@ impl Default for Rehearsal {
 }
 
 impl Rehearsal {
-    /// The friendly service: a backup is cut at its request, delays are short ([`Choices::exact`]).
+    /// A service with short delays, whose backups hold the exact state at their request ([`Choices::exact`]).
     pub fn new() -> Self {
         Setup::default().begin()
     }
 
-    /// A service that decides like this what the documentation leaves open.
+    /// A service that uses `choices` wherever DynamoDB's documentation allows several behaviours.
     pub fn with(choices: Choices) -> Self {
         Setup::default().choices(choices).begin()
     }
 
-    /// One with a clock, a beginning, rates or a transcript of your choice.
+    /// A builder for setting the clock, the start time, throttling and recording.
     pub fn setup() -> Setup {
         Setup::default()
     }
 
-    pub(crate) fn of(world: Arc<World>) -> Self {
-        Self { world }
+    pub(crate) fn of(backend: Arc<Backend>) -> Self {
+        Self { backend }
     }
 
     /// A client of account 111122223333 in us-east-1.
@@ -61,8 +61,8 @@ impl Rehearsal {
         self.client_of(ACCOUNT, REGION)
     }
 
-    /// A client of this account in this region; each pair sees tables and backups of its own. An account that is not twelve
-    /// digits is taken as an access key, which stands for one account for ever.
+    /// A client for an account and region. Each pair has separate tables and backups. If `account` is not twelve digits,
+    /// it is treated as an access key and hashed to an account id.
     pub fn client_of(&self, account: &str, region: &str) -> Client {
         let keys = Credentials::new(account, "rehearsal", None, None, "rehearsal");
         let config = Config::builder()
@@ -72,59 +72,56 @@ impl Rehearsal {
         Client::from_conf(self.bind(config).build())
     }
 
-    /// Puts a configuration on this rehearsal: connector, sleep, time, retry quota, and an interceptor that
-    /// makes what the SDK draws follow from the seed. All else
-    /// stays: region and credentials (whose access key is the account), retries, time-outs, interceptors.
+    /// Connects an SDK configuration to this rehearsal. Sets the connector, timer, time source and retry quota, and seeds the
+    /// SDK's randomness. Keeps the region, credentials (the access key selects the account), retries, timeouts and interceptors.
     pub fn bind(&self, config: config::Builder) -> config::Builder {
         config
-            .http_client(http_client(Arc::clone(&self.world)))
-            .sleep_impl(SharedAsyncSleep::new(self.world.time.clone()))
-            .time_source(SharedTimeSource::new(self.world.time.clone()))
+            .http_client(http_client(Arc::clone(&self.backend)))
+            .sleep_impl(SharedAsyncSleep::new(self.backend.time.clone()))
+            .time_source(SharedTimeSource::new(self.backend.time.clone()))
             // The SDK's own quota is shared by all clients of a process.
             .retry_partition(RetryPartition::custom("rehearsal").build())
-            .interceptor(SeededDraws(Arc::clone(&self.world)))
+            .interceptor(SeedSdkRng(Arc::clone(&self.backend)))
             .stalled_stream_protection(StalledStreamProtectionConfig::disabled())
     }
 
-    /// What the service's clock shows.
+    /// The service's current time.
     pub fn now(&self) -> SystemTime {
-        instant(self.world.time.now_us())
+        instant(self.backend.time.now_us())
     }
 
-    /// Lets time pass at once: at most to the end of the year 9998. Under [`Clock::own`](crate::Clock::own) it wakes
-    /// the sleepers that are due. Any other clock stays where it is, and the service's is ahead of it from now on.
+    /// Advances the time, at most to the end of the year 9998. With [`Clock::own`](crate::Clock::own), this wakes the tasks that
+    /// are due. With other clocks, only the service's time moves.
     pub fn advance(&self, duration: Duration) {
-        self.world.time.advance(duration);
+        self.backend.time.advance(duration);
     }
 
-    /// Sleeps as the SDK does: for programs that poll.
+    /// Sleeps on the rehearsal's clock, for example between polls.
     pub async fn sleep(&self, duration: Duration) {
-        self.world.time.sleep(duration).await;
+        self.backend.time.sleep(duration).await;
     }
 
-    /// Makes the `nth` call of an operation (its name, like `PutItem`) go wrong, counted from now; 1 is the next. A retry is a
-    /// call of its own.
+    /// Injects a fault into the `nth` call of an operation such as `PutItem`, where 1 is the next. Retries count as calls.
     pub fn fail_nth(&self, operation: &str, nth: u64, fault: Fault) {
-        self.world.stage().faults.add(Rule {
+        self.backend.state().faults.add(Rule {
             operation: Some(operation.to_owned()),
             when: When::Nth(nth),
             fault,
         });
     }
 
-    /// Asks about every call from now on whether it is to go wrong. It must not use this rehearsal: it is asked while the
-    /// service is held.
+    /// Lets `hook` choose a fault for each later call. It runs while the service is locked, so it must not use this rehearsal.
     pub fn fail_when(&self, hook: impl FnMut(&Call<'_>) -> Option<Fault> + Send + 'static) {
-        self.world.stage().faults.hook(hook);
+        self.backend.state().faults.hook(hook);
     }
 
-    /// How many calls arrived, or would have.
+    /// The number of calls so far, including lost requests.
     pub fn calls(&self) -> u64 {
-        self.world.stage().calls
+        self.backend.state().calls
     }
 
-    /// Every call and its answer so far; none where it was not [recorded](Setup::recorded).
+    /// All requests and responses so far. Empty unless [recording](Setup::recorded) is enabled.
     pub fn transcript(&self) -> Vec<Exchange> {
-        self.world.stage().transcript.clone().unwrap_or_default()
+        self.backend.state().transcript.clone().unwrap_or_default()
     }
 }

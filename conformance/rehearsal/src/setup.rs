@@ -1,18 +1,18 @@
-//! What a rehearsal is made with.
+//! The builder for a rehearsal.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use lookback_reference::{Choices, Service, Settings, Throttling};
 
+use crate::backend::Backend;
 use crate::clock::{Clock, Time};
 use crate::rehearsal::Rehearsal;
-use crate::world::World;
 
 /// When a rehearsal begins by default: 1 January 2026.
 const START: Duration = Duration::from_secs(1_767_225_600);
 
-/// A rehearsal before it begins.
+/// Configures a [`Rehearsal`].
 #[derive(Clone, Debug)]
 #[must_use = "a set-up does nothing until it is begun"]
 pub struct Setup {
@@ -52,25 +52,25 @@ impl Setup {
         self
     }
 
-    /// When it begins, on the service's clock. Default: 1 January 2026, midnight UTC.
+    /// The service's start time. Default: 1 January 2026, midnight UTC.
     pub fn starting_at(mut self, start: SystemTime) -> Self {
         self.start = start;
         self
     }
 
-    /// Keeps every call and its answer for [`Rehearsal::transcript`]: as much memory as all bodies take.
+    /// Keeps every request and response in memory, for [`Rehearsal::transcript`].
     pub fn recorded(mut self) -> Self {
         self.recorded = true;
         self
     }
 
-    /// The rehearsal begins.
+    /// Builds the rehearsal.
     pub fn begin(self) -> Rehearsal {
         let since = self.start.duration_since(UNIX_EPOCH).unwrap_or_default();
         let start_us = i64::try_from(since.as_micros()).unwrap_or(i64::MAX);
         let seed = self.settings.choices.seed;
         let time = Time::new(self.clock, start_us);
         let service = Service::new(self.settings);
-        Rehearsal::of(Arc::new(World::new(service, time, seed, self.recorded)))
+        Rehearsal::of(Arc::new(Backend::new(service, time, seed, self.recorded)))
     }
 }

@@ -1,8 +1,7 @@
-//! The rehearsal's own clock: it stands still while the program has something to do.
+//! The built-in virtual clock, which advances when the program is idle.
 //!
-//! No runtime reports that a program is idle, so the sleepers find out. The one that is due first is polled, and yields
-//! again and again to everything else that could run. When nothing has happened for [`QUIET_TURNS`] turns, the clock
-//! jumps to its instant. Work on other threads, sockets and other timers cannot be seen that way.
+//! Executors do not report idleness, so the sleep with the earliest deadline detects it by yielding repeatedly. After
+//! [`IDLE_POLLS`] polls without activity, the clock jumps to that deadline. Other threads, sockets and timers are not detected.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -13,23 +12,22 @@ use std::time::Duration;
 
 use lookback_reference::END_US;
 
-/// How often the sleeper that is due first lets the others go ahead. A task that was woken needs one turn; what is woken by
-/// it, another.
-const QUIET_TURNS: u32 = 64;
+/// How often the earliest sleep yields before the clock jumps. Each link in a chain of task wake-ups needs one poll.
+const IDLE_POLLS: u32 = 64;
 
-/// When a sleeper is due, in microseconds since the Unix epoch, and which of several.
-type Due = (i64, u64);
+/// A deadline in microseconds since the Unix epoch, and a sequence number to break ties.
+type Deadline = (i64, u64);
 
-/// The time and those who wait for it.
+/// The current time and the sleeping tasks.
 #[derive(Debug)]
 pub(crate) struct Timers(Mutex<State>);
 
 #[derive(Debug)]
 struct State {
     now_us: i64,
-    sleepers: BTreeMap<Due, Waker>,
-    /// Sleeps begun and calls made: while this grows, somebody is at work.
-    deeds: u64,
+    sleepers: BTreeMap<Deadline, Waker>,
+    /// Counts sleeps and calls. The program is considered busy while this grows.
+    activity_count: u64,
 }
 
 impl Timers {
@@ -37,7 +35,7 @@ impl Timers {
         Self(Mutex::new(State {
             now_us: start_us,
             sleepers: BTreeMap::new(),
-            deeds: 0,
+            activity_count: 0,
         }))
     }
 
@@ -49,10 +47,10 @@ impl Timers {
         self.state().now_us
     }
 
-    /// Lets time pass, and wakes the sleepers that are due.
+    /// Advances the clock and wakes the tasks that are due.
     pub fn advance(&self, us: i64) {
         let mut state = self.state();
-        state.deeds += 1;
+        state.activity_count += 1;
         let to_us = state.now_us.saturating_add(us);
         let woken = state.jump(to_us);
         drop(state);
@@ -61,20 +59,22 @@ impl Timers {
 
     pub fn sleep(self: &Arc<Self>, duration: Duration) -> Sleeping {
         let mut state = self.state();
-        state.deeds += 1;
+        state.activity_count += 1;
         let us = i64::try_from(duration.as_micros()).unwrap_or(i64::MAX);
         Sleeping {
-            due: (state.now_us.saturating_add(us).min(END_US), state.deeds),
+            due: (
+                state.now_us.saturating_add(us).min(END_US),
+                state.activity_count,
+            ),
             timers: Arc::clone(self),
-            deeds: 0,
-            quiet_turns: 0,
+            activity_count: 0,
+            idle_polls: 0,
         }
     }
 }
 
 impl State {
-    /// Moves the clock, never backwards. Who is to be woken: all who are due, and the next one, who has to find out
-    /// whether it is time.
+    /// Moves the clock forward. Returns the wakers of all due tasks and of the next one, which takes over idle detection.
     fn jump(&mut self, to_us: i64) -> Vec<Waker> {
         self.now_us = self.now_us.max(to_us.min(END_US));
         let later = self.sleepers.split_off(&(self.now_us, u64::MAX));
@@ -89,7 +89,7 @@ impl State {
     }
 }
 
-/// Not while the state is held: a waker is code of the executor's.
+/// Call this without holding the lock, because a waker runs executor code.
 fn wake(wakers: impl IntoIterator<Item = Waker>) {
     wakers.into_iter().for_each(Waker::wake);
 }
@@ -99,10 +99,10 @@ fn wake(wakers: impl IntoIterator<Item = Waker>) {
 #[must_use = "a sleep does nothing unless it is awaited"]
 pub(crate) struct Sleeping {
     timers: Arc<Timers>,
-    due: Due,
-    /// What had been done at the last turn.
-    deeds: u64,
-    quiet_turns: u32,
+    due: Deadline,
+    /// The activity count at the previous poll.
+    activity_count: u64,
+    idle_polls: u32,
 }
 
 impl Future for Sleeping {
@@ -116,15 +116,15 @@ impl Future for Sleeping {
         }
         state.sleepers.insert(self.due, context.waker().clone());
         if state.sleepers.first_key_value().map(|(due, _)| *due) != Some(self.due) {
-            // Whoever is before wakes this one when it is gone.
+            // The earlier sleep wakes this one when it ends.
             return Poll::Pending;
         }
-        if self.deeds != state.deeds {
-            self.deeds = state.deeds;
-            self.quiet_turns = 0;
+        if self.activity_count != state.activity_count {
+            self.activity_count = state.activity_count;
+            self.idle_polls = 0;
         }
-        self.quiet_turns += 1;
-        if self.quiet_turns < QUIET_TURNS {
+        self.idle_polls += 1;
+        if self.idle_polls < IDLE_POLLS {
             context.waker().wake_by_ref();
             return Poll::Pending;
         }

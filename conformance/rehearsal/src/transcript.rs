@@ -1,4 +1,4 @@
-//! What was said.
+//! Recorded requests and responses.
 
 use std::fmt;
 use std::time::SystemTime;
@@ -8,20 +8,20 @@ use aws_smithy_types::date_time::Format;
 use lookback_faults::Fault;
 use lookback_reference::Caller;
 
-/// One call and what became of it. `Display` is one line: instant, account, region, operation, request, outcome.
+/// One call and its outcome. `Display` prints one line: time, account, region, operation, request, outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exchange {
     /// When the request arrived, on the rehearsal's clock.
     pub at: SystemTime,
-    /// Who called.
+    /// The calling account and region.
     pub caller: Caller,
     /// The operation's name, like `PutItem`.
     pub operation: String,
-    /// The request's body: JSON, its members in order.
+    /// The JSON request body, with sorted keys.
     pub request: Vec<u8>,
     /// What the service did.
     pub outcome: Outcome,
-    /// What went wrong, if anything was made to.
+    /// The injected fault, if any.
     pub fault: Option<Fault>,
 }
 

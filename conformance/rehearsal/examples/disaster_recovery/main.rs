@@ -1,11 +1,10 @@
-//! A disaster, rehearsed: a deploy damages the orders of a shop, somebody notices weeks later, and the runbook gets
-//! them back.
+//! A disaster recovery test: a deploy corrupts a shop's orders, and weeks later a runbook restores them.
 //!
 //! ```text
 //! cargo run -p lookback-rehearsal --example disaster_recovery [DAYS]
 //! ```
 //!
-//! `DAYS` is how long it takes until somebody notices: 34 unless given. After 35 it is too late.
+//! `DAYS` is the time until the damage is noticed (default: 34). After 35 days, recovery is impossible.
 
 mod runbook;
 mod scenario;
@@ -14,7 +13,7 @@ mod shop;
 use lookback_rehearsal::{Choices, Rehearsal};
 
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<(), runbook::Failed> {
+async fn main() -> Result<(), runbook::StepError> {
     let noticed_after_days = match std::env::args().nth(1) {
         Some(days) => days
             .parse()

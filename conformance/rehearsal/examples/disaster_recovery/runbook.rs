@@ -1,4 +1,4 @@
-//! The runbook: what the team does when a deploy has damaged the table of orders. It knows nothing of rehearsals.
+//! The recovery procedure for a corrupted orders table. This is ordinary SDK code that does not depend on Lookback.
 
 use std::error::Error;
 use std::time::{Duration, SystemTime};
@@ -10,37 +10,37 @@ use aws_sdk_dynamodb::types::{AttributeValue, PointInTimeRecoverySpecification, 
 
 use crate::shop::{SETTINGS, seconds};
 
-/// A step failed: the text says which call and why.
-pub type Failed = Box<dyn Error + Send + Sync>;
+/// The error of a failed step.
+pub type StepError = Box<dyn Error + Send + Sync>;
 
-/// What a restore may take.
+/// The timeout for a restore.
 const RESTORE_MAX: Duration = Duration::from_secs(6 * 3600);
 
-/// What was done, and what is left to people.
+/// The result of a recovery.
 #[derive(Debug)]
 pub struct Report {
     /// The table that is in use now.
     pub table: String,
-    /// Orders of after the deploy that were carried over.
+    /// The number of orders placed after the deploy and copied to the restored table.
     pub carried_over: usize,
-    /// Orders of the minute before the deploy: not in the restored table, damaged in the old one.
+    /// Orders that need manual repair: they were placed between the restore point and the deploy.
     pub by_hand: Vec<String>,
 }
 
-/// Gets the orders of before the deploy back, with those of since then, and swaps the tables.
+/// Restores the table to a minute before the deploy, copies the newer orders, and switches the shop over.
 pub async fn recover(
     client: &Client,
     damaged: &str,
     deployed: SystemTime,
-) -> Result<Report, Failed> {
+) -> Result<Report, StepError> {
     let table = format!("{damaged}-restored");
-    let cut = deployed - Duration::from_secs(60);
+    let restore_point = deployed - Duration::from_secs(60);
     let source = describe(client, damaged).await?;
     client
         .restore_table_to_point_in_time()
         .source_table_name(damaged)
         .target_table_name(&table)
-        .restore_date_time(DateTime::from(cut))
+        .restore_date_time(DateTime::from(restore_point))
         .send()
         .await?;
     client
@@ -49,7 +49,8 @@ pub async fn recover(
         .wait(RESTORE_MAX)
         .await?;
     switch_settings_on(client, &source, &table).await?;
-    let (carried_over, by_hand) = carry_over(client, damaged, &table, cut, deployed).await?;
+    let (carried_over, by_hand) =
+        carry_over(client, damaged, &table, restore_point, deployed).await?;
     swap(client, damaged, &table).await?;
     retire(client, damaged).await?;
     Ok(Report {
@@ -59,7 +60,7 @@ pub async fn recover(
     })
 }
 
-async fn describe(client: &Client, table: &str) -> Result<TableDescription, Failed> {
+async fn describe(client: &Client, table: &str) -> Result<TableDescription, StepError> {
     let answer = client.describe_table().table_name(table).send().await?;
     Ok(answer.table.ok_or("no description")?)
 }
@@ -69,7 +70,7 @@ async fn switch_settings_on(
     client: &Client,
     source: &TableDescription,
     table: &str,
-) -> Result<(), Failed> {
+) -> Result<(), StepError> {
     let on = PointInTimeRecoverySpecification::builder()
         .point_in_time_recovery_enabled(true)
         .build()?;
@@ -105,19 +106,22 @@ async fn switch_settings_on(
     Ok(())
 }
 
-/// Copies what was placed after the deploy, and lists what was placed between the cut and the deploy.
+/// Copies the orders placed after the deploy, and lists those placed between the restore point and the deploy.
 async fn carry_over(
     client: &Client,
     damaged: &str,
     table: &str,
-    cut: SystemTime,
+    restore_point: SystemTime,
     deployed: SystemTime,
-) -> Result<(usize, Vec<String>), Failed> {
+) -> Result<(usize, Vec<String>), StepError> {
     let mut items = client
         .scan()
         .table_name(damaged)
         .filter_expression("placed >= :cut")
-        .expression_attribute_values(":cut", AttributeValue::N(seconds(cut).to_string()))
+        .expression_attribute_values(
+            ":cut",
+            AttributeValue::N(seconds(restore_point).to_string()),
+        )
         .consistent_read(true)
         .into_paginator()
         .items()
@@ -144,9 +148,9 @@ async fn carry_over(
     Ok((carried_over, by_hand))
 }
 
-/// Points the shop at the restored table, unless somebody has pointed it elsewhere since. That it points there already is
-/// fine: the SDK tries again when an answer is lost.
-async fn swap(client: &Client, damaged: &str, table: &str) -> Result<(), Failed> {
+/// Points the shop at the restored table, unless it was switched to a third table. The update is idempotent, because the
+/// SDK retries after a lost response.
+async fn swap(client: &Client, damaged: &str, table: &str) -> Result<(), StepError> {
     client
         .update_item()
         .table_name(SETTINGS)
@@ -162,7 +166,7 @@ async fn swap(client: &Client, damaged: &str, table: &str) -> Result<(), Failed>
 }
 
 /// Keeps the damaged table as evidence, in a backup, and deletes it.
-async fn retire(client: &Client, damaged: &str) -> Result<(), Failed> {
+async fn retire(client: &Client, damaged: &str) -> Result<(), StepError> {
     client
         .create_backup()
         .table_name(damaged)

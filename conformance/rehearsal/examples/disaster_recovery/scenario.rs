@@ -1,67 +1,74 @@
-//! What happens: weeks of business, a deploy that damages all there is, and what is left when the runbook was followed.
+//! The scenario: normal business, a corrupting deploy, the recovery, and a check of the result.
 
 use std::time::Duration;
 
 use lookback_rehearsal::Rehearsal;
 
-use crate::runbook::{Failed, Report, recover};
+use crate::runbook::{Report, StepError, recover};
 use crate::shop::{Order, Shop, seconds};
 
 const DAY: Duration = Duration::from_secs(86_400);
 const ORDERS_A_DAY: u32 = 10;
 
-/// Plays it, with so many days between the deploy and its discovery.
+/// Runs the scenario with `noticed_after_days` between the deploy and the recovery.
 ///
 /// # Errors
-/// The runbook failed, or did not bring back what was there.
-pub async fn play(rehearsal: &Rehearsal, noticed_after_days: u32) -> Result<Report, Failed> {
+/// The runbook failed or did not recover all orders.
+pub async fn play(rehearsal: &Rehearsal, noticed_after_days: u32) -> Result<Report, StepError> {
     let client = rehearsal.client();
     let shop = Shop(&client);
     shop.open().await?;
-    let mut told = Vec::new();
-    business(rehearsal, &shop, 2, &mut told).await?;
-    // One order comes in the last minute.
+    let mut acknowledged = Vec::new();
+    run_business_days(rehearsal, &shop, 2, &mut acknowledged).await?;
+    // One order arrives in the last minute before the deploy.
     rehearsal.advance(DAY / 2 - Duration::from_secs(20));
-    told.push(take(rehearsal, &shop, told.len()).await?);
+    acknowledged.push(place_order(rehearsal, &shop, acknowledged.len()).await?);
     rehearsal.advance(Duration::from_secs(20));
 
     let deployed = rehearsal.now();
     shop.corrupting_deploy().await?;
-    business(rehearsal, &shop, noticed_after_days, &mut told).await?;
+    run_business_days(rehearsal, &shop, noticed_after_days, &mut acknowledged).await?;
 
     let report = recover(&client, "orders", deployed).await?;
-    let kept = shop.orders().await?;
-    let right = |order: &Order| {
-        told.iter()
-            .any(|told| told.id == order.id && told.cents == order.cents)
+    let recovered = shop.orders().await?;
+    let is_correct = |order: &Order| {
+        acknowledged
+            .iter()
+            .any(|acknowledged| acknowledged.id == order.id && acknowledged.cents == order.cents)
     };
-    if !kept.iter().all(right) || kept.len() + report.by_hand.len() != told.len() {
+    if !recovered.iter().all(is_correct)
+        || recovered.len() + report.by_hand.len() != acknowledged.len()
+    {
         return Err(format!(
             "{} of {} orders are back",
-            kept.iter().filter(|order| right(order)).count(),
-            told.len()
+            recovered.iter().filter(|order| is_correct(order)).count(),
+            acknowledged.len()
         )
         .into());
     }
-    // And business goes on, in the other table.
-    business(rehearsal, &shop, 1, &mut told).await?;
+    // The shop must keep working on the restored table.
+    run_business_days(rehearsal, &shop, 1, &mut acknowledged).await?;
     Ok(report)
 }
 
-async fn business(
+async fn run_business_days(
     rehearsal: &Rehearsal,
     shop: &Shop<'_>,
     days: u32,
-    told: &mut Vec<Order>,
-) -> Result<(), Failed> {
+    acknowledged: &mut Vec<Order>,
+) -> Result<(), StepError> {
     for _ in 0..days * ORDERS_A_DAY {
         rehearsal.advance(DAY / ORDERS_A_DAY);
-        told.push(take(rehearsal, shop, told.len()).await?);
+        acknowledged.push(place_order(rehearsal, shop, acknowledged.len()).await?);
     }
     Ok(())
 }
 
-async fn take(rehearsal: &Rehearsal, shop: &Shop<'_>, number: usize) -> Result<Order, Failed> {
+async fn place_order(
+    rehearsal: &Rehearsal,
+    shop: &Shop<'_>,
+    number: usize,
+) -> Result<Order, StepError> {
     let id = u32::try_from(number)?;
     let order = Order {
         id,

@@ -9,12 +9,12 @@ use aws_sdk_dynamodb::types::{
     PointInTimeRecoverySpecification, ScalarAttributeType, Tag,
 };
 
-use crate::runbook::{Failed, text};
+use crate::runbook::{StepError, text};
 
-/// Where the shop finds the name of the table of orders.
+/// The table that stores the name of the orders table.
 pub const SETTINGS: &str = "settings";
 
-/// What an order says of itself.
+/// An order.
 #[derive(Clone, Copy, Debug)]
 pub struct Order {
     pub id: u32,
@@ -22,12 +22,12 @@ pub struct Order {
     pub placed_s: u64,
 }
 
-/// The shop as a program.
+/// The application under test.
 pub struct Shop<'a>(pub &'a Client);
 
 impl Shop<'_> {
-    /// Makes the tables: protected, tagged, with point-in-time recovery.
-    pub async fn open(&self) -> Result<(), Failed> {
+    /// Creates the tables. The orders table gets deletion protection and point-in-time recovery.
+    pub async fn open(&self) -> Result<(), StepError> {
         self.create(SETTINGS, false).await?;
         self.create("orders", true).await?;
         let on = PointInTimeRecoverySpecification::builder()
@@ -49,7 +49,7 @@ impl Shop<'_> {
         Ok(())
     }
 
-    async fn create(&self, table: &str, precious: bool) -> Result<(), Failed> {
+    async fn create(&self, table: &str, is_protected: bool) -> Result<(), StepError> {
         self.0
             .create_table()
             .table_name(table)
@@ -66,7 +66,7 @@ impl Shop<'_> {
                     .key_type(KeyType::Hash)
                     .build()?,
             )
-            .deletion_protection_enabled(precious)
+            .deletion_protection_enabled(is_protected)
             .tags(Tag::builder().key("team").value("shop").build()?)
             .send()
             .await?;
@@ -79,7 +79,7 @@ impl Shop<'_> {
     }
 
     /// The table that holds the orders now.
-    pub async fn table(&self) -> Result<String, Failed> {
+    pub async fn table(&self) -> Result<String, StepError> {
         let setting = self
             .0
             .get_item()
@@ -96,8 +96,8 @@ impl Shop<'_> {
             .clone())
     }
 
-    /// Takes an order.
-    pub async fn order(&self, order: Order) -> Result<(), Failed> {
+    /// Stores a new order.
+    pub async fn order(&self, order: Order) -> Result<(), StepError> {
         self.0
             .put_item()
             .table_name(self.table().await?)
@@ -111,7 +111,7 @@ impl Shop<'_> {
     }
 
     /// Every order.
-    pub async fn orders(&self) -> Result<Vec<Order>, Failed> {
+    pub async fn orders(&self) -> Result<Vec<Order>, StepError> {
         let mut pages = self
             .0
             .scan()
@@ -140,8 +140,8 @@ impl Shop<'_> {
         Ok(orders)
     }
 
-    /// A deploy with a migration that takes the prices for something else than cents.
-    pub async fn corrupting_deploy(&self) -> Result<(), Failed> {
+    /// A faulty migration that divides every price by 100.
+    pub async fn corrupting_deploy(&self) -> Result<(), StepError> {
         for order in self.orders().await? {
             self.0
                 .update_item()

@@ -50,13 +50,13 @@ async fn the_account_is_in_the_arn() {
 }
 
 #[tokio::test]
-async fn two_rehearsals_are_two_worlds() {
+async fn rehearsals_are_isolated() {
     notes::create(&Rehearsal::new().client()).await;
     assert!(tables(&Rehearsal::new().client()).await.is_empty());
 }
 
 #[tokio::test]
-async fn a_configuration_of_the_users_can_be_bound() {
+async fn a_custom_configuration_can_be_bound() {
     let rehearsal = Rehearsal::new();
     let config = Config::builder()
         .behavior_version(BehaviorVersion::latest())

@@ -1,4 +1,4 @@
-//! Clocks that are somebody else's.
+//! Tokio's clock, the start time and call timestamps.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -16,10 +16,10 @@ fn on_tokio() -> Rehearsal {
 #[tokio::test(start_paused = true)]
 async fn tokios_paused_clock_is_shared_with_the_program() {
     let rehearsal = on_tokio();
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     tokio::time::sleep(Duration::from_secs(86_400)).await;
     assert_eq!(
-        rehearsal.now().duration_since(begun).unwrap().as_secs(),
+        rehearsal.now().duration_since(started).unwrap().as_secs(),
         86_400
     );
 }
@@ -27,26 +27,29 @@ async fn tokios_paused_clock_is_shared_with_the_program() {
 #[tokio::test(start_paused = true)]
 async fn waiters_wait_on_tokios_paused_clock() {
     let rehearsal = on_tokio();
-    let begun = tokio::time::Instant::now();
+    let started = tokio::time::Instant::now();
     notes::create(&rehearsal.client()).await;
     assert!(
-        begun.elapsed() >= Duration::from_secs(3),
+        started.elapsed() >= Duration::from_secs(3),
         "{:?}",
-        begun.elapsed()
+        started.elapsed()
     );
 }
 
 #[tokio::test(start_paused = true)]
 async fn advancing_moves_the_service_ahead_of_the_programs_clock() {
     let rehearsal = on_tokio();
-    let (begun, here) = (rehearsal.now(), tokio::time::Instant::now());
+    let (started, here) = (rehearsal.now(), tokio::time::Instant::now());
     rehearsal.advance(Duration::from_secs(60));
-    assert_eq!(rehearsal.now().duration_since(begun).unwrap().as_secs(), 60);
+    assert_eq!(
+        rehearsal.now().duration_since(started).unwrap().as_secs(),
+        60
+    );
     assert_eq!(here.elapsed(), Duration::ZERO);
 }
 
 #[tokio::test]
-async fn a_rehearsal_begins_when_it_is_told_to() {
+async fn the_start_time_is_configurable() {
     assert_eq!(
         Rehearsal::new().now(),
         UNIX_EPOCH + Duration::from_secs(1_767_225_600)

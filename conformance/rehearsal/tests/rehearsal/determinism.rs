@@ -1,4 +1,4 @@
-//! The same program with the same seed is the same run.
+//! The same program and seed produce the same transcript.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use crate::notes;
 
-/// What a program does.
+/// One step of a generated program.
 #[derive(Clone, Debug)]
 enum Step {
     Write(u8),
@@ -35,8 +35,8 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// The lines of the transcript, which are what a person would compare.
-fn told(seed: u64, steps: &[Step]) -> Vec<String> {
+/// The transcript as text, which gives readable diffs.
+fn transcript_lines(seed: u64, steps: &[Step]) -> Vec<String> {
     run(seed, steps).iter().map(ToString::to_string).collect()
 }
 
@@ -61,7 +61,7 @@ fn run(seed: u64, steps: &[Step]) -> Vec<Exchange> {
                     let write = TransactWriteItem::builder()
                         .put(put.build().unwrap())
                         .build();
-                    // Without a token of the program's own: the SDK draws one.
+                    // No token is set, so the SDK generates one.
                     let _ = client
                         .transact_write_items()
                         .transact_items(write)
@@ -97,16 +97,16 @@ proptest! {
 
     #[test]
     fn same_seed_same_transcript(seed in any::<u64>(), steps in prop::collection::vec(step(), 1..20)) {
-        prop_assert_eq!(told(seed, &steps), told(seed, &steps));
+        prop_assert_eq!(transcript_lines(seed, &steps), transcript_lines(seed, &steps));
     }
 }
 
 #[test]
-fn retries_pause_for_another_time_with_another_seed() {
+fn retry_jitter_depends_on_the_seed() {
     let steps = [Step::Fail(1, Fault::ServerError), Step::Write(1)];
     let pause = |seed| {
-        let said = run(seed, &steps);
-        let [.., first, second] = said.as_slice() else {
+        let exchanges = run(seed, &steps);
+        let [.., first, second] = exchanges.as_slice() else {
             panic!("two attempts")
         };
         second.at.duration_since(first.at).unwrap()
@@ -116,9 +116,9 @@ fn retries_pause_for_another_time_with_another_seed() {
 }
 
 #[test]
-fn transactions_draw_tokens_of_their_own() {
-    let said = run(1, &[Step::Transact(1), Step::Transact(2)]);
-    let tokens: Vec<_> = said
+fn transactions_get_distinct_tokens() {
+    let exchanges = run(1, &[Step::Transact(1), Step::Transact(2)]);
+    let tokens: Vec<_> = exchanges
         .iter()
         .filter(|exchange| exchange.operation == "TransactWriteItems")
         .map(|exchange| {

@@ -14,7 +14,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 async fn noticed_after(
     days: u32,
     choices: Choices,
-) -> Result<crate::runbook::Report, crate::runbook::Failed> {
+) -> Result<crate::runbook::Report, crate::runbook::StepError> {
     scenario::play(&Rehearsal::with(choices), days).await
 }
 
@@ -27,7 +27,7 @@ async fn thirty_four_days_later_everything_is_brought_back() {
 }
 
 #[tokio::test]
-async fn on_a_service_as_slow_as_the_live_one_too() {
+async fn recovery_works_with_typical_choices() {
     assert_eq!(
         noticed_after(34, Choices::typical())
             .await
@@ -38,7 +38,7 @@ async fn on_a_service_as_slow_as_the_live_one_too() {
 }
 
 #[tokio::test]
-async fn on_the_worst_that_is_legal_too() {
+async fn recovery_works_with_adversarial_choices() {
     for seed in 0..3 {
         let report = noticed_after(34, Choices::adversarial(seed)).await;
         assert_eq!(report.unwrap().carried_over, 340, "seed {seed}");
@@ -47,20 +47,20 @@ async fn on_the_worst_that_is_legal_too() {
 
 #[tokio::test]
 async fn after_thirty_five_days_it_is_too_late() {
-    let refused = noticed_after(36, Choices::exact()).await.unwrap_err();
-    let refused = refused
+    let error = noticed_after(36, Choices::exact()).await.unwrap_err();
+    let error = error
         .downcast::<aws_sdk_dynamodb::error::SdkError<
             aws_sdk_dynamodb::operation::restore_table_to_point_in_time::RestoreTableToPointInTimeError,
         >>()
         .unwrap();
     assert!(
-        refused
+        error
             .into_service_error()
             .is_invalid_restore_time_exception()
     );
 }
 
-/// What the README shows.
+/// The example in docs/recovery.md.
 #[tokio::test]
 async fn the_runbook_brings_the_orders_back() {
     let rehearsal = Rehearsal::with(Choices::adversarial(7));

@@ -1,4 +1,4 @@
-//! What goes wrong on the way.
+//! Fault injection.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use lookback_rehearsal::{Fault, Rehearsal};
 
 use crate::notes;
 
-/// A rehearsal with the table, and a client that never tries again.
+/// A rehearsal with the `notes` table, and a client with retries disabled.
 async fn without_retries() -> (Rehearsal, Client) {
     let rehearsal = Rehearsal::new();
     notes::create(&rehearsal.client()).await;
@@ -31,7 +31,7 @@ async fn a_lost_request_did_nothing() {
 }
 
 #[tokio::test]
-async fn a_lost_answer_was_a_write() {
+async fn a_write_with_a_lost_response_takes_effect() {
     let (rehearsal, client) = without_retries().await;
     rehearsal.fail_nth("PutItem", 1, Fault::LoseAnswer);
     assert!(!notes::write(&client, "1", "a").await);
@@ -45,11 +45,11 @@ async fn the_sdk_tries_again_after_a_pause() {
     notes::create(&client).await;
     rehearsal.fail_nth("PutItem", 1, Fault::LoseAnswer);
     rehearsal.fail_nth("PutItem", 2, Fault::ServerError);
-    let (begun, calls) = (rehearsal.now(), rehearsal.calls());
+    let (started, calls) = (rehearsal.now(), rehearsal.calls());
     assert!(notes::write(&client, "1", "a").await);
     assert_eq!(rehearsal.calls() - calls, 3);
     assert!(
-        rehearsal.now().duration_since(begun).unwrap() > Duration::from_millis(3),
+        rehearsal.now().duration_since(started).unwrap() > Duration::from_millis(3),
         "more than the calls"
     );
 }
@@ -64,36 +64,36 @@ async fn a_retried_condition_fails_on_its_own_write() {
         .put_item()
         .table_name("notes")
         .item("id", notes::text("1"));
-    let refused = put
+    let error = put
         .condition_expression("attribute_not_exists(id)")
         .send()
         .await
         .unwrap_err();
     assert!(
-        refused
+        error
             .into_service_error()
             .is_conditional_check_failed_exception()
     );
 }
 
 #[tokio::test]
-async fn operations_are_throttled_each_in_its_way() {
+async fn the_throttling_error_depends_on_the_operation() {
     let (rehearsal, client) = without_retries().await;
     rehearsal.fail_nth("PutItem", 1, Fault::Throttle);
     let put = client
         .put_item()
         .table_name("notes")
         .item("id", notes::text("1"));
-    let refused = put.send().await.unwrap_err().into_service_error();
-    assert!(refused.is_provisioned_throughput_exceeded_exception());
+    let error = put.send().await.unwrap_err().into_service_error();
+    assert!(error.is_provisioned_throughput_exceeded_exception());
     rehearsal.fail_nth("ListTables", 1, Fault::Throttle);
-    let refused = client
+    let error = client
         .list_tables()
         .send()
         .await
         .unwrap_err()
         .into_service_error();
-    assert_eq!(refused.meta().code(), Some("ThrottlingException"));
+    assert_eq!(error.meta().code(), Some("ThrottlingException"));
 }
 
 #[tokio::test]
@@ -125,10 +125,10 @@ async fn a_hook_sees_every_call() {
 #[tokio::test]
 async fn a_slow_answer_takes_its_time() {
     let (rehearsal, client) = without_retries().await;
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     rehearsal.fail_nth("PutItem", 1, Fault::Slow(Duration::from_secs(30)));
     assert!(notes::write(&client, "1", "a").await);
-    assert!(rehearsal.now().duration_since(begun).unwrap() >= Duration::from_secs(30));
+    assert!(rehearsal.now().duration_since(started).unwrap() >= Duration::from_secs(30));
 }
 
 /// A call that takes a minute, with these time-outs.
@@ -166,7 +166,7 @@ async fn time_outs_pass_in_virtual_time() {
     ] {
         let (rehearsal, timed_out) = slow_with(timeouts.clone()).await;
         assert!(timed_out, "{timeouts:?}");
-        // And yet it was written.
+        // The write took effect despite the timeout.
         assert_eq!(
             notes::read(&rehearsal.client(), "1").await.as_deref(),
             Some("late")

@@ -1,4 +1,4 @@
-//! The SDK on the model, as its users meet it.
+//! Tests of the public API, through the AWS SDK.
 
 #![allow(
     clippy::unwrap_used,

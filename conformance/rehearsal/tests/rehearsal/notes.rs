@@ -12,7 +12,7 @@ use aws_sdk_dynamodb::types::{
 pub const TABLE: &str = "notes";
 pub const MINUTE: Duration = Duration::from_secs(60);
 
-/// Makes the table, and waits for it with the SDK's waiter.
+/// Creates the table and waits for it with the SDK's waiter.
 pub async fn create(client: &Client) {
     let id = AttributeDefinition::builder()
         .attribute_name("id")
@@ -41,7 +41,7 @@ pub fn text(value: &str) -> AttributeValue {
     AttributeValue::S(value.to_owned())
 }
 
-/// Writes a note; whether that succeeded, as the program was told.
+/// Writes a note. Returns whether the SDK reported success.
 pub async fn write(client: &Client, id: &str, words: &str) -> bool {
     let put = client
         .put_item()
@@ -51,7 +51,7 @@ pub async fn write(client: &Client, id: &str, words: &str) -> bool {
     put.send().await.is_ok()
 }
 
-/// What a note says, read consistently.
+/// Reads a note's text with a consistent read.
 pub async fn read(client: &Client, id: &str) -> Option<String> {
     let answer = client
         .get_item()

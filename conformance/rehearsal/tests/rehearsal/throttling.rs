@@ -1,4 +1,4 @@
-//! Rates of the service itself.
+//! The service's rate limits.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ async fn rates_are_enforced_on_the_rehearsals_clock() {
         .begin();
     let client = rehearsal.client();
     notes::create(&client).await;
-    let (begun, calls) = (rehearsal.now(), rehearsal.calls());
+    let (started, calls) = (rehearsal.now(), rehearsal.calls());
     for number in 0..120 {
         let name = format!("nightly-{number}");
         let request = client.create_backup().table_name("notes").backup_name(name);
@@ -21,8 +21,8 @@ async fn rates_are_enforced_on_the_rehearsals_clock() {
     }
     assert!(
         rehearsal.calls() - calls > 120,
-        "some were refused, and tried again"
+        "some calls were throttled and retried"
     );
-    let took = rehearsal.now().duration_since(begun).unwrap();
+    let took = rehearsal.now().duration_since(started).unwrap();
     assert!(took >= Duration::from_secs(1), "fifty a second: {took:?}");
 }

@@ -1,4 +1,4 @@
-//! The clock of its own, with several who sleep.
+//! The built-in clock with several sleeping tasks.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -6,14 +6,14 @@ use std::time::Duration;
 use futures::future::join_all;
 use lookback_rehearsal::Rehearsal;
 
-fn seconds_since(rehearsal: &Rehearsal, begun: std::time::SystemTime) -> u64 {
-    rehearsal.now().duration_since(begun).unwrap().as_secs()
+fn seconds_since(rehearsal: &Rehearsal, started: std::time::SystemTime) -> u64 {
+    rehearsal.now().duration_since(started).unwrap().as_secs()
 }
 
 #[tokio::test]
-async fn who_is_due_first_wakes_first() {
+async fn tasks_wake_in_deadline_order() {
     let rehearsal = Rehearsal::new();
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     let order = Arc::new(Mutex::new(Vec::new()));
     let sleepers = [30, 10, 20].map(|seconds| {
         let (rehearsal, order) = (rehearsal.clone(), Arc::clone(&order));
@@ -22,7 +22,7 @@ async fn who_is_due_first_wakes_first() {
             order
                 .lock()
                 .unwrap()
-                .push((seconds, seconds_since(&rehearsal, begun)));
+                .push((seconds, seconds_since(&rehearsal, started)));
         }
     });
     join_all(sleepers).await;
@@ -32,12 +32,12 @@ async fn who_is_due_first_wakes_first() {
 #[tokio::test]
 async fn spawned_tasks_share_the_clock() {
     let rehearsal = Rehearsal::new();
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     let tasks = [3_600, 60].map(|seconds| {
         let rehearsal = rehearsal.clone();
         tokio::spawn(async move {
             rehearsal.sleep(Duration::from_secs(seconds)).await;
-            seconds_since(&rehearsal, begun)
+            seconds_since(&rehearsal, started)
         })
     });
     let woke: Vec<u64> = join_all(tasks)
@@ -49,42 +49,42 @@ async fn spawned_tasks_share_the_clock() {
 }
 
 #[tokio::test]
-async fn work_goes_before_sleep() {
+async fn the_clock_does_not_jump_while_a_task_is_busy() {
     let rehearsal = Rehearsal::new();
     let client = rehearsal.client();
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     let working = async {
         for _ in 0..200 {
             client.list_tables().send().await.unwrap();
             tokio::task::yield_now().await;
         }
-        seconds_since(&rehearsal, begun)
+        seconds_since(&rehearsal, started)
     };
     let (_, worked_until) = tokio::join!(rehearsal.sleep(Duration::from_secs(3_600)), working);
     assert_eq!(worked_until, 0, "two hundred calls of a millisecond each");
-    assert_eq!(seconds_since(&rehearsal, begun), 3_600);
+    assert_eq!(seconds_since(&rehearsal, started), 3_600);
 }
 
 #[tokio::test]
-async fn a_sleep_that_was_given_up_holds_nobody() {
+async fn a_cancelled_sleep_does_not_block_others() {
     let rehearsal = Rehearsal::new();
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     tokio::select! {
         () = rehearsal.sleep(Duration::from_secs(60)) => {}
         () = rehearsal.sleep(Duration::from_secs(3_600)) => panic!("the longer one"),
     }
     rehearsal.sleep(Duration::from_secs(60)).await;
-    assert_eq!(seconds_since(&rehearsal, begun), 120);
+    assert_eq!(seconds_since(&rehearsal, started), 120);
 }
 
 #[tokio::test]
 async fn advancing_wakes_sleepers() {
     let rehearsal = Rehearsal::new();
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     let sleeper = rehearsal.clone();
     let sleeping = tokio::spawn(async move {
         sleeper.sleep(Duration::from_secs(10)).await;
-        seconds_since(&sleeper, begun)
+        seconds_since(&sleeper, started)
     });
     tokio::task::yield_now().await;
     rehearsal.advance(Duration::from_secs(86_400));

@@ -1,4 +1,4 @@
-//! What was said.
+//! Recording of requests and responses.
 
 use lookback_rehearsal::{Fault, Outcome, Rehearsal};
 
@@ -26,18 +26,18 @@ async fn an_exchange_reads_as_one_line() {
 }
 
 #[tokio::test]
-async fn what_never_arrived_is_told_apart_from_what_was_answered() {
+async fn lost_requests_and_lost_responses_are_distinguished() {
     let rehearsal = Rehearsal::setup().recorded().begin();
     rehearsal.fail_nth("ListTables", 1, Fault::LoseRequest);
     rehearsal.fail_nth("ListTables", 2, Fault::LoseAnswer);
     rehearsal.client().list_tables().send().await.unwrap();
-    let said: Vec<_> = rehearsal
+    let exchanges: Vec<_> = rehearsal
         .transcript()
         .into_iter()
         .map(|exchange| (exchange.outcome == Outcome::NotReached, exchange.fault))
         .collect();
     assert_eq!(
-        said,
+        exchanges,
         [
             (true, Some(Fault::LoseRequest)),
             (false, Some(Fault::LoseAnswer)),
@@ -47,7 +47,7 @@ async fn what_never_arrived_is_told_apart_from_what_was_answered() {
 }
 
 #[tokio::test]
-async fn nothing_is_kept_unless_asked_for() {
+async fn recording_is_off_by_default() {
     let rehearsal = Rehearsal::new();
     rehearsal.client().list_tables().send().await.unwrap();
     assert!(rehearsal.transcript().is_empty());

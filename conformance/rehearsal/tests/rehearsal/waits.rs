@@ -1,4 +1,4 @@
-//! Time that passes without anybody waiting.
+//! Waiters and polling in virtual time.
 
 use std::time::Duration;
 
@@ -37,9 +37,9 @@ async fn status(rehearsal: &Rehearsal, arn: &str) -> BackupStatus {
 #[tokio::test]
 async fn a_waiter_waits_in_virtual_time() {
     let rehearsal = Rehearsal::with(Choices::typical());
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     notes::create(&rehearsal.client()).await;
-    let took = rehearsal.now().duration_since(begun).unwrap();
+    let took = rehearsal.now().duration_since(started).unwrap();
     assert!(
         took >= Duration::from_secs(3),
         "a table takes three seconds: {took:?}"
@@ -54,7 +54,7 @@ async fn a_restore_of_minutes_is_waited_for() {
     rehearsal.advance(MINUTE);
     let (arn, _) = backup(&rehearsal).await;
     rehearsal.advance(MINUTE);
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     client
         .restore_table_from_backup()
         .backup_arn(arn)
@@ -68,13 +68,13 @@ async fn a_restore_of_minutes_is_waited_for() {
         .wait(60 * MINUTE)
         .await
         .unwrap();
-    assert!(rehearsal.now().duration_since(begun).unwrap() >= Duration::from_secs(200));
+    assert!(rehearsal.now().duration_since(started).unwrap() >= Duration::from_secs(200));
 }
 
 #[tokio::test]
 async fn a_waiter_gives_up_when_its_time_is_over() {
     let rehearsal = Rehearsal::new();
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     let client = rehearsal.client();
     let waited = client
         .wait_until_table_exists()
@@ -82,7 +82,7 @@ async fn a_waiter_gives_up_when_its_time_is_over() {
         .wait(10 * MINUTE)
         .await;
     assert!(waited.is_err());
-    let took = rehearsal.now().duration_since(begun).unwrap();
+    let took = rehearsal.now().duration_since(started).unwrap();
     assert!((9 * MINUTE..11 * MINUTE).contains(&took), "{took:?}");
 }
 
@@ -101,21 +101,21 @@ async fn polling_programs_sleep_on_the_rehearsals_clock() {
 }
 
 #[tokio::test]
-async fn forty_days_are_one_call() {
+async fn advance_skips_forty_days() {
     let rehearsal = Rehearsal::new();
     notes::create(&rehearsal.client()).await;
     let (arn, _) = backup(&rehearsal).await;
-    let begun = rehearsal.now();
+    let started = rehearsal.now();
     rehearsal.advance(Duration::from_secs(40 * 86_400));
     assert_eq!(
-        rehearsal.now().duration_since(begun).unwrap().as_secs(),
+        rehearsal.now().duration_since(started).unwrap().as_secs(),
         40 * 86_400
     );
     assert_eq!(status(&rehearsal, &arn).await, BackupStatus::Available);
 }
 
 #[tokio::test]
-async fn a_table_is_creating_until_its_time_has_come() {
+async fn a_deleted_table_is_deleting_until_time_passes() {
     let rehearsal = Rehearsal::with(Choices::typical());
     let client = rehearsal.client();
     notes::create(&client).await;

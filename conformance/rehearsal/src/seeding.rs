@@ -1,4 +1,4 @@
-//! What the SDK draws.
+//! Makes the SDK's random numbers deterministic.
 
 use std::sync::Arc;
 
@@ -6,15 +6,15 @@ use aws_sdk_dynamodb::config::interceptors::BeforeSerializationInterceptorContex
 use aws_sdk_dynamodb::config::{ConfigBag, Intercept};
 use aws_smithy_runtime_api::box_error::BoxError;
 
-use crate::world::World;
+use crate::backend::Backend;
 
-/// Seeds the SDK's generator when an operation begins: before the token of an idempotent call is drawn.
+/// Seeds the SDK's generator at the start of each operation, before it generates an idempotency token.
 #[derive(Debug)]
-pub(crate) struct SeededDraws(pub Arc<World>);
+pub(crate) struct SeedSdkRng(pub Arc<Backend>);
 
-impl Intercept for SeededDraws {
+impl Intercept for SeedSdkRng {
     fn name(&self) -> &'static str {
-        "SeededDraws"
+        "SeedSdkRng"
     }
 
     fn read_before_execution(
@@ -22,7 +22,7 @@ impl Intercept for SeededDraws {
         _context: &BeforeSerializationInterceptorContextRef<'_>,
         _config: &mut ConfigBag,
     ) -> Result<(), BoxError> {
-        self.0.seed_draws();
+        self.0.seed_sdk_rng();
         Ok(())
     }
 }

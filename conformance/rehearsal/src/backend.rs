@@ -1,4 +1,4 @@
-//! What all clients of a rehearsal share: the service, the clock, the faults, the transcript.
+//! State shared by all clients of a rehearsal: the service, the clock, the faults and the transcript.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -10,52 +10,52 @@ use lookback_reference::{Answer, Caller, Service, request_id};
 use crate::clock::{Time, instant};
 use crate::transcript::{Exchange, Outcome};
 
-/// What passes with each call: two calls never share a millisecond, as on any real network.
-const CALL: Duration = Duration::from_millis(1);
+/// The virtual duration of each call, so that no two calls have the same timestamp.
+const CALL_DURATION: Duration = Duration::from_millis(1);
 
-/// The world in which a rehearsal takes place.
+/// The service and its clock.
 #[derive(Debug)]
-pub(crate) struct World {
+pub(crate) struct Backend {
     pub time: Time,
-    /// What identifiers and the SDK's draws follow from.
+    /// The seed for request ids and the SDK's randomness.
     seed: u64,
-    stage: Mutex<Stage>,
+    state: Mutex<BackendState>,
 }
 
-pub(crate) struct Stage {
+pub(crate) struct BackendState {
     pub service: Service,
     pub faults: Plan,
-    /// None: nothing is kept.
+    /// `None` if recording is off.
     pub transcript: Option<Vec<Exchange>>,
     pub calls: u64,
     /// How often the SDK's generator was seeded.
     seedings: u64,
 }
 
-impl std::fmt::Debug for Stage {
+impl std::fmt::Debug for BackendState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Stage({} calls)", self.calls)
     }
 }
 
-/// What the connector is to do with a request.
+/// The response for the connector to deliver.
 pub(crate) struct Reply {
-    /// The answer, or nothing: the connection breaks.
+    /// `None` if the connection is to break.
     pub answer: Option<Answer>,
-    /// The answer's identifier.
+    /// The request id.
     pub id: String,
     /// When the service answered, in microseconds since the Unix epoch.
     pub now_us: i64,
-    /// How long the answer takes.
-    pub late: Duration,
+    /// The delay before delivery.
+    pub delay: Duration,
 }
 
-impl World {
+impl Backend {
     pub fn new(service: Service, time: Time, seed: u64, recorded: bool) -> Self {
         Self {
             time,
             seed,
-            stage: Mutex::new(Stage {
+            state: Mutex::new(BackendState {
                 service,
                 faults: Plan::default(),
                 transcript: recorded.then(Vec::new),
@@ -65,37 +65,36 @@ impl World {
         }
     }
 
-    pub fn stage(&self) -> MutexGuard<'_, Stage> {
-        self.stage.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn state(&self) -> MutexGuard<'_, BackendState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Seeds the generator that the SDK draws from next, on this thread: pauses between attempts and polls, and the tokens
-    /// of idempotent calls.
-    pub fn seed_draws(&self) {
-        let mut stage = self.stage();
-        stage.seedings += 1;
-        fastrand::seed(self.seed ^ stage.seedings.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    /// Seeds the thread-local generator that the SDK uses for jitter and idempotency tokens.
+    pub fn seed_sdk_rng(&self) {
+        let mut state = self.state();
+        state.seedings += 1;
+        fastrand::seed(self.seed ^ state.seedings.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     }
 
-    /// Answers one request, or does to it what was asked for.
+    /// Answers one request, applying any planned fault.
     pub fn answer(&self, request: &HttpRequest) -> Reply {
-        let mut stage = self.stage();
-        let now_us = self.time.advance(CALL);
-        stage.calls += 1;
-        let call = stage.calls;
+        let mut state = self.state();
+        let now_us = self.time.advance(CALL_DURATION);
+        state.calls += 1;
+        let call = state.calls;
         let target = request.headers().get("x-amz-target");
-        let (answer, fault) = stage.play(now_us, target, request);
+        let (answer, fault) = state.handle(now_us, target, request);
         Reply {
             answer: answer.filter(|_| !fault.as_ref().is_some_and(Fault::breaks_connection)),
             id: request_id(self.seed, call),
             now_us,
-            late: fault.as_ref().map_or(Duration::ZERO, Fault::late),
+            delay: fault.as_ref().map_or(Duration::ZERO, Fault::delay),
         }
     }
 }
 
-impl Stage {
-    fn play(
+impl BackendState {
+    fn handle(
         &mut self,
         now_us: i64,
         target: Option<&str>,
@@ -103,24 +102,24 @@ impl Stage {
     ) -> (Option<Answer>, Option<Fault>) {
         let caller = match Caller::of_authorization(request.headers().get("authorization")) {
             Ok(caller) => caller,
-            Err(refusal) => return (Some(Answer::of_error(&refusal)), None),
+            Err(error) => return (Some(Answer::of_error(&error)), None),
         };
-        // Operations of this service have no streams: their bodies are in memory.
-        let body = &in_order(request.body().bytes().unwrap_or_default());
+        // DynamoDB has no streaming operations, so the body is always in memory.
+        let body = &sort_keys(request.body().bytes().unwrap_or_default());
         let operation = target
             .and_then(|target| target.rsplit('.').next())
             .unwrap_or_default();
         let fault = self
             .faults
-            .strike(operation, &caller, instant(now_us), body);
+            .next_fault(operation, &caller, instant(now_us), body);
         let service = &mut self.service;
-        let mut carry_out = |extent| match extent {
+        let mut execute = |extent| match extent {
             Extent::Whole => service.answer(now_us, &caller, target, body),
             Extent::Part => service.answer_in_part(now_us, &caller, target, body),
         };
         let answer = match &fault {
-            Some(fault) => fault.befall(operation, carry_out),
-            None => Some(carry_out(Extent::Whole)),
+            Some(fault) => fault.apply(operation, execute),
+            None => Some(execute(Extent::Whole)),
         };
         if let Some(transcript) = &mut self.transcript {
             let outcome = answer
@@ -142,8 +141,8 @@ impl Stage {
     }
 }
 
-/// The SDK writes the members of a map in the order of its hashes, which differ from run to run: here they are in order.
-fn in_order(body: &[u8]) -> Vec<u8> {
+/// Sorts the keys of JSON objects. The SDK writes maps in hash order, which differs between runs.
+fn sort_keys(body: &[u8]) -> Vec<u8> {
     serde_json::from_slice(body)
         .and_then(|mut value: serde_json::Value| {
             value.sort_all_objects();
