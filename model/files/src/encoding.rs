@@ -1,15 +1,15 @@
-//! From bytes to text: a byte-order mark is skipped, another encoding than UTF-8 is named.
+//! Decodes files as UTF-8: skips a byte-order mark and diagnoses other encodings.
 
-/// What some editors begin a UTF-8 file with.
-const MARK: &[u8] = b"\xef\xbb\xbf";
+/// The UTF-8 byte-order mark.
+const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
 
-/// Why bytes are no text.
+/// A file is not valid UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotText {
-    /// Two or more bytes for each character.
+pub enum EncodingError {
+    /// The file is UTF-16 or UTF-32.
     #[error("this file is in UTF-16 or UTF-32; save it as UTF-8")]
     Wide,
-    /// A byte that UTF-8 does not have there, as in Latin-1 or Windows-1252.
+    /// An invalid byte, typically from Latin-1 or Windows-1252.
     #[error("line {line} is not UTF-8: it has the byte 0x{byte:02x}; save the file as UTF-8")]
     Byte {
         /// The line, counted from 1.
@@ -19,30 +19,30 @@ pub enum NotText {
     },
 }
 
-/// Where the text of a file begins, given its first bytes: behind a byte-order mark.
+/// Given the first bytes of a file, returns the offset of its text: 3 after a byte-order mark, otherwise 0.
 ///
 /// # Errors
-/// The bytes are those of UTF-16 or UTF-32.
-pub fn text_begin(first: &[u8]) -> Result<usize, NotText> {
+/// The file is UTF-16 or UTF-32.
+pub fn text_begin(first: &[u8]) -> Result<usize, EncodingError> {
     match first {
-        // Files of ours begin with ASCII: half of a wide character is zero.
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, ..] | [_, 0, ..] => Err(NotText::Wide),
-        _ if first.starts_with(MARK) => Ok(MARK.len()),
+        // All supported formats start with an ASCII character, which includes a zero byte in these encodings.
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, ..] | [_, 0, ..] => Err(EncodingError::Wide),
+        _ if first.starts_with(UTF8_BOM) => Ok(UTF8_BOM.len()),
         _ => Ok(0),
     }
 }
 
-/// The text of a file.
+/// Decodes a whole file.
 ///
 /// # Errors
 /// It is not in UTF-8.
-pub fn text(mut bytes: Vec<u8>) -> Result<String, NotText> {
+pub fn text(mut bytes: Vec<u8>) -> Result<String, EncodingError> {
     bytes.drain(..text_begin(&bytes)?);
     String::from_utf8(bytes).map_err(|error| {
         let valid_to = error.utf8_error().valid_up_to();
         let bytes = error.as_bytes();
         let before = bytes.iter().take(valid_to);
-        NotText::Byte {
+        EncodingError::Byte {
             line: 1 + before.filter(|byte| **byte == b'\n').count(),
             byte: bytes.get(valid_to).copied().unwrap_or_default(),
         }
@@ -54,26 +54,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mark_is_skipped() {
+    fn a_byte_order_mark_is_skipped() {
         assert_eq!(text(b"\xef\xbb\xbf{}".to_vec()).unwrap(), "{}");
         assert_eq!(text(b"{}".to_vec()).unwrap(), "{}");
         assert_eq!(text(Vec::new()).unwrap(), "");
     }
 
     #[test]
-    fn another_encoding_is_named() {
+    fn other_encodings_are_diagnosed() {
         let wide =
             |unit: fn(u16) -> [u8; 2]| "{}".encode_utf16().flat_map(unit).collect::<Vec<_>>();
         let little = wide(u16::to_le_bytes);
         let big = wide(u16::to_be_bytes);
         let marked = [b"\xff\xfe", &*little].concat();
         for bytes in [little, big, marked] {
-            assert_eq!(text(bytes), Err(NotText::Wide));
+            assert_eq!(text(bytes), Err(EncodingError::Wide));
         }
         let latin = b"{\n\"title\": \"\xe9t\xe9\"}".to_vec();
         assert_eq!(
             text(latin),
-            Err(NotText::Byte {
+            Err(EncodingError::Byte {
                 line: 2,
                 byte: 0xe9
             })

@@ -1,13 +1,14 @@
-//! Files that people keep: what editors put around their text, and the version of their format.
+//! Text encoding and format versions of user-supplied files.
 //!
-//! Every file of a user is read through here, whoever opens it: [`text`] takes a whole file, [`text_begin`] the first
-//! piece of one that is read in pieces. [`read`] makes a value of a JSON file, [`describe`] adds the version to its schema.
-//! docs/compatibility.md says what is promised.
+//! [`text`] decodes a whole file, and [`text_begin`] checks the start of a streamed one. [`read`] parses a versioned JSON file,
+//! and [`describe`] adds the version to its schema. docs/compatibility.md lists the guarantees.
 
+mod compat;
 mod encoding;
 mod hidden;
 mod version;
 
-pub use encoding::{NotText, text, text_begin};
+pub use compat::NotText;
+pub use encoding::{EncodingError, text, text_begin};
 pub use hidden::is_hidden;
 pub use version::{describe, read};

@@ -1,4 +1,4 @@
-//! JSON files with the version of their format: the member `version`, 1 where there is none.
+//! Versioned JSON files. The format version is the member `version`, which defaults to 1.
 
 use std::fmt;
 
@@ -10,22 +10,22 @@ use serde_json::{Map, Value, json};
 /// The member that holds the version.
 const MEMBER: &str = "version";
 
-/// Reads a file whose format has the versions from 1 to `newest`. A value needs no member for the version.
+/// Parses a file with a format version from 1 to `newest`. `T` does not need a `version` field.
 ///
 /// # Errors
-/// A later version, which a newer program has written; or the text is not of this format: with line and column.
+/// The version is unsupported, or the text does not match `T`. Syntax errors include the line and column.
 pub fn read<T: DeserializeOwned>(text: &str, newest: u32) -> Result<T, serde_json::Error> {
-    // Before anything else: of a later version nothing else can be said to be wrong.
-    if let Ok(Head { version }) = serde_json::from_str(text) {
-        known(version, newest)?;
+    // Check the version first: errors about a newer format's members would be misleading.
+    if let Ok(VersionOnly { version }) = serde_json::from_str(text) {
+        check_version(version, newest)?;
     }
     let mut deserializer = serde_json::Deserializer::from_str(text);
-    let value = T::deserialize(File(&mut deserializer))?;
+    let value = T::deserialize(VersionedFile(&mut deserializer))?;
     deserializer.end()?;
     Ok(value)
 }
 
-/// Adds the version to the JSON Schema of a value that has no member for it.
+/// Adds `version` to the JSON Schema of a type that has no such field.
 pub fn describe(schema: &mut Map<String, Value>, newest: u32) {
     if let Some(Value::Object(members)) = schema.get_mut("properties") {
         let version = json!({
@@ -40,16 +40,16 @@ pub fn describe(schema: &mut Map<String, Value>, newest: u32) {
 }
 
 #[derive(Deserialize)]
-struct Head {
-    #[serde(default = "first")]
+struct VersionOnly {
+    #[serde(default = "default_version")]
     version: Value,
 }
 
-fn first() -> Value {
+fn default_version() -> Value {
     1.into()
 }
 
-fn known(version: Value, newest: u32) -> Result<(), serde_json::Error> {
+fn check_version(version: Value, newest: u32) -> Result<(), serde_json::Error> {
     let error = match version.as_u64() {
         Some(known) if (1..=u64::from(newest)).contains(&known) => return Ok(()),
         Some(later) if later > 0 => format!(
@@ -62,10 +62,10 @@ fn known(version: Value, newest: u32) -> Result<(), serde_json::Error> {
     Err(serde_json::Error::custom(error))
 }
 
-/// Hides the version from a value that has no member for it.
-struct File<D>(D);
+/// Hides `version` from a struct that has no such field.
+struct VersionedFile<D>(D);
 
-impl<'de, D: Deserializer<'de>> Deserializer<'de> for File<D> {
+impl<'de, D: Deserializer<'de>> Deserializer<'de> for VersionedFile<D> {
     type Error = D::Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
@@ -81,7 +81,8 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for File<D> {
         if members.contains(&MEMBER) {
             self.0.deserialize_struct(name, members, visitor)
         } else {
-            self.0.deserialize_struct(name, members, Hiding(visitor))
+            self.0
+                .deserialize_struct(name, members, SkipVersion(visitor))
         }
     }
 
@@ -91,9 +92,9 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for File<D> {
     }
 }
 
-struct Hiding<T>(T);
+struct SkipVersion<T>(T);
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Hiding<V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for SkipVersion<V> {
     type Value = V::Value;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -101,11 +102,11 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Hiding<V> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, members: A) -> Result<V::Value, A::Error> {
-        self.0.visit_map(Hiding(members))
+        self.0.visit_map(SkipVersion(members))
     }
 }
 
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for Hiding<A> {
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for SkipVersion<A> {
     type Error = A::Error;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
@@ -132,64 +133,67 @@ mod tests {
 
     #[derive(Debug, PartialEq, Deserialize)]
     #[serde(deny_unknown_fields)]
-    struct Kept {
+    struct Sample {
         name: String,
         #[serde(default)]
         size: u32,
     }
 
     fn error(text: &str) -> String {
-        read::<Kept>(text, 2).unwrap_err().to_string()
+        read::<Sample>(text, 2).unwrap_err().to_string()
     }
 
     #[test]
-    fn a_file_without_a_version_is_of_the_first() {
-        let kept = Kept {
+    fn the_version_is_optional() {
+        let sample = Sample {
             name: "a".to_owned(),
             size: 3,
         };
         assert_eq!(
-            read::<Kept>(r#"{"name": "a", "size": 3}"#, 2).unwrap(),
-            kept
+            read::<Sample>(r#"{"name": "a", "size": 3}"#, 2).unwrap(),
+            sample
         );
         assert_eq!(
-            read::<Kept>(r#"{"version": 2, "name": "a", "size": 3}"#, 2).unwrap(),
-            kept
+            read::<Sample>(r#"{"version": 2, "name": "a", "size": 3}"#, 2).unwrap(),
+            sample
         );
     }
 
     #[test]
-    fn a_later_version_is_named_before_what_it_has_more() {
-        let told = error(r#"{"name": "a", "colour": "red", "version": 3}"#);
+    fn a_newer_version_is_reported_before_unknown_members() {
+        let message = error(r#"{"name": "a", "colour": "red", "version": 3}"#);
         assert!(
-            told.contains("version 3") && told.contains("newer release"),
-            "{told}"
+            message.contains("version 3") && message.contains("newer release"),
+            "{message}"
         );
         for wrong in ["0", "-1", "1.5", "\"1\"", "null"] {
-            let told = error(&format!(r#"{{"name": "a", "version": {wrong}}}"#));
+            let message = error(&format!(r#"{{"name": "a", "version": {wrong}}}"#));
             assert!(
-                told.contains("from 1 to 2") && told.contains(wrong),
-                "{told}"
+                message.contains("from 1 to 2") && message.contains(wrong),
+                "{message}"
             );
         }
     }
 
     #[test]
-    fn an_unknown_member_of_a_known_version_is_named_with_its_place() {
-        let told = error("{\"version\": 1, \"name\": \"a\",\n \"colour\": \"red\"}");
+    fn an_unknown_member_is_reported_with_its_position() {
+        let message = error("{\"version\": 1, \"name\": \"a\",\n \"colour\": \"red\"}");
         assert!(
-            told.contains("`colour`") && told.contains("line 2 column 9"),
-            "{told}"
+            message.contains("`colour`") && message.contains("line 2 column 9"),
+            "{message}"
         );
         assert!(error("{\"name\": \"a\"} {").contains("trailing"));
     }
 
     #[test]
-    fn a_value_with_a_version_of_its_own_gets_it() {
+    fn a_struct_with_a_version_field_receives_it() {
         #[derive(Deserialize)]
-        struct Own {
+        struct Versioned {
             version: u32,
         }
-        assert_eq!(read::<Own>(r#"{"version": 2}"#, 2).unwrap().version, 2);
+        assert_eq!(
+            read::<Versioned>(r#"{"version": 2}"#, 2).unwrap().version,
+            2
+        );
     }
 }

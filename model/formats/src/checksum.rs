@@ -1,4 +1,4 @@
-//! MD5 as manifests show it (EXPORT-FORMAT-009, -010, -018).
+//! MD5 checksums in the forms that manifests use (EXPORT-FORMAT-009, -010, -018).
 
 use std::io::{self, Write};
 
@@ -21,7 +21,7 @@ impl Md5 {
         &self.0
     }
 
-    /// The 24 characters of base64 that stand in manifests and in `.md5` objects.
+    /// The base64 form used in manifests and `.md5` objects.
     pub fn to_base64(self) -> String {
         STANDARD.encode(self.0)
     }
@@ -44,7 +44,7 @@ pub fn part_etag(md5: Md5) -> String {
     format!("{}-1", Md5::of(md5.0).to_hex())
 }
 
-/// Passes bytes on and takes their digest.
+/// A writer that computes the MD5 of everything written through it.
 #[derive(Debug)]
 pub struct Md5Writer<W> {
     inner: W,
@@ -52,7 +52,7 @@ pub struct Md5Writer<W> {
 }
 
 impl<W> Md5Writer<W> {
-    /// Passes bytes on to `inner`.
+    /// Wraps `inner`.
     pub fn new(inner: W) -> Self {
         Self {
             inner,
@@ -60,7 +60,7 @@ impl<W> Md5Writer<W> {
         }
     }
 
-    /// The writer within, and the digest of everything that was written.
+    /// Returns the inner writer and the digest.
     pub fn finish(self) -> (W, Md5) {
         (self.inner, Md5(self.digest.finalize().into()))
     }
@@ -82,7 +82,7 @@ impl<W: Write> Write for Md5Writer<W> {
 mod tests {
     use super::*;
 
-    /// The empty data file of the live service, and what its manifest says of it.
+    /// An empty data file recorded from AWS, with the checksums from its manifest.
     #[test]
     fn known_digests() {
         let empty = [
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_takes_the_digest_of_what_passed() {
+    fn the_writer_hashes_all_written_bytes() {
         let mut writer = Md5Writer::new(Vec::new());
         writer.write_all(b"ab").unwrap();
         writer.write_all(b"c").unwrap();

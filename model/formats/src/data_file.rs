@@ -1,4 +1,4 @@
-//! Data files: lines, compressed (EXPORT-FORMAT-019..023).
+//! Export data files: gzip-compressed, one record per line (EXPORT-FORMAT-019..023).
 
 use std::io::{self, BufRead, BufReader, Write};
 
@@ -9,10 +9,10 @@ use lookback_protocol::export::ExportRecord;
 use crate::error::FormatError;
 use crate::format::{Format, write_records};
 
-/// The header's name for "no particular system", as the live service writes it.
-const NO_SYSTEM: u8 = 255;
+/// The gzip header's code for an unknown operating system, which DynamoDB writes.
+const UNKNOWN_OS: u8 = 255;
 
-/// Writes a whole data file; how many records it has.
+/// Writes a data file and returns its record count.
 pub(crate) fn write_data_file(
     format: Format,
     records: impl Iterator<Item = ExportRecord>,
@@ -20,7 +20,7 @@ pub(crate) fn write_data_file(
 ) -> io::Result<u64> {
     let mut gzip = GzBuilder::new()
         .mtime(0)
-        .operating_system(NO_SYSTEM)
+        .operating_system(UNKNOWN_OS)
         .write(out, Compression::default());
     let count = write_records(format, records, &mut gzip)?;
     gzip.finish()?.flush()?;
@@ -67,7 +67,7 @@ impl<R: BufRead> RecordReader<R> {
     }
 }
 
-/// Ends with the first error: what follows it cannot be trusted.
+/// Stops after the first error, because later data cannot be trusted.
 impl<R: BufRead> Iterator for RecordReader<R> {
     type Item = Result<ExportRecord, FormatError>;
 

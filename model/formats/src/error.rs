@@ -1,22 +1,22 @@
-//! What can be wrong with the bytes of an export.
+//! Errors in export files.
 
 use std::io;
 
-/// Bytes that are no export, and where.
+/// An export file or description is malformed.
 #[derive(Debug, thiserror::Error)]
 pub enum FormatError {
-    /// A line of a data file or of a manifest; lines count from 1. Look at this line of the object.
+    /// An invalid line in a data file or a manifest.
     #[error("line {line}: {what}")]
     Line {
-        /// Which line.
+        /// The line number, starting at 1.
         line: u64,
-        /// What is wrong with it.
+        /// The reason.
         what: String,
     },
-    /// A whole object, or a description that no export can have.
+    /// An error without a line number: an invalid object or export description.
     #[error("{0}")]
     Whole(String),
-    /// Reading failed, or what is compressed is damaged: fetch the object again.
+    /// Reading or decompression failed.
     #[error("cannot be read: {0}")]
     Read(#[from] io::Error),
 }

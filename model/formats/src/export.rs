@@ -1,4 +1,4 @@
-//! The objects of an export: which there are, and what is in them.
+//! The names and contents of an export's objects.
 
 use std::io::{self, Write};
 use std::ops::Range;
@@ -14,20 +14,20 @@ use crate::error::FormatError;
 use crate::format::Format;
 use crate::manifest::{FileEntry, Summary};
 
-/// The data files of an export: as many as a fresh on-demand table has partitions (EXPORT-FORMAT-007).
+/// Data files per export: the partition count of a new on-demand table (EXPORT-FORMAT-007).
 pub const DATA_FILES: usize = 4;
 
-/// The letters of the names of data files (EXPORT-FORMAT-005).
+/// The alphabet of data file names (EXPORT-FORMAT-005).
 const BASE32: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
-/// 26 letters of 5 bits hold 128.
+/// The length of 128 bits in base32.
 const NAME_LETTERS: usize = 26;
 
-/// Where objects go.
+/// A destination for objects.
 pub trait Sink {
-    /// Puts one object: `write` produces its bytes. Unless both succeed, nothing must be seen under the key.
+    /// Stores the bytes that `write` produces. After a failure, no object may be visible under `key`.
     ///
     /// # Errors
-    /// The object cannot be stored; what `write` fails with is passed on.
+    /// The object cannot be stored, or `write` fails.
     fn put(
         &mut self,
         key: &str,
@@ -47,11 +47,10 @@ pub struct ExportPlan {
 }
 
 impl ExportPlan {
-    /// The objects of a completed export of a table with this key. Their names follow from the export's ARN: the same
-    /// export has the same objects everywhere.
+    /// Plans the objects of a completed export. Their names are derived from the export's ARN, so they are reproducible.
     ///
     /// # Errors
-    /// [`FormatError::Whole`]: the description is not one of a completed export.
+    /// [`FormatError::Whole`]: the description lacks members of a completed export.
     pub fn new(description: &ExportDescription, key: &KeySchema) -> Result<Self, FormatError> {
         let missing = |what: &str| FormatError::Whole(format!("the export has no {what}"));
         let arn = description.export_arn.as_deref();
@@ -62,7 +61,7 @@ impl ExportPlan {
         let format = description.export_format.as_deref();
         let format = format
             .and_then(Format::from_name)
-            .ok_or_else(|| missing("ExportFormat that is known here"))?;
+            .ok_or_else(|| missing("supported ExportFormat"))?;
         let data_file = |number| {
             let name = data_file_name(arn, number);
             layout.data_file(&format!("{name}{}", format.suffix()))
@@ -86,27 +85,27 @@ impl ExportPlan {
         &self.data_files
     }
 
-    /// The places of the records of each data file: about as many in each, and all of one hash value in the same one
-    /// (EXPORT-FORMAT-027).
+    /// Splits the records into one index range per data file. The ranges have similar sizes, and records with the same
+    /// partition key stay together (EXPORT-FORMAT-027).
     pub fn parts(&self, records: &(impl ExportRecords + ?Sized)) -> Vec<Range<usize>> {
         let (count, files) = (records.count(), self.data_files.len());
-        let mut begun = 0;
+        let mut start = 0;
         let mut part = |number: usize| {
             let mut end = (number + 1) * count / files.max(1);
-            if end < count && end > begun {
+            if end < count && end > start {
                 let mut hashes = records
                     .within(end - 1..count)
                     .map(|record| self.hash(&record));
                 let last = hashes.next().flatten();
                 end += hashes.take_while(|hash| *hash == last).count();
             }
-            let end = end.max(begun);
-            std::mem::replace(&mut begun, end)..end
+            let end = end.max(start);
+            std::mem::replace(&mut start, end)..end
         };
         (0..files).map(&mut part).collect()
     }
 
-    /// The hash value of a record; a projection may leave it out: then nothing tells one partition from another.
+    /// A record's partition key, or `None` if a projection removed it.
     fn hash(&self, record: &ExportRecord) -> Option<AttributeValue> {
         let attributes: &Item = match record {
             ExportRecord::Item(item) => item,
@@ -115,10 +114,10 @@ impl ExportPlan {
         attributes.get(&self.key.hash.name).cloned()
     }
 
-    /// Writes the lines of a data file, compressed; how many there are.
+    /// Writes a compressed data file and returns its record count.
     ///
     /// # Errors
-    /// Those of `out`.
+    /// Writing to `out` fails.
     pub fn write_data_file(
         &self,
         records: impl Iterator<Item = ExportRecord>,
@@ -127,7 +126,7 @@ impl ExportPlan {
         write_data_file(self.format, records, out)
     }
 
-    /// The line of the list for the data file of this number, with so many items and this digest of its stored bytes.
+    /// The manifest entry of data file `number`. `md5` is the digest of the compressed bytes.
     ///
     /// # Errors
     /// [`FormatError::Whole`]: there is no such file.
@@ -148,17 +147,16 @@ impl ExportPlan {
         })
     }
 
-    /// The manifests and their checksums, keys and bytes, in the order in which they are to be written: the summary comes
-    /// last, because it says that everything is there (EXPORT-FORMAT-026). `entries`: those of
-    /// [`ExportPlan::entry`], with other ETags where the store gave others.
+    /// The keys and contents of the manifests and their checksum files, in write order. The summary is last because it marks
+    /// the export as complete (EXPORT-FORMAT-026). `entries` come from [`ExportPlan::entry`]; callers may replace their ETags.
     ///
     /// # Errors
-    /// [`FormatError::Whole`]: the entries have another number of items than the export.
+    /// [`FormatError::Whole`]: the entries' item counts do not add up to the export's.
     pub fn manifests(&self, entries: &[FileEntry]) -> Result<[(String, Vec<u8>); 4], FormatError> {
         let written: u64 = entries.iter().map(|entry| entry.item_count).sum();
         if written != self.summary.item_count {
             return Err(FormatError::Whole(format!(
-                "{written} items were written, and the export has {}",
+                "{written} items were written, but the export has {}",
                 self.summary.item_count
             )));
         }
@@ -177,7 +175,7 @@ impl ExportPlan {
 /// Writes all objects of an export: `_started`, the data files, the manifests.
 ///
 /// # Errors
-/// The sink's, and a description that does not fit the records. No manifest is written after an error.
+/// The sink fails, or the description does not match the records. No manifest is written after an error.
 pub fn write_export(
     plan: &ExportPlan,
     records: &(impl ExportRecords + ?Sized),
@@ -186,11 +184,11 @@ pub fn write_export(
     sink.put(&plan.started(), &mut |_| Ok(()))?;
     let mut entries = Vec::new();
     let parts = plan.parts(records);
-    for (number, (key, places)) in plan.data_files().iter().zip(parts).enumerate() {
+    for (number, (key, range)) in plan.data_files().iter().zip(parts).enumerate() {
         let mut entry = Err(FormatError::Whole("a data file was not written".to_owned()));
         sink.put(key, &mut |out| {
             let mut out = Md5Writer::new(out);
-            let count = plan.write_data_file(records.within(places.clone()), &mut out)?;
+            let count = plan.write_data_file(records.within(range.clone()), &mut out)?;
             entry = plan.entry(number, count, out.finish().1);
             Ok(())
         })?;
@@ -203,13 +201,13 @@ pub fn write_export(
     Ok(())
 }
 
-/// 26 letters that look like any others and follow from the export and the file's number.
+/// A random-looking name derived from the export's ARN and the file number.
 fn data_file_name(arn: &str, number: usize) -> String {
     let digest = Md5::of(format!("{arn}#{number}"));
     let bits = u128::from_be_bytes(*digest.as_bytes());
-    let letter = |place: usize| {
-        // Five bits from the front; the last letter has the three that are left.
-        let shift = 128_i32 - 5 * (place as i32 + 1);
+    let letter = |position: usize| {
+        // Five bits per letter, most significant first. The last letter gets the remaining three.
+        let shift = 128_i32 - 5 * (position as i32 + 1);
         let five = if shift >= 0 {
             bits >> shift
         } else {

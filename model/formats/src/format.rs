@@ -16,7 +16,7 @@ pub enum Format {
 }
 
 impl Format {
-    /// The format with this name on the wire.
+    /// Parses an ExportFormat value.
     pub fn from_name(name: &str) -> Option<Self> {
         match name {
             "DYNAMODB_JSON" => Some(Self::DynamoDbJson),
@@ -25,7 +25,7 @@ impl Format {
         }
     }
 
-    /// The name on the wire.
+    /// The ExportFormat value.
     pub fn name(self) -> &'static str {
         match self {
             Self::DynamoDbJson => "DYNAMODB_JSON",
@@ -33,7 +33,7 @@ impl Format {
         }
     }
 
-    /// What the name of a data file ends with (EXPORT-FORMAT-005).
+    /// The file extension of data files (EXPORT-FORMAT-005).
     pub fn suffix(self) -> &'static str {
         match self {
             Self::DynamoDbJson => ".json.gz",
@@ -52,7 +52,7 @@ impl Format {
     /// Reads a line without its line feed.
     ///
     /// # Errors
-    /// What is wrong with the line, in words.
+    /// A message that explains why the line is invalid.
     pub fn read_record(self, line: &[u8]) -> Result<ExportRecord, String> {
         match self {
             Self::DynamoDbJson => json::read_record(line),
@@ -61,10 +61,10 @@ impl Format {
     }
 }
 
-/// How much is compressed at a time: compressing line by line costs much more.
+/// Bytes passed to the compressor at a time. Passing single lines is much slower.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// Writes all records, line by line; how many there were.
+/// Writes one line per record and returns the count.
 pub(crate) fn write_records(
     format: Format,
     records: impl Iterator<Item = ExportRecord>,

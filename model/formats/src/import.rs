@@ -1,8 +1,7 @@
-//! Sources of imports: objects in one of three formats and three compressions, as items (IMPORT-017..035).
+//! Parses import sources: DynamoDB JSON, Ion or CSV, optionally compressed (IMPORT-017..035).
 //!
-//! [`ImportSource::of`] says how an import's objects are read, [`ImportSource::read`] reads one. Each item is counted from
-//! zero within its object, and so is each error: what is no item ends its object, an item with a value that cannot be
-//! is left out alone. Whether an item fits its table is not judged here.
+//! [`ImportSource::of`] takes the format from an import's description, and [`ImportSource::read`] parses one object. A syntax
+//! error ends the object; an invalid attribute value skips only its item. Items are not checked against the table's schema here.
 
 mod compression;
 mod csv_items;
@@ -44,15 +43,14 @@ enum SourceFormat {
     Csv(CsvSource),
 }
 
-/// What a step gives: an item before it is judged, or nothing more than an error, which ends the object.
-type Step = Result<WireItem, ServiceError>;
+/// An unvalidated item, or a syntax error that ends the object.
+type ParsedItem = Result<WireItem, ServiceError>;
 
 impl ImportSource {
-    /// How the objects of this import are read: all of them have one format and one compression, whatever they are called
-    /// (IMPORT-025).
+    /// The import's format and compression. They apply to all its objects, regardless of file extensions (IMPORT-025).
     ///
     /// # Errors
-    /// [`FormatError::Whole`]: a format or a compression that the API does not have.
+    /// [`FormatError::Whole`]: the format or the compression is unknown.
     pub fn of(import: &ImportTableDescription) -> Result<Self, FormatError> {
         let unknown = |what: &str, name: Option<&str>| {
             let name = name.unwrap_or("nothing");
@@ -75,42 +73,45 @@ impl ImportSource {
     /// The items of one object.
     pub fn read<'r>(&self, object: impl BufRead + Send + 'r) -> SourceItems<'r> {
         let bytes = Arc::new(AtomicU64::new(0));
-        let text = self.compression.decompressed(object).and_then(|plain| {
-            let mut plain = BufReader::new(Counted {
-                inner: plain,
+        let text = self.compression.decompressed(object).and_then(|input| {
+            let mut input = BufReader::new(CountingReader {
+                inner: input,
                 bytes: Arc::clone(&bytes),
             });
             let mut first = Vec::new();
-            plain.by_ref().take(4).read_to_end(&mut first)?;
-            // Otherwise each format would word another encoding as a mistake of its own.
-            let mark = text_begin(&first).map_err(io::Error::other)?;
+            input.by_ref().take(4).read_to_end(&mut first)?;
+            // Detect UTF-16 here, because the parsers would report it as a confusing syntax error.
+            let bom_bytes = text_begin(&first).map_err(io::Error::other)?;
             if let SourceFormat::Csv(_) = self.format {
-                // Spreadsheets write one.
-                first.drain(..mark);
+                // Spreadsheet programs write a byte-order mark.
+                first.drain(..bom_bytes);
             }
-            Ok(Cursor::new(first).chain(plain))
+            Ok(Cursor::new(first).chain(input))
         });
-        let steps: Box<dyn Iterator<Item = Step> + Send + 'r> = match (text, &self.format) {
-            (Err(error), _) => Box::new(std::iter::once(Err(unreadable(&error)))),
-            (Ok(plain), SourceFormat::DynamoDbJson) => {
-                Box::new(values::steps(plain, Syntax::Json, json_items::read_items))
-            }
-            (Ok(plain), SourceFormat::Ion) => {
-                Box::new(values::steps(plain, Syntax::Ion, ion::read_items))
-            }
-            (Ok(plain), SourceFormat::Csv(csv)) => Box::new(csv.steps(plain)),
-        };
+        let parsed_items: Box<dyn Iterator<Item = ParsedItem> + Send + 'r> =
+            match (text, &self.format) {
+                (Err(error), _) => Box::new(std::iter::once(Err(unreadable(&error)))),
+                (Ok(input), SourceFormat::DynamoDbJson) => Box::new(values::parsed_items(
+                    input,
+                    Syntax::Json,
+                    json_items::read_items,
+                )),
+                (Ok(input), SourceFormat::Ion) => {
+                    Box::new(values::parsed_items(input, Syntax::Ion, ion::read_items))
+                }
+                (Ok(input), SourceFormat::Csv(csv)) => Box::new(csv.parsed_items(input)),
+            };
         SourceItems {
-            steps,
+            parsed_items,
             bytes,
             ended: false,
         }
     }
 }
 
-/// The items of one object, in its order, and what is wrong with the others.
+/// Iterates over the items of one object, yielding an error for each invalid one.
 pub struct SourceItems<'r> {
-    steps: Box<dyn Iterator<Item = Step> + Send + 'r>,
+    parsed_items: Box<dyn Iterator<Item = ParsedItem> + Send + 'r>,
     bytes: Arc<AtomicU64>,
     ended: bool,
 }
@@ -129,8 +130,8 @@ impl Iterator for SourceItems<'_> {
         if self.ended {
             return None;
         }
-        match self.steps.next()? {
-            // A value that cannot be leaves its item out; the object goes on.
+        match self.parsed_items.next()? {
+            // An invalid value skips only this item.
             Ok(item) => Some(item_from_wire(item).map_err(shortened)),
             Err(error) => {
                 self.ended = true;
@@ -157,18 +158,18 @@ fn shortened(mut error: ServiceError) -> ServiceError {
     error
 }
 
-/// An object that cannot be decompressed or read on.
+/// The error for an object that cannot be read or decompressed.
 fn unreadable(error: &io::Error) -> ServiceError {
     ServiceError::validation(format!("The object cannot be read: {error}"))
 }
 
-/// Counts the bytes that pass.
-struct Counted<R> {
+/// Counts the bytes read.
+struct CountingReader<R> {
     inner: R,
     bytes: Arc<AtomicU64>,
 }
 
-impl<R: Read> Read for Counted<R> {
+impl<R: Read> Read for CountingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(buffer)?;
         self.bytes.fetch_add(read as u64, Ordering::Relaxed);

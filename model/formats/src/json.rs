@@ -35,7 +35,7 @@ pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     line.extend_from_slice(b"}\n");
 }
 
-/// A line before it is judged.
+/// An unvalidated record.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 struct Line {
@@ -71,28 +71,28 @@ pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
             old_image: image(old_image)?,
             new_image: image(new_image)?,
         })),
-        _ => Err(neither().to_owned()),
+        _ => Err(unknown_record_shape().to_owned()),
     }
 }
 
-/// What a line is that is no record.
-pub(crate) fn neither() -> &'static str {
-    "neither an Item alone, nor Metadata and Keys with images"
+/// The error message for a line that has neither record shape.
+pub(crate) fn unknown_record_shape() -> &'static str {
+    "expected either only Item, or Metadata and Keys with images"
 }
 
-/// WriteTimestampMicros: a whole number (EXPORT-INCR-017).
+/// Extracts WriteTimestampMicros, which must be an integer (EXPORT-INCR-017).
 pub(crate) fn write_timestamp_us(metadata: &Item) -> Result<i64, String> {
     match metadata.get("WriteTimestampMicros") {
         Some(AttributeValue::N(number)) => number
             .to_i64()
-            .ok_or_else(|| format!("WriteTimestampMicros is no whole number: {number}")),
-        _ => Err("Metadata has no number WriteTimestampMicros".to_owned()),
+            .ok_or_else(|| format!("WriteTimestampMicros is not an integer: {number}")),
+        _ => Err("Metadata has no numeric WriteTimestampMicros".to_owned()),
     }
 }
 
 impl FormatError {
-    /// A JSON text that is wrong as a whole.
+    /// The error for an invalid JSON document.
     pub(crate) fn of_json(error: &serde_json::Error) -> Self {
-        Self::Whole(format!("no JSON of the right form: {error}"))
+        Self::Whole(format!("invalid JSON document: {error}"))
     }
 }

@@ -1,21 +1,21 @@
-//! Laws of looking back: what must hold between a table, its exports, its restores and its backups, whatever was written.
-//! They need no oracle.
+//! Invariants ("laws") between a table and its exports, restores and backups. They hold for any sequence of writes, so
+//! checking them needs no reference model. Each function returns the violations.
 //!
 //! | law | function |
 //! |---|---|
-//! | full(T0) with incremental [T0, T1) applied = full(T1) | [`later_full`] |
+//! | full(T0) with incremental [T0, T1) applied = full(T1) | [`check_replay`] |
 //! | restore(T), scanned = full export at T | [`restored`] |
 //! | incremental [a, b) composed with [b, c) = incremental [a, c), but for records whose images are equal | [`composed`] |
 //! | the same with NEW_IMAGE: the same effect on a table | [`composed_effect`] |
 //! | the JSON and the Ion export of one instant hold the same items | [`formats_agree`] |
 //! | export, then import = the same items; the counts add up | [`imported`] |
-//! | a backup whose whole band is quiet = a restore to any instant of it | [`quiet_backup`] |
+//! | a backup with no writes within 60 s of it = a restore to any time in that interval | [`quiet_backup`] |
 //!
-//! The first and the second law speak of exact cuts. Where a target promises none, they hold if nobody wrote for 60 s and
-//! the clocks' uncertainty around each instant: who asks sees to that.
+//! The first two laws assume exact snapshots. For a service that does not guarantee them, the caller must avoid writes within
+//! 60 s, plus the clock uncertainty, of each snapshot time.
 //!
-//! Keys and images are whatever tells keys and items apart: the attributes themselves, their text, or digests of them.
-//! Each law holds for all keys if it holds key by key, so a table may be given in parts.
+//! `K` and `V` can be anything that identifies keys and items: attributes, their text or their digests. Every law is checked
+//! per key, so a large table can be checked in parts.
 
 mod compose;
 mod gather;
@@ -25,10 +25,11 @@ mod same;
 
 use std::collections::BTreeMap;
 
+pub use crate::compat::laws::*;
 pub use compose::{composed, composed_effect, composed_key};
-pub use gather::{Gathered, KeyNames, changes_of, key_text, table_of};
-pub use import::{ImportCounts, ImportDeparture, imported};
-pub use replay::{later_full, later_full_key};
+pub use gather::{KeyNames, KeyedRecords, changes_of, key_text, table_of};
+pub use import::{ImportCounts, ImportMismatch, imported};
+pub use replay::{check_replay, check_replay_for_key};
 pub use same::{formats_agree, quiet_backup, restored, same_items, same_key};
 
 use crate::manifest::View;
@@ -36,10 +37,10 @@ use crate::manifest::View;
 /// The items of a table by their keys.
 pub type Table<K, V> = BTreeMap<K, V>;
 
-/// What a record of an incremental export says of one key.
+/// The images in one record of an incremental export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImageChange<V> {
-    /// The item just before the period; none either with [`View::NewImage`].
+    /// The item just before the period. `None` if it did not exist, and always with [`View::NewImage`].
     pub old: Option<V>,
     /// The item at the end of the period; none after a deletion.
     pub new: Option<V>,
@@ -48,39 +49,39 @@ pub struct ImageChange<V> {
 /// The records of an incremental export by their keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Changes<K, V> {
-    /// What the records show.
+    /// Which images the records contain.
     pub view: View,
     /// One record at most for each key (EXPORT-INCR-011).
     pub records: BTreeMap<K, ImageChange<V>>,
 }
 
-/// How what was found for a key departs from what a law says.
+/// How the data for a key violates a law.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Departure<V> {
-    /// Nothing was found where there must be something.
+pub enum Mismatch<V> {
+    /// An expected item is absent.
     Missing {
-        /// What must be there.
+        /// The expected item.
         expected: V,
     },
-    /// Something was found where there must be nothing.
+    /// An item exists that should not.
     Unexpected {
-        /// What is there.
+        /// The actual item.
         found: V,
     },
-    /// Something else was found.
+    /// The item has the wrong content.
     Differs {
-        /// What must be there.
+        /// The expected item.
         expected: V,
-        /// What is there.
+        /// The actual item.
         found: V,
     },
-    /// The old image of a change is not what was there before.
+    /// A record's old image differs from the item's previous state.
     OldImage {
-        /// Which of the changes that were applied, from 0.
+        /// The index of the incremental export, starting at 0.
         change: usize,
-        /// What was there before.
+        /// The previous state.
         expected: Option<V>,
-        /// What the record tells.
+        /// The old image in the record.
         told: Option<V>,
     },
 }
@@ -90,15 +91,15 @@ pub enum Departure<V> {
 pub struct Difference<K, V> {
     /// The key.
     pub key: K,
-    /// What is wrong.
-    pub departure: Departure<V>,
+    /// The violation.
+    pub departure: Mismatch<V>,
 }
 
-/// The departures of one key as differences.
-fn of_key<K: Clone, V>(key: &K, departures: Vec<Departure<V>>) -> Vec<Difference<K, V>> {
+/// Attaches a key to its mismatches.
+fn with_key<K: Clone, V>(key: &K, mismatches: Vec<Mismatch<V>>) -> Vec<Difference<K, V>> {
     let difference = |departure| Difference {
         key: key.clone(),
         departure,
     };
-    departures.into_iter().map(difference).collect()
+    mismatches.into_iter().map(difference).collect()
 }

@@ -1,20 +1,14 @@
-//! The bytes of DynamoDB's exports to S3 and imports from it, as readers and writers over [`std::io::Read`] and
-//! [`std::io::Write`]: nothing here opens, stores or fetches anything.
+//! The file formats of DynamoDB's S3 exports and imports, over [`std::io::Read`] and [`std::io::Write`]. The crate does no I/O itself.
 //!
-//! - [`Format`]: one record as one line of DynamoDB JSON or Amazon Ion, and back;
-//! - [`ExportPlan`]: which objects an export writes and what is in them, the same bytes for the same export on any machine;
-//!   [`write_export`] puts them one after the other, the manifests last (EXPORT-FORMAT-026); a server with several
-//!   cores writes the files of [`ExportPlan::parts`] side by side with [`ExportPlan::write_data_file`];
-//! - [`manifest`]: the lists of data files and the summaries, written and read;
-//! - [`RecordReader`]: the records of a data file, each error with its line;
-//! - [`Md5`], [`part_etag`]: what the manifests say of each object;
-//! - [`verify`]: what tells a sound export from a damaged one;
-//! - [`laws`]: what must hold between a table, its exports, its restores and its backups, whatever was written;
-//! - [`import`]: the items of a source of an import, in any of the three formats and compressions.
+//! - Writing: [`ExportPlan`] and [`write_export`]. The output is deterministic. To write data files in parallel, use
+//!   [`ExportPlan::parts`] and [`ExportPlan::write_data_file`].
+//! - Reading: [`RecordReader`] for data files, [`manifest`] for manifests, [`import`] for import sources.
+//! - Checking: [`verify`] validates one export, and [`laws`] compares exports, restores and backups with each other.
 //!
-//! How the bytes of the live service look was recorded; where only a format is known, its smallest form is written.
+//! The output follows files recorded from AWS. Where no recording exists, it uses the format's most compact form.
 
 mod checksum;
+mod compat;
 mod data_file;
 mod error;
 mod export;

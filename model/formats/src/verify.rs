@@ -1,18 +1,17 @@
-//! What tells a sound export from a damaged one, object by object and record by record: everything but the reading of
-//! objects itself.
+//! Validates the contents of an export. The caller fetches the objects.
 //!
-//! - [`summary_faults`]: a summary that contradicts itself or the place it was found at;
-//! - [`entry_faults`]: a line of the list of data files that cannot be;
-//! - [`RecordRules`]: what each line of a data file must be; gives digests of its key and of its images, so that
-//!   duplicates and differences are found among more records than there is memory for;
-//! - [`Digest`]: 128 bits that equal items have in common, in whatever format, order and spelling they were written.
+//! - [`summary_faults`] checks the manifest summary.
+//! - [`entry_faults`] checks an entry of `manifest-files.json`.
+//! - [`RecordRules`] checks each line of a data file. It returns a [`Digest`] of the key and of each image, so that duplicates
+//!   and differences can be found in exports that do not fit in memory.
 
 mod digest;
 mod files;
 mod record;
 mod summary;
 
+pub use crate::compat::verify::*;
 pub use digest::Digest;
 pub use files::{ETag, entry_faults};
-pub use record::{KeyKinds, RecordRules, Scanned, Shape};
+pub use record::{KeyKinds, RecordDigests, RecordRules, Shape};
 pub use summary::summary_faults;

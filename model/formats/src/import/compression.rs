@@ -1,4 +1,4 @@
-//! The compressions of sources (IMPORT-025..027).
+//! Decompresses import sources (IMPORT-025..027).
 
 use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use flate2::bufread::MultiGzDecoder;
 use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
 
-use super::Counted;
+use super::CountingReader;
 
 /// An object may always expand to this size.
 const EXPANSION_BYTES_FREE: u64 = 256 * 1024 * 1024;
@@ -19,16 +19,16 @@ const EXPANSION_FACTOR_MAX: u64 = 200;
 /// How the objects of an import are compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compression {
-    /// Not at all.
+    /// Uncompressed.
     None,
-    /// Gzip, of one member or more.
+    /// Gzip, with one or more members.
     Gzip,
-    /// Zstandard, of one frame or more.
+    /// Zstandard, with one or more frames.
     Zstd,
 }
 
 impl Compression {
-    /// The compression with this name on the wire.
+    /// Parses an InputCompressionType value.
     pub fn from_name(name: &str) -> Option<Self> {
         match name {
             "NONE" => Some(Self::None),
@@ -38,7 +38,7 @@ impl Compression {
         }
     }
 
-    /// What an object holds. An object without bytes holds nothing, whatever its compression (IMPORT-021).
+    /// Wraps an object in a decompressor. An empty object is valid with every compression (IMPORT-021).
     pub(super) fn decompressed<'r>(
         self,
         mut object: impl BufRead + Send + 'r,
@@ -46,7 +46,7 @@ impl Compression {
         let empty = object.fill_buf()?.is_empty();
         let compressed_bytes = Arc::new(AtomicU64::new(0));
         let bytes = Arc::clone(&compressed_bytes);
-        let object = BufReader::new(Counted {
+        let object = BufReader::new(CountingReader {
             inner: object,
             bytes,
         });
@@ -56,28 +56,28 @@ impl Compression {
             Self::Gzip => Box::new(MultiGzDecoder::new(object)),
             Self::Zstd => Box::new(ZstdFrames::Between(object)),
         };
-        Ok(Box::new(Bounded {
+        Ok(Box::new(ExpansionLimit {
             decoder,
             compressed_bytes,
-            plain_bytes: 0,
+            output_bytes: 0,
         }))
     }
 }
 
 /// Stops a decoder whose output is out of proportion to its input.
-struct Bounded<R> {
+struct ExpansionLimit<R> {
     decoder: R,
     compressed_bytes: Arc<AtomicU64>,
-    plain_bytes: u64,
+    output_bytes: u64,
 }
 
-impl<R: Read> Read for Bounded<R> {
+impl<R: Read> Read for ExpansionLimit<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.decoder.read(buffer)?;
-        self.plain_bytes += count as u64;
+        self.output_bytes += count as u64;
         let compressed_bytes = self.compressed_bytes.load(Ordering::Relaxed);
         let allowed_bytes = compressed_bytes.saturating_mul(EXPANSION_FACTOR_MAX);
-        if self.plain_bytes > allowed_bytes.max(EXPANSION_BYTES_FREE) {
+        if self.output_bytes > allowed_bytes.max(EXPANSION_BYTES_FREE) {
             return Err(io::Error::other(format!(
                 "it expands beyond {} MiB and {EXPANSION_FACTOR_MAX} times its size; split it or upload it uncompressed",
                 EXPANSION_BYTES_FREE >> 20
@@ -87,12 +87,12 @@ impl<R: Read> Read for Bounded<R> {
     }
 }
 
-/// Passes over a skippable frame: four bytes that name it, its length in four more, and so many bytes.
+/// Consumes a skippable frame: a 4-byte magic number, a 4-byte length and the payload.
 fn skip_frame(object: &mut impl Read) -> io::Result<()> {
     let mut head = [0; 8];
     object.read_exact(&mut head)?;
     let [_, 0x2a, 0x4d, 0x18, length @ ..] = head else {
-        return Err(io::Error::other("no frame begins like this"));
+        return Err(io::Error::other("invalid Zstandard frame header"));
     };
     let length = u64::from(u32::from_le_bytes(length));
     let skipped = io::copy(&mut object.take(length), &mut io::sink())?;
@@ -102,7 +102,7 @@ fn skip_frame(object: &mut impl Read) -> io::Result<()> {
     Ok(())
 }
 
-/// Zstandard frames, one after the other.
+/// Decodes concatenated Zstandard frames.
 enum ZstdFrames<R: Read> {
     Between(R),
     Within(Box<StreamingDecoder<R, FrameDecoder>>),
@@ -120,7 +120,7 @@ impl<R: BufRead> Read for ZstdFrames<R> {
                             *self = Self::Between(object);
                             return Ok(0);
                         }
-                        // Frames that hold no data, as pzstd writes them before the others.
+                        // A skippable frame. pzstd writes one before each data frame.
                         Some(0x50..=0x5f) => {
                             skip_frame(&mut object)?;
                             *self = Self::Between(object);
@@ -155,15 +155,15 @@ mod tests {
 
     #[test]
     fn only_a_large_and_extreme_expansion_is_stopped() {
-        for (compressed_bytes, plain_bytes, accepted) in [
+        for (compressed_bytes, output_bytes, accepted) in [
             (1, EXPANSION_BYTES_FREE, true),
             (53_000, EXPANSION_BYTES_FREE + 1, false),
             (EXPANSION_BYTES_FREE / 100, EXPANSION_BYTES_FREE + 1, true),
         ] {
-            let mut bounded = Bounded {
+            let mut bounded = ExpansionLimit {
                 decoder: io::repeat(b'x'),
                 compressed_bytes: Arc::new(AtomicU64::new(compressed_bytes)),
-                plain_bytes: plain_bytes - 1,
+                output_bytes: output_bytes - 1,
             };
             assert_eq!(
                 bounded.read(&mut [0]).is_ok(),

@@ -12,14 +12,14 @@ use lookback_protocol::key::KeyType;
 use lookback_protocol::wire::import::ImportTableDescription;
 use lookback_protocol::wire::{WireItem, WireValue};
 
-use super::Step;
-use super::quotes::Strict;
+use super::ParsedItem;
+use super::quotes::StrictCsv;
 
 /// How CSV objects are read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CsvSource {
     delimiter: u8,
-    /// The names of the columns; without them the first line of each object has them.
+    /// The column names. If `None`, they are read from the first line of each object.
     header: Option<Vec<String>>,
     /// The types of the key attributes of the table and of its indexes: everything else is a string.
     kinds: BTreeMap<String, KeyType>,
@@ -42,19 +42,27 @@ impl CsvSource {
             kinds: definitions
                 .unwrap_or_default()
                 .iter()
-                .filter_map(|one| Some((one.attribute_name.clone(), kind(&one.attribute_type)?)))
+                .filter_map(|definition| {
+                    Some((
+                        definition.attribute_name.clone(),
+                        kind(&definition.attribute_type)?,
+                    ))
+                })
                 .collect(),
         }
     }
 
-    /// The rows of one object. A row that has another number of columns than the header ends it: nothing says what its
-    /// cells are (undocumented, IMPORT-035).
-    pub(super) fn steps<R: Read>(&self, plain: R) -> impl Iterator<Item = Step> + use<R> {
+    /// Parses the rows of one object. A row with the wrong number of columns ends the object, because its cells cannot be
+    /// matched to names (undocumented, IMPORT-035).
+    pub(super) fn parsed_items<R: Read>(
+        &self,
+        input: R,
+    ) -> impl Iterator<Item = ParsedItem> + use<R> {
         let mut rows = ReaderBuilder::new()
             .delimiter(self.delimiter)
             .has_headers(false)
             .flexible(true)
-            .from_reader(Strict::new(plain, self.delimiter))
+            .from_reader(StrictCsv::new(input, self.delimiter))
             .into_records();
         let mut header = self.header.clone();
         let kinds = self.kinds.clone();
@@ -71,13 +79,13 @@ impl CsvSource {
                         return Some(Err(ServiceError::validation(text)));
                     }
                 };
-                // A line of spaces is no row (IMPORT-020), except where it is the key of a file with one column.
+                // Skip blank lines (IMPORT-020), except in a one-column file, where spaces are a valid key.
                 let one_column = header.as_ref().is_some_and(|header| header.len() == 1);
                 if !one_column && row.len() == 1 && row.as_slice().trim_ascii().is_empty() {
                     continue;
                 }
                 match &header {
-                    Some(header) => return Some(step(header, &kinds, &row)),
+                    Some(header) => return Some(parse_row(header, &kinds, &row)),
                     None => header = Some(row.iter().map(str::to_owned).collect()),
                 }
             }
@@ -85,7 +93,11 @@ impl CsvSource {
     }
 }
 
-fn step(header: &[String], kinds: &BTreeMap<String, KeyType>, row: &StringRecord) -> Step {
+fn parse_row(
+    header: &[String],
+    kinds: &BTreeMap<String, KeyType>,
+    row: &StringRecord,
+) -> ParsedItem {
     if row.len() != header.len() {
         return Err(ServiceError::validation(format!(
             "The row has {} columns, and the header {}; check the Delimiter and the first line",
@@ -99,7 +111,7 @@ fn step(header: &[String], kinds: &BTreeMap<String, KeyType>, row: &StringRecord
         let value = match kinds.get(name) {
             None | Some(KeyType::S) => WireValue::S(text.to_owned()),
             Some(KeyType::N) => WireValue::N(text.to_owned()),
-            // What is no base64 is no binary key: the table refuses the string.
+            // Pass invalid base64 on as a string, so that the table rejects it as a type mismatch.
             Some(KeyType::B) => match STANDARD.decode(text) {
                 Ok(bytes) => WireValue::B(bytes),
                 Err(_) => WireValue::S(text.to_owned()),

@@ -6,18 +6,18 @@ use lookback_protocol::wire::WireItem;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-/// What stands for an item. What other members mean is not described.
+/// The wrapper around an item. Other members are undocumented and ignored.
 #[derive(Deserialize)]
 #[serde(expecting = "an object with the member Item")]
 struct Line {
     #[serde(rename = "Item")]
     item: Option<WireItem>,
-    /// Without it serde would read a list, too: `[{...}]` as the item in it.
+    /// Stops serde from also accepting the array `[{...}]` for this struct.
     #[serde(flatten)]
     _others: BTreeMap<String, IgnoredAny>,
 }
 
-/// The items of a text; blanks have none.
+/// Parses zero or more items.
 pub(super) fn read_items(text: &[u8]) -> Result<Vec<WireItem>, String> {
     let values = serde_json::Deserializer::from_slice(text).into_iter::<Line>();
     let items = values.map(|value| {

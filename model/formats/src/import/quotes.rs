@@ -1,4 +1,4 @@
-//! What the `csv` crate does not check: the quoting rules of RFC 4180 (IMPORT-053), and the length of a row.
+//! Checks that the `csv` crate lacks: RFC 4180 quoting (IMPORT-053) and a row length limit.
 
 use std::io::{self, Read};
 
@@ -7,10 +7,10 @@ const ROW_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Passes CSV through up to its first defect, where reading fails.
 #[derive(Debug)]
-pub(super) struct Strict<R> {
-    plain: R,
+pub(super) struct StrictCsv<R> {
+    input: R,
     delimiter: u8,
-    at: At,
+    state: CellState,
     line: u64,
     /// The line on which the current row begins.
     row_line: u64,
@@ -20,7 +20,7 @@ pub(super) struct Strict<R> {
 
 /// Where in a cell the next byte is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum At {
+enum CellState {
     Start,
     Bare,
     Quoted,
@@ -40,12 +40,12 @@ enum Defect {
     TooLong,
 }
 
-impl<R> Strict<R> {
-    pub(super) fn new(plain: R, delimiter: u8) -> Self {
+impl<R> StrictCsv<R> {
+    pub(super) fn new(input: R, delimiter: u8) -> Self {
         Self {
-            plain,
+            input,
             delimiter,
-            at: At::Start,
+            state: CellState::Start,
             line: 1,
             row_line: 1,
             row_bytes: 0,
@@ -56,28 +56,31 @@ impl<R> Strict<R> {
     fn advance(&mut self, byte: u8) -> Result<(), Defect> {
         self.line += u64::from(byte == b'\n');
         self.row_bytes += 1;
-        self.at = match (self.at, byte) {
+        self.state = match (self.state, byte) {
             _ if self.row_bytes > ROW_BYTES_MAX => return Err(Defect::TooLong),
-            (At::Quoted, b'"') => At::Quote,
-            (At::Start | At::Quote, b'"') | (At::Quoted, _) => At::Quoted,
+            (CellState::Quoted, b'"') => CellState::Quote,
+            (CellState::Start | CellState::Quote, b'"') | (CellState::Quoted, _) => {
+                CellState::Quoted
+            }
             (_, b'\n' | b'\r') => {
                 (self.row_line, self.row_bytes) = (self.line, 0);
-                At::Start
+                CellState::Start
             }
-            _ if byte == self.delimiter => At::Start,
-            (At::Bare, b'"') | (At::Quote, _) => return Err(Defect::Unescaped),
-            (At::Start | At::Bare, _) => At::Bare,
+            _ if byte == self.delimiter => CellState::Start,
+            (CellState::Bare, b'"') | (CellState::Quote, _) => return Err(Defect::Unescaped),
+            (CellState::Start | CellState::Bare, _) => CellState::Bare,
         };
         Ok(())
     }
 }
 
-impl<R: Read> Read for Strict<R> {
+impl<R: Read> Read for StrictCsv<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut valid = 0;
         if self.defect.is_none() && !buffer.is_empty() {
-            let count = self.plain.read(buffer)?;
-            self.defect = (count == 0 && self.at == At::Quoted).then_some(Defect::Unclosed);
+            let count = self.input.read(buffer)?;
+            self.defect =
+                (count == 0 && self.state == CellState::Quoted).then_some(Defect::Unclosed);
             for byte in buffer.iter().take(count) {
                 if let Err(defect) = self.advance(*byte) {
                     self.defect = Some(defect);

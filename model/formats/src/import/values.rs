@@ -7,7 +7,7 @@ use std::io::BufRead;
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::WireItem;
 
-use super::{Step, unreadable};
+use super::{ParsedItem, unreadable};
 
 /// The longest text of one value. The longest legal item, a list of numbers with 130 decimal places, takes about 20 MB.
 const VALUE_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -24,22 +24,22 @@ pub(super) enum Syntax {
 }
 
 /// The items of an object. `parse` receives one value with the comments and markers before it, or the text after the last.
-pub(super) fn steps(
-    mut plain: impl BufRead,
+pub(super) fn parsed_items(
+    mut input: impl BufRead,
     syntax: Syntax,
     parse: fn(&[u8]) -> Result<Vec<WireItem>, String>,
-) -> impl Iterator<Item = Step> {
+) -> impl Iterator<Item = ParsedItem> {
     let mut line = 1;
     let values = std::iter::from_fn(move || {
         let mut scanner = Scanner::new(syntax);
-        let read = match scanner.read(&mut plain) {
+        let read = match scanner.read(&mut input) {
             Ok(read) if read.is_empty() => return None,
             Ok(read) => read,
             Err(error) => return Some(vec![Err(unreadable(&error))]),
         };
         let text = read.trim_ascii_start();
-        let blanks = read.iter().take(read.len() - text.len());
-        let first_line = line + blanks.filter(|byte| **byte == b'\n').count();
+        let whitespace = read.iter().take(read.len() - text.len());
+        let first_line = line + whitespace.filter(|byte| **byte == b'\n').count();
         line += scanner.line_feeds;
         let items = scanner.check(&read).and_then(|()| parse(text));
         Some(match items {
@@ -97,10 +97,10 @@ impl Scanner {
     }
 
     /// Reads to the end of the value, to the end of the input, or just beyond the limit.
-    fn read(&mut self, plain: &mut impl BufRead) -> std::io::Result<Vec<u8>> {
+    fn read(&mut self, input: &mut impl BufRead) -> std::io::Result<Vec<u8>> {
         let mut text = Vec::new();
         while self.state != State::End && text.len() <= VALUE_BYTES_MAX {
-            let buffer = plain.fill_buf()?;
+            let buffer = input.fill_buf()?;
             if buffer.is_empty() {
                 break;
             }
@@ -111,7 +111,7 @@ impl Scanner {
             });
             let count = end.map_or(buffer.len(), |end| end + 1);
             text.extend_from_slice(buffer.get(..count).unwrap_or_default());
-            plain.consume(count);
+            input.consume(count);
         }
         Ok(text)
     }
@@ -129,7 +129,7 @@ impl Scanner {
                 "it has more than {ELEMENTS_MAX} elements, but {advice}"
             ));
         }
-        // Whether the service skips one is not known.
+        // It is unknown whether DynamoDB accepts a byte-order mark here.
         if text.trim_ascii_start().starts_with(b"\xef\xbb\xbf") {
             return Err(
                 "it begins with a byte-order mark; save the file as UTF-8 without one".to_owned(),

@@ -1,6 +1,6 @@
-//! Reading Ion text: attribute values as requests have them, judged as those are.
+//! Parses Ion text into attribute values, which are then validated like those of a request.
 //!
-//! By hand, because any file may be damaged: ion-rs panics on some texts that are no Ion, and deep ones exhaust its stack.
+//! Input may be damaged. ion-rs panics on some invalid text and overflows the stack on deep nesting, so it is not used.
 
 use std::sync::Arc;
 
@@ -8,22 +8,22 @@ use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::value::{Item, NESTING_LEVELS_MAX};
 use lookback_protocol::wire::{WireItem, WireValue, item_from_wire};
 
-use super::text::Text;
+use super::lexer::Lexer;
 use super::{BINARY_SET, NUMBER_SET, STRING_SET};
-use crate::json::{neither, write_timestamp_us};
+use crate::json::{unknown_record_shape, write_timestamp_us};
 
-/// The levels of a line: those of an item, and what stands around it.
+/// The nesting limit: that of an item plus the record's wrappers.
 const LEVELS_MAX: usize = NESTING_LEVELS_MAX + 3;
 
 /// Reads a line.
 pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
-    let mut line = members(read(line, Integers::Numbers)?.ok_or("the line has no value")?)?;
-    let alone = line.len() == 1;
-    if let Some(record) = line.remove("Record").filter(|_| alone) {
+    let mut line = members(read(line, Integers::Accepted)?.ok_or("the line has no value")?)?;
+    let has_one_member = line.len() == 1;
+    if let Some(record) = line.remove("Record").filter(|_| has_one_member) {
         let mut record = members(record)?;
         let mut member = |name: &str| record.remove(name).map(item).transpose();
         let (Some(metadata), Some(keys)) = (member("Metadata")?, member("Keys")?) else {
-            return Err(neither().to_owned());
+            return Err(unknown_record_shape().to_owned());
         };
         return Ok(ExportRecord::Change(Change {
             write_timestamp_us: write_timestamp_us(&metadata)?,
@@ -32,14 +32,14 @@ pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
             new_image: member("NewImage")?.map(Arc::new),
         }));
     }
-    let found = line.remove("Item").filter(|_| alone);
-    let found = found.ok_or_else(|| neither().to_owned())?;
+    let found = line.remove("Item").filter(|_| has_one_member);
+    let found = found.ok_or_else(|| unknown_record_shape().to_owned())?;
     Ok(ExportRecord::Item(Arc::new(item(found)?)))
 }
 
 /// Reads the items of an import, which are not validated yet (IMPORT-031). The guide's example encloses them in a list.
 pub(crate) fn read_items(text: &[u8]) -> Result<Vec<WireItem>, String> {
-    let values = match read(text, Integers::Refused)? {
+    let values = match read(text, Integers::Rejected)? {
         Some(WireValue::L(values)) => values,
         value => value.into_iter().collect(),
     };
@@ -64,104 +64,106 @@ fn item(value: WireValue) -> Result<Item, String> {
     item_from_wire(members(value)?).map_err(|error| error.to_string())
 }
 
-/// What integers of Ion are: attributes that are numbers are decimals.
+/// Whether Ion integers are accepted. DynamoDB represents numbers as Ion decimals.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Integers {
-    Numbers,
-    Refused,
+    Accepted,
+    Rejected,
 }
 
-/// The only value of a text; `None` for blanks, comments and version markers alone.
+/// Parses a single value. Returns `None` if there is only whitespace, comments and version markers.
 fn read(line: &[u8], integers: Integers) -> Result<Option<WireValue>, String> {
-    let mut text = Text::new(line)?;
-    text.blanks();
-    while text.eat("$ion_1_0") {}
-    if text.peek().is_none() {
+    let mut lexer = Lexer::new(line)?;
+    lexer.skip_whitespace();
+    while lexer.eat("$ion_1_0") {}
+    if lexer.peek().is_none() {
         return Ok(None);
     }
-    let mut reader = Reader { text, integers };
+    let mut reader = Reader { lexer, integers };
     let value = reader.value(1)?;
-    match reader.text.peek() {
+    match reader.lexer.peek() {
         None => Ok(Some(value)),
-        Some(_) => Err(reader.text.wrong("the line goes on behind its value")),
+        Some(_) => Err(reader.lexer.error("unexpected text after the value")),
     }
 }
 
 struct Reader<'l> {
-    text: Text<'l>,
+    lexer: Lexer<'l>,
     integers: Integers,
 }
 
 impl Reader<'_> {
-    /// Reads a value and the blanks behind it.
+    /// Reads a value and any trailing whitespace.
     fn value(&mut self, level: usize) -> Result<WireValue, String> {
         if level > LEVELS_MAX {
             return Err("Nesting Levels have exceeded supported limits".to_owned());
         }
         let mut annotation = None;
         let value = loop {
-            let is_string = self.text.is_at("\"") || self.text.is_at("'''");
-            let word = self.text.identifier();
+            let is_string = self.lexer.is_at("\"") || self.lexer.is_at("'''");
+            let word = self.lexer.identifier();
             if word.is_empty() {
-                let Some(text) = self.text.quoted()? else {
-                    break self.unnamed(level)?;
+                let Some(text) = self.lexer.quoted()? else {
+                    break self.container_or_number(level)?;
                 };
-                self.text.blanks();
+                self.lexer.skip_whitespace();
                 if is_string {
                     break WireValue::S(text);
                 }
-                self.annotates()?;
+                self.expect_annotation()?;
                 annotation.get_or_insert(text);
                 continue;
             }
             break match word {
-                "null" if !self.text.is_at(".") || self.text.eat(".null") => WireValue::Null(true),
+                "null" if !self.lexer.is_at(".") || self.lexer.eat(".null") => {
+                    WireValue::Null(true)
+                }
                 "true" => WireValue::Bool(true),
                 "false" => WireValue::Bool(false),
                 _ => {
-                    self.text.blanks();
-                    self.annotates()?;
+                    self.lexer.skip_whitespace();
+                    self.expect_annotation()?;
                     annotation.get_or_insert(word.to_owned());
                     continue;
                 }
             };
         };
-        self.text.blanks();
+        self.lexer.skip_whitespace();
         match (annotation, value) {
             (Some(annotation), WireValue::L(values)) => set(&annotation, values),
             (_, value) => Ok(value),
         }
     }
 
-    /// A symbol tells what the next value is, or it is none.
-    fn annotates(&mut self) -> Result<(), String> {
-        let there = self.text.eat("::");
-        let none = || self.text.wrong("a symbol is no attribute value");
-        there.then_some(()).ok_or_else(none)
+    /// Consumes the `::` after a symbol. Symbols are valid only as annotations.
+    fn expect_annotation(&mut self) -> Result<(), String> {
+        let found = self.lexer.eat("::");
+        let error = || self.lexer.error("a symbol is not an attribute value");
+        found.then_some(()).ok_or_else(error)
     }
 
-    /// A value that begins neither with a word nor with a quote.
-    fn unnamed(&mut self, level: usize) -> Result<WireValue, String> {
-        if self.text.is_at("{{") {
-            return Ok(WireValue::B(self.text.blob()?));
+    /// Reads a blob, a struct, a list or a number.
+    fn container_or_number(&mut self, level: usize) -> Result<WireValue, String> {
+        if self.lexer.is_at("{{") {
+            return Ok(WireValue::B(self.lexer.blob()?));
         }
-        if self.text.eat("{") {
+        if self.lexer.eat("{") {
             return self.structure(level + 1);
         }
-        if self.text.eat("[") {
+        if self.lexer.eat("[") {
             let mut values = Vec::new();
-            while !self.text.is_at("]") {
+            while !self.lexer.is_at("]") {
                 values.push(self.value(level + 1)?);
-                self.separated("]")?;
+                self.expect_separator("]")?;
             }
-            self.text.eat("]");
+            self.lexer.eat("]");
             return Ok(WireValue::L(values));
         }
-        if !matches!(self.text.peek(), Some('-' | '0'..='9')) {
-            return Err(self.text.wrong("no attribute value stands"));
+        if !matches!(self.lexer.peek(), Some('-' | '0'..='9')) {
+            return Err(self.lexer.error("expected an attribute value"));
         }
-        let number = self.text.numeral()?;
-        if number.is_integer && self.integers == Integers::Refused {
+        let number = self.lexer.numeral()?;
+        if number.is_integer && self.integers == Integers::Rejected {
             return Err("a number needs a decimal point, as in 1.".to_owned());
         }
         Ok(WireValue::N(number.text))
@@ -169,58 +171,60 @@ impl Reader<'_> {
 
     fn structure(&mut self, level: usize) -> Result<WireValue, String> {
         let mut members = WireItem::new();
-        while !self.text.is_at("}") {
-            let name = self.text.name()?;
-            self.text.blanks();
-            if !self.text.eat(":") {
-                return Err(self.text.wrong("a colon is missing"));
+        while !self.lexer.is_at("}") {
+            let name = self.lexer.name()?;
+            self.lexer.skip_whitespace();
+            if !self.lexer.eat(":") {
+                return Err(self.lexer.error("a colon is missing"));
             }
             let value = self.value(level);
             let value = value.map_err(|what| format!("{name}: {what}"))?;
             if members.contains_key(&name) {
-                return Err(format!("{name}: the field stands there twice"));
+                return Err(format!("{name}: duplicate field"));
             }
             members.insert(name, value);
-            self.separated("}")?;
+            self.expect_separator("}")?;
         }
-        self.text.eat("}");
+        self.lexer.eat("}");
         Ok(WireValue::M(members))
     }
 
-    /// A comma, or the end.
-    fn separated(&mut self, end: &str) -> Result<(), String> {
-        if self.text.eat(",") || self.text.is_at(end) {
+    /// Consumes a comma, unless the closing bracket `end` follows.
+    fn expect_separator(&mut self, end: &str) -> Result<(), String> {
+        if self.lexer.eat(",") || self.lexer.is_at(end) {
             return Ok(());
         }
-        Err(self.text.wrong(format_args!("a comma or {end} is missing")))
+        Err(self
+            .lexer
+            .error(format_args!("a comma or {end} is missing")))
     }
 }
 
-/// A list that is a set by its annotation.
+/// Converts an annotated list to a set.
 fn set(annotation: &str, values: Vec<WireValue>) -> Result<WireValue, String> {
-    let wrong = |one: &WireValue| format!("a set cannot hold this {}", kind(one));
-    let text = |one| match one {
+    let error = |value: &WireValue| format!("a set cannot hold this {}", kind(value));
+    let text = |value| match value {
         WireValue::S(text) => Ok(text),
-        other => Err(wrong(&other)),
+        other => Err(error(&other)),
     };
-    let number = |one| match one {
+    let number = |value| match value {
         WireValue::N(text) => Ok(text),
-        other => Err(wrong(&other)),
+        other => Err(error(&other)),
     };
-    let bytes = |one| match one {
+    let bytes = |value| match value {
         WireValue::B(bytes) => Ok(bytes),
-        other => Err(wrong(&other)),
+        other => Err(error(&other)),
     };
     let values = values.into_iter();
     Ok(match annotation {
         STRING_SET => WireValue::Ss(values.map(text).collect::<Result<_, _>>()?),
         NUMBER_SET => WireValue::Ns(values.map(number).collect::<Result<_, _>>()?),
         BINARY_SET => WireValue::Bs(values.map(bytes).collect::<Result<_, _>>()?),
-        other => return Err(format!("no set has the annotation {other}")),
+        other => return Err(format!("unknown set annotation {other}")),
     })
 }
 
-/// What Ion calls it.
+/// The Ion name of a value's type.
 fn kind(value: &WireValue) -> &'static str {
     match value {
         WireValue::S(_) => "string",

@@ -1,4 +1,4 @@
-//! Writing Ion text, in its smallest form.
+//! Writes compact Ion text.
 
 use std::io::Write as _;
 
@@ -125,14 +125,14 @@ fn string(text: &str, out: &mut Vec<u8>) {
     quoted(text, '"', out);
 }
 
-/// A name as an identifier where it is one, quoted otherwise.
+/// Writes a field name, quoted unless it is an identifier.
 fn field_name(name: &str, out: &mut Vec<u8>) {
     let mut bytes = name.bytes();
-    let starts_well = bytes
+    let has_valid_start = bytes
         .next()
         .is_some_and(|byte| byte.is_ascii_alphabetic() || byte == b'_');
     let is_identifier =
-        starts_well && bytes.all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        has_valid_start && bytes.all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     if is_identifier && !matches!(name, "null" | "true" | "false" | "nan") {
         out.extend_from_slice(name.as_bytes());
     } else {

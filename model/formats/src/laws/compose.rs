@@ -1,24 +1,24 @@
-//! Incremental exports of adjoining periods say together what the export of the whole period says.
+//! Incremental exports of adjacent periods must add up to the export of the combined period.
 
 use std::collections::BTreeSet;
 
-use super::{Changes, Departure, Difference, ImageChange, Table, later_full, of_key, same_key};
+use super::{Changes, Difference, ImageChange, Mismatch, Table, check_replay, same_key, with_key};
 use crate::manifest::View;
 
-/// The law for one key: what the exports of the parts say of it, in their order, and what that of the whole period says.
+/// Checks one key: its records in consecutive exports (`parts`) against its record for the combined period (`whole`).
 ///
-/// With [`View::NewAndOldImages`] the effects are equal, where an effect from an image to the same image is none
-/// (EXPORT-INCR-018), and each part begins with what the one before ended with. With [`View::NewImage`] the records contradict
-/// each other only where both tell of an end: what was there before is not told, see [`composed_effect`].
+/// With [`View::NewAndOldImages`], the net changes must be equal, and each part must start from the previous part's result.
+/// A record with equal images counts as no change (EXPORT-INCR-018). With [`View::NewImage`], the initial state is unknown, so
+/// only the final images are compared, and only if both sides have a record. See [`composed_effect`] for a stronger check.
 pub fn composed_key<'c, V: Clone + PartialEq + 'c>(
     view: View,
     parts: impl IntoIterator<Item = Option<&'c ImageChange<V>>>,
     whole: Option<&'c ImageChange<V>>,
-) -> Vec<Departure<V>> {
-    let mut departures = Vec::new();
+) -> Vec<Mismatch<V>> {
+    let mut mismatches = Vec::new();
     let mut old_image = |change: usize, expected: Option<&V>, told: Option<&V>| {
         if expected != told {
-            departures.push(Departure::OldImage {
+            mismatches.push(Mismatch::OldImage {
                 change,
                 expected: expected.cloned(),
                 told: told.cloned(),
@@ -51,12 +51,11 @@ pub fn composed_key<'c, V: Clone + PartialEq + 'c>(
             }
         }
     };
-    departures.extend(end);
-    departures
+    mismatches.extend(end);
+    mismatches
 }
 
-/// Where two incremental exports with old images, [a, b) and [b, c), do not say together what the one of [a, c) says: in
-/// key order.
+/// Compares the incremental exports of [a, b) and [b, c) with that of [a, c). Returns the differences in key order.
 pub fn composed<K: Ord + Clone, V: Clone + PartialEq>(
     first: &Changes<K, V>,
     second: &Changes<K, V>,
@@ -72,13 +71,13 @@ pub fn composed<K: Ord + Clone, V: Clone + PartialEq>(
     };
     let differences = |key: &K| {
         let parts = [first.records.get(key), second.records.get(key)];
-        of_key(key, composed_key(view, parts, whole.records.get(key)))
+        with_key(key, composed_key(view, parts, whole.records.get(key)))
     };
     keys.into_iter().flat_map(differences).collect()
 }
 
-/// Where two incremental exports, [a, b) and [b, c), do not do to the table at a what the one of [a, c) does: in key order.
-/// For exports without old images, this is the law.
+/// Checks that applying [a, b) and then [b, c) to `table`, the state at a, has the same result as applying [a, c).
+/// Use this for exports without old images. Returns the differences in key order.
 pub fn composed_effect<K: Ord + Clone, V: Clone + PartialEq>(
     table: &Table<K, V>,
     first: &Changes<K, V>,
@@ -92,5 +91,5 @@ pub fn composed_effect<K: Ord + Clone, V: Clone + PartialEq>(
             None => at_end.remove(key),
         };
     }
-    later_full(table, &[first.clone(), second.clone()], &at_end)
+    check_replay(table, &[first.clone(), second.clone()], &at_end)
 }

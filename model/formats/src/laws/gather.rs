@@ -1,4 +1,4 @@
-//! Records of exports as tables and changes by key.
+//! Indexes export records by primary key.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -28,8 +28,8 @@ impl KeyNames {
         std::iter::once(self.hash.as_str()).chain(self.range.as_deref())
     }
 
-    /// The names of the key attributes that a record of an incremental export shows: one or two. Which is the hash
-    /// attribute is not told.
+    /// Takes the names from an incremental record's `Keys`, which does not show which one is the hash attribute.
+    /// Returns `None` unless there are one or two.
     pub fn of_keys(keys: &Item) -> Option<Self> {
         let mut names = keys.iter().map(|(name, _)| name.clone());
         let hash = names.next()?;
@@ -83,21 +83,21 @@ impl FromStr for KeyNames {
     }
 }
 
-/// Key attributes as a text: equal keys have equal texts.
+/// A canonical text for a key: equal keys give equal strings.
 pub fn key_text(key: &Item) -> String {
     let mut text = Vec::new();
     write_item(key, &mut text);
     String::from_utf8_lossy(&text).into_owned()
 }
 
-/// What was gathered, and what could not be.
+/// Records indexed by key, and those that could not be indexed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Gathered<T> {
-    /// The records by their keys, as [`key_text`] tells them.
+pub struct KeyedRecords<T> {
+    /// The records, by [`key_text`].
     pub found: T,
-    /// The keys that more than one record has: the first one counts.
+    /// Keys that occur more than once. The first record is kept.
     pub duplicates: Vec<String>,
-    /// How many records have no key, or are of the other kind of export.
+    /// The number of skipped records: those without a key, and those of the wrong export type.
     pub strangers: u64,
 }
 
@@ -105,7 +105,7 @@ pub struct Gathered<T> {
 pub fn table_of(
     records: impl IntoIterator<Item = ExportRecord>,
     key: &KeyNames,
-) -> Gathered<Table<String, Arc<Item>>> {
+) -> KeyedRecords<Table<String, Arc<Item>>> {
     gather(records, |record| match record {
         ExportRecord::Item(item) => Some((key.of_item(&item).ok()?, item)),
         ExportRecord::Change(_) => None,
@@ -116,7 +116,7 @@ pub fn table_of(
 pub fn changes_of(
     records: impl IntoIterator<Item = ExportRecord>,
     view: View,
-) -> Gathered<Changes<String, Arc<Item>>> {
+) -> KeyedRecords<Changes<String, Arc<Item>>> {
     let gathered = gather(records, |record| match record {
         ExportRecord::Item(_) => None,
         ExportRecord::Change(change) => {
@@ -127,7 +127,7 @@ pub fn changes_of(
             Some((change.keys, images))
         }
     });
-    Gathered {
+    KeyedRecords {
         found: Changes {
             view,
             records: gathered.found,
@@ -140,8 +140,8 @@ pub fn changes_of(
 fn gather<T>(
     records: impl IntoIterator<Item = ExportRecord>,
     keyed: impl Fn(ExportRecord) -> Option<(Item, T)>,
-) -> Gathered<BTreeMap<String, T>> {
-    let mut gathered = Gathered {
+) -> KeyedRecords<BTreeMap<String, T>> {
+    let mut gathered = KeyedRecords {
         found: BTreeMap::new(),
         duplicates: Vec::new(),
         strangers: 0,
@@ -153,7 +153,7 @@ fn gather<T>(
         };
         match gathered.found.entry(key_text(&key)) {
             Entry::Occupied(first) => gathered.duplicates.push(first.key().clone()),
-            Entry::Vacant(place) => drop(place.insert(content)),
+            Entry::Vacant(entry) => drop(entry.insert(content)),
         }
     }
     gathered

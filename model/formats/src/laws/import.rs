@@ -2,7 +2,7 @@
 
 use super::{Difference, Table, same_items};
 
-/// What DescribeExport and DescribeImport count.
+/// The counts that DescribeExport and DescribeImport report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportCounts {
     /// ItemCount of the export (EXPORT-FULL-015).
@@ -15,30 +15,30 @@ pub struct ImportCounts {
     pub errors: u64,
 }
 
-/// How an import departs from the export that it read.
+/// A difference between an import and the export that it read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ImportDeparture<K, V> {
-    /// An item that is missing, new or another one.
+pub enum ImportMismatch<K, V> {
+    /// A missing, unexpected or changed item.
     Item(Difference<K, V>),
     /// Two counts that should be equal.
     Count {
-        /// What should be equal.
+        /// The names of the compared counts.
         what: &'static str,
-        /// The one.
+        /// The expected count.
         expected: u64,
-        /// The other.
+        /// The actual count.
         found: u64,
     },
 }
 
-/// Where a table that was imported from a full export is not what was exported, and where the counts do not add up.
+/// Compares a table imported from a full export with that export, and checks the reported counts.
 pub fn imported<K: Ord + Clone, V: Clone + PartialEq>(
     exported: &Table<K, V>,
     scanned: &Table<K, V>,
     counts: ImportCounts,
-) -> Vec<ImportDeparture<K, V>> {
+) -> Vec<ImportMismatch<K, V>> {
     let items = same_items(exported, scanned);
-    let mut departures: Vec<_> = items.into_iter().map(ImportDeparture::Item).collect();
+    let mut mismatches: Vec<_> = items.into_iter().map(ImportMismatch::Item).collect();
     let outcomes = counts.imported.saturating_add(counts.errors);
     for (what, expected, found) in [
         (
@@ -59,12 +59,12 @@ pub fn imported<K: Ord + Clone, V: Clone + PartialEq>(
         ("ErrorCount", 0, counts.errors),
     ] {
         if expected != found {
-            departures.push(ImportDeparture::Count {
+            mismatches.push(ImportMismatch::Count {
                 what,
                 expected,
                 found,
             });
         }
     }
-    departures
+    mismatches
 }

@@ -1,25 +1,25 @@
-//! The laws that two things hold the same items.
+//! Laws that require two sets of items to be equal.
 
 use std::collections::BTreeSet;
 
-use super::{Departure, Difference, Table};
+use super::{Difference, Mismatch, Table};
 
-/// What departs for one key, if anything does.
+/// Compares the expected and the actual item for one key.
 pub fn same_key<V: Clone + PartialEq>(
     expected: Option<&V>,
     found: Option<&V>,
-) -> Option<Departure<V>> {
+) -> Option<Mismatch<V>> {
     match (expected.cloned(), found.cloned()) {
-        (Some(expected), None) => Some(Departure::Missing { expected }),
-        (None, Some(found)) => Some(Departure::Unexpected { found }),
+        (Some(expected), None) => Some(Mismatch::Missing { expected }),
+        (None, Some(found)) => Some(Mismatch::Unexpected { found }),
         (Some(expected), Some(found)) if expected != found => {
-            Some(Departure::Differs { expected, found })
+            Some(Mismatch::Differs { expected, found })
         }
         _ => None,
     }
 }
 
-/// Where two tables differ, in key order.
+/// Returns the differences between two tables, in key order.
 pub fn same_items<K: Ord + Clone, V: Clone + PartialEq>(
     expected: &Table<K, V>,
     found: &Table<K, V>,
@@ -33,7 +33,7 @@ pub fn same_items<K: Ord + Clone, V: Clone + PartialEq>(
     keys.into_iter().filter_map(difference).collect()
 }
 
-/// A table that was restored to an instant, scanned, is the full export of that instant.
+/// A table restored to a point in time must equal the full export of that time.
 pub fn restored<K: Ord + Clone, V: Clone + PartialEq>(
     exported: &Table<K, V>,
     scanned: &Table<K, V>,
@@ -49,7 +49,7 @@ pub fn formats_agree<K: Ord + Clone, V: Clone + PartialEq>(
     same_items(json, ion)
 }
 
-/// A backup in whose whole band nobody wrote, restored, is what a restore to an instant of that band shows.
+/// If there were no writes within 60 s of a backup, it must equal a point-in-time restore to any time in that interval.
 pub fn quiet_backup<K: Ord + Clone, V: Clone + PartialEq>(
     backup: &Table<K, V>,
     restored_to_instant: &Table<K, V>,

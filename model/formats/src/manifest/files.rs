@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::FormatError;
 
-/// What the list says of one data file.
+/// The manifest entry of one data file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FileEntry {
@@ -20,21 +20,21 @@ pub struct FileEntry {
 }
 
 impl FileEntry {
-    /// The whole list: each line ends with a line feed, the last one too.
+    /// Serialises the manifest. Every line ends with a line feed.
     pub fn write_all(entries: &[Self]) -> Vec<u8> {
         let mut list = Vec::new();
         for entry in entries {
-            // Strings and numbers to memory: that does not fail.
+            // Serialising strings and numbers to memory cannot fail.
             let _ = serde_json::to_writer(&mut list, entry);
             list.push(b'\n');
         }
         list
     }
 
-    /// Reads the whole list.
+    /// Parses the manifest.
     ///
     /// # Errors
-    /// [`FormatError::Line`]: a line that is no entry, or the last one without line feed.
+    /// [`FormatError::Line`]: a line is invalid or lacks its line feed.
     pub fn read_all(list: &[u8]) -> Result<Vec<Self>, FormatError> {
         let lines = list.split_inclusive(|byte| *byte == b'\n');
         let entry = |(number, line): (usize, &[u8])| {
@@ -45,7 +45,7 @@ impl FileEntry {
             let line = line
                 .strip_suffix(b"\n")
                 .ok_or_else(|| at("the last line has no line feed at its end".to_owned()))?;
-            serde_json::from_slice(line).map_err(|error| at(format!("no data file: {error}")))
+            serde_json::from_slice(line).map_err(|error| at(format!("invalid entry: {error}")))
         };
         lines.enumerate().map(entry).collect()
     }

@@ -1,20 +1,20 @@
-//! What kind of export a summary tells of (EXPORT-FORMAT-013, -015).
+//! The export type in a manifest summary (EXPORT-FORMAT-013, -015).
 
 use std::fmt;
 
 use super::{ManifestTime, Summary};
 
-/// What the records of an incremental export show (EXPORT-INCR-005).
+/// Which images the records of an incremental export contain (EXPORT-INCR-005).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum View {
     /// NEW_AND_OLD_IMAGES: the item before the period, and at its end.
     NewAndOldImages,
-    /// NEW_IMAGE: the item at the end of the period alone.
+    /// NEW_IMAGE: only the item at the end of the period.
     NewImage,
 }
 
 impl View {
-    /// The view with this name on the wire.
+    /// Parses an ExportViewType value.
     pub fn from_name(name: &str) -> Option<Self> {
         match name {
             "NEW_AND_OLD_IMAGES" => Some(Self::NewAndOldImages),
@@ -23,7 +23,7 @@ impl View {
         }
     }
 
-    /// The name on the wire.
+    /// The ExportViewType value.
     pub fn name(self) -> &'static str {
         match self {
             Self::NewAndOldImages => "NEW_AND_OLD_IMAGES",
@@ -40,13 +40,13 @@ pub enum ExportKind {
         /// ExportTime.
         at: ManifestTime,
     },
-    /// What was written in a period.
+    /// The changes during a period.
     Incremental {
         /// ExportFromTime, inclusive (EXPORT-INCR-003).
         from: ManifestTime,
         /// ExportToTime, exclusive.
         to: ManifestTime,
-        /// What its records show.
+        /// Which images the records contain.
         view: View,
     },
 }
@@ -57,7 +57,7 @@ impl ExportKind {
         matches!(self, Self::Incremental { .. })
     }
 
-    /// The instant whose state the export ends with.
+    /// The time of the latest state in the export.
     pub fn ends(&self) -> ManifestTime {
         match self {
             Self::Full { at } => *at,
@@ -81,7 +81,7 @@ impl Summary {
     /// What kind of export this is.
     ///
     /// # Errors
-    /// Which member is missing that this kind of export has.
+    /// A member that this export type requires is missing or invalid.
     pub fn kind(&self) -> Result<ExportKind, String> {
         let incremental = match self.export_type.as_deref() {
             Some("INCREMENTAL_EXPORT") => true,

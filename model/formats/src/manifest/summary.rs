@@ -62,7 +62,7 @@ impl Summary {
     /// The summary of a completed export.
     ///
     /// # Errors
-    /// [`FormatError::Whole`]: a member is missing that every completed export has.
+    /// [`FormatError::Whole`]: the description lacks a member of a completed export.
     pub fn of(description: &ExportDescription, layout: &ExportLayout) -> Result<Self, FormatError> {
         let period = description.incremental_export_specification.as_ref();
         let time = |time: Option<Timestamp>| time.map(|time| ManifestTime(time.0));
@@ -72,22 +72,22 @@ impl Summary {
         };
         Ok(Self {
             version: version.to_owned(),
-            export_arn: told("ExportArn", description.export_arn.as_ref())?,
-            start_time: told("StartTime", time(description.start_time).as_ref())?,
-            end_time: told("EndTime", time(description.end_time).as_ref())?,
-            table_arn: told("TableArn", description.table_arn.as_ref())?,
-            table_id: told("TableId", description.table_id.as_ref())?,
+            export_arn: required("ExportArn", description.export_arn.as_ref())?,
+            start_time: required("StartTime", time(description.start_time).as_ref())?,
+            end_time: required("EndTime", time(description.end_time).as_ref())?,
+            table_arn: required("TableArn", description.table_arn.as_ref())?,
+            table_id: required("TableId", description.table_id.as_ref())?,
             export_time: time(description.export_time),
             export_from_time: period.and_then(|period| time(period.export_from_time)),
             export_to_time: period.and_then(|period| time(period.export_to_time)),
-            s3_bucket: told("S3Bucket", description.s3_bucket.as_ref())?,
+            s3_bucket: required("S3Bucket", description.s3_bucket.as_ref())?,
             s3_prefix: description.s3_prefix.clone(),
-            s3_sse_algorithm: told("S3SseAlgorithm", description.s3_sse_algorithm.as_ref())?,
+            s3_sse_algorithm: required("S3SseAlgorithm", description.s3_sse_algorithm.as_ref())?,
             s3_sse_kms_key_id: description.s3_sse_kms_key_id.clone(),
             manifest_files_s3_key: layout.manifest_files(),
             billed_size_bytes: count("BilledSizeBytes", description.billed_size_bytes)?,
             item_count: count("ItemCount", description.item_count)?,
-            output_format: told("ExportFormat", description.export_format.as_ref())?,
+            output_format: required("ExportFormat", description.export_format.as_ref())?,
             output_view: period.and_then(|period| period.export_view_type.clone()),
             export_type: period.map(|_| "INCREMENTAL_EXPORT".to_owned()),
         })
@@ -101,18 +101,18 @@ impl Summary {
     /// Reads the object's bytes.
     ///
     /// # Errors
-    /// [`FormatError::Whole`]: no JSON, or a member that is missing or of another type.
+    /// [`FormatError::Whole`]: the JSON is invalid, or a member is missing or has the wrong type.
     pub fn read(bytes: &[u8]) -> Result<Self, FormatError> {
         serde_json::from_slice(bytes).map_err(|error| FormatError::of_json(&error))
     }
 }
 
-fn told<T: Clone>(member: &str, value: Option<&T>) -> Result<T, FormatError> {
+fn required<T: Clone>(member: &str, value: Option<&T>) -> Result<T, FormatError> {
     let missing = || FormatError::Whole(format!("the export has no {member}: it is not completed"));
     value.cloned().ok_or_else(missing)
 }
 
 fn count(member: &str, value: Option<i64>) -> Result<u64, FormatError> {
-    let value = told(member, value.as_ref())?;
+    let value = required(member, value.as_ref())?;
     u64::try_from(value).map_err(|_| FormatError::Whole(format!("{member} is below zero: {value}")))
 }

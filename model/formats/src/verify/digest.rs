@@ -4,9 +4,8 @@ use lookback_protocol::number::Number;
 use lookback_protocol::value::{AttributeValue, Attributes};
 use twox_hash::XxHash3_128;
 
-/// 128 bits that equal items have in common, in whatever format and order their attributes and sets were written. Two
-/// items of a table of 10^9 differ and have the same digest with a probability below 10^-20; it is no defence against
-/// somebody who looks for such items.
+/// A 128-bit hash of an item, independent of the file format and of the order of attributes and set elements.
+/// Among 10^9 items, the probability of a collision is below 10^-20. The hash is not cryptographic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(pub u128);
 
@@ -16,18 +15,21 @@ impl Digest {
         Self(attributes(item))
     }
 
-    /// The digest of one attribute: that of items is made of those of their attributes.
+    /// The digest of one attribute, for use with [`Digest::of_attributes`].
     pub fn of_attribute(name: &str, value: &AttributeValue) -> Self {
         Self(attribute(name, value))
     }
 
     /// The digest of an item with these attributes, in any order.
     pub fn of_attributes(attributes: impl IntoIterator<Item = Self>) -> Self {
-        Self(all(Kind::Map, attributes.into_iter().map(|one| one.0)))
+        Self(unordered(
+            Kind::Map,
+            attributes.into_iter().map(|one| one.0),
+        ))
     }
 }
 
-/// What is digested; each has digests of its own.
+/// A hash seed per type, so that equal bytes of different types get different digests.
 #[derive(Clone, Copy)]
 enum Kind {
     String = 1,
@@ -57,8 +59,8 @@ fn pair(kind: Kind, one: u128, other: u128) -> u128 {
     bytes(kind, &both)
 }
 
-/// Of members without order.
-fn all(kind: Kind, members: impl Iterator<Item = u128>) -> u128 {
+/// Combines digests regardless of their order.
+fn unordered(kind: Kind, members: impl Iterator<Item = u128>) -> u128 {
     let mut count = 0_u128;
     let sum = members.fold(0_u128, |sum, member| {
         count += 1;
@@ -68,17 +70,17 @@ fn all(kind: Kind, members: impl Iterator<Item = u128>) -> u128 {
 }
 
 fn attributes(item: &Attributes) -> u128 {
-    all(
+    unordered(
         Kind::Map,
         item.iter().map(|(name, value)| attribute(name, value)),
     )
 }
 
-fn attribute(name: &str, inside: &AttributeValue) -> u128 {
+fn attribute(name: &str, inner: &AttributeValue) -> u128 {
     pair(
         Kind::Attribute,
         bytes(Kind::Attribute, name.as_bytes()),
-        value(inside),
+        value(inner),
     )
 }
 
@@ -88,24 +90,24 @@ fn number(number: &Number) -> u128 {
     pair(Kind::Number, coefficient, rest)
 }
 
-fn value(inside: &AttributeValue) -> u128 {
-    match inside {
+fn value(inner: &AttributeValue) -> u128 {
+    match inner {
         AttributeValue::S(text) => bytes(Kind::String, text.as_bytes()),
-        AttributeValue::N(inside) => number(inside),
-        AttributeValue::B(inside) => bytes(Kind::Binary, inside),
+        AttributeValue::N(inner) => number(inner),
+        AttributeValue::B(inner) => bytes(Kind::Binary, inner),
         AttributeValue::Ss(set) => {
             let members = set.iter().map(|text| bytes(Kind::String, text.as_bytes()));
-            all(Kind::StringSet, members)
+            unordered(Kind::StringSet, members)
         }
-        AttributeValue::Ns(set) => all(Kind::NumberSet, set.iter().map(number)),
+        AttributeValue::Ns(set) => unordered(Kind::NumberSet, set.iter().map(number)),
         AttributeValue::Bs(set) => {
-            let members = set.iter().map(|inside| bytes(Kind::Binary, inside));
-            all(Kind::BinarySet, members)
+            let members = set.iter().map(|inner| bytes(Kind::Binary, inner));
+            unordered(Kind::BinarySet, members)
         }
-        AttributeValue::M(inside) => attributes(inside),
+        AttributeValue::M(inner) => attributes(inner),
         AttributeValue::L(list) => {
             let start = bytes(Kind::List, &[]);
-            let next = |sum, inside| pair(Kind::Pair, sum, value(inside));
+            let next = |sum, inner| pair(Kind::Pair, sum, value(inner));
             list.iter().fold(start, next)
         }
         AttributeValue::Bool(true) => bytes(Kind::True, &[]),

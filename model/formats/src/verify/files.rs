@@ -1,4 +1,4 @@
-//! What a line of the list of data files must be (EXPORT-FORMAT-008..011).
+//! Validates entries of `manifest-files.json` (EXPORT-FORMAT-008..011).
 
 use lookback_protocol::export::ExportLayout;
 
@@ -6,14 +6,14 @@ use crate::checksum::{Md5, part_etag};
 use crate::format::Format;
 use crate::manifest::FileEntry;
 
-/// An ETag as manifests and S3 tell it, without quotes.
+/// The kind of an unquoted S3 ETag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ETag {
-    /// Follows from the bytes: of an upload in one piece, or in one part.
+    /// Computable from the content: a plain upload, or a multipart upload with one part.
     OfBytes,
-    /// Of an upload in several parts: only S3 knows.
+    /// From an upload with several parts. It cannot be computed without the part boundaries.
     OfParts,
-    /// No ETag that S3 gives.
+    /// Not a valid S3 ETag.
     Strange,
 }
 
@@ -32,7 +32,7 @@ impl ETag {
         }
     }
 
-    /// Whether an object with this digest has this ETag; `None` where bytes do not tell.
+    /// Whether the ETag matches an object with this MD5. Returns `None` if it cannot be computed from the content.
     pub fn fits(text: &str, md5: Md5) -> Option<bool> {
         match Self::of(text) {
             Self::OfBytes if text.contains('-') => Some(text.eq_ignore_ascii_case(&part_etag(md5))),
@@ -42,17 +42,17 @@ impl ETag {
     }
 }
 
-/// What is wrong with a line of the list, before its object is looked at.
+/// Returns the problems of a manifest entry that can be found without reading its data file.
 pub fn entry_faults(entry: &FileEntry, layout: &ExportLayout, format: Format) -> Vec<String> {
     let mut faults = Vec::new();
     if Md5::from_base64(&entry.md5_checksum).is_none() {
         faults.push(format!(
-            "md5Checksum is no MD5 in base64: {}",
+            "md5Checksum is not a base64 MD5: {}",
             entry.md5_checksum
         ));
     }
     if ETag::of(&entry.etag) == ETag::Strange {
-        faults.push(format!("etag is no ETag of S3: {}", entry.etag));
+        faults.push(format!("etag is not a valid S3 ETag: {}", entry.etag));
     }
     let folder = layout.data_file("");
     let name = entry.data_file_s3_key.strip_prefix(&folder);
@@ -64,7 +64,7 @@ pub fn entry_faults(entry: &FileEntry, layout: &ExportLayout, format: Format) ->
         )),
         Some(name) if name.is_empty() || name.contains('/') => {
             faults.push(format!(
-                "dataFileS3Key has a strange name: {}",
+                "dataFileS3Key has an invalid file name: {}",
                 entry.data_file_s3_key
             ));
         }

@@ -1,4 +1,4 @@
-//! What each record of an export must be.
+//! Validates the records in an export's data files.
 
 use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::key::KeyType;
@@ -9,14 +9,14 @@ use crate::format::Format;
 use crate::laws::KeyNames;
 use crate::manifest::{ExportKind, View};
 
-/// Which records an export has.
+/// The type of an export's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
     /// Items (EXPORT-FORMAT-019).
     Items,
     /// Changes (EXPORT-FORMAT-020).
     Changes {
-        /// Which images they show.
+        /// Which images the records contain.
         view: View,
         /// The first instant of the period, in microseconds since the Unix epoch.
         from_us: i64,
@@ -41,51 +41,50 @@ impl From<ExportKind> for Shape {
 /// The types of the key attributes of a record, in the order of [`KeyNames`].
 pub type KeyKinds = [Option<KeyType>; 2];
 
-/// What a line of a data file must be.
+/// The rules for each line of a data file.
 #[derive(Clone, Debug)]
 pub struct RecordRules {
-    /// How it is written.
+    /// The file format.
     pub format: Format,
-    /// Which records there are.
+    /// The expected record type.
     pub shape: Shape,
-    /// The key; of a full export nothing else tells it. Without it an item is its own key: only items that are equal in
-    /// everything are found to be there twice.
+    /// The table's key, which a full export does not record. Without it, only identical items are detected as duplicates.
     pub key: Option<KeyNames>,
-    /// Whether digests of images are wanted: they cost more than all else.
+    /// Whether to compute digests of the images, which is the most expensive step.
     pub images: bool,
 }
 
-/// What is kept of a record.
+/// The digests of a valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Scanned {
+pub struct RecordDigests {
     /// The key.
     pub key: Digest,
-    /// The types of its attributes.
+    /// The types of the key attributes.
     pub kinds: KeyKinds,
-    /// The image before, of a change; where images are wanted.
+    /// A change's old image, if [`RecordRules::images`] is set.
     pub old: Option<Digest>,
-    /// The item, or the image after of a change; where images are wanted.
+    /// The item or a change's new image, if [`RecordRules::images`] is set.
     pub new: Option<Digest>,
 }
 
 impl RecordRules {
-    /// Judges a line without its line feed.
+    /// Validates a line, given without its line feed.
     ///
     /// # Errors
-    /// What is wrong with it, in words.
-    pub fn scan(&self, line: &[u8]) -> Result<Scanned, String> {
+    /// A message that explains why the line is invalid.
+    pub fn scan(&self, line: &[u8]) -> Result<RecordDigests, String> {
         self.record(line, false)
     }
 
-    /// The same for an export with a ProjectionExpression: the images of a change may lack key attributes.
+    /// Like [`RecordRules::scan`], for an export with a ProjectionExpression: images may lack key attributes.
     ///
     /// # Errors
-    /// What is wrong with the line, in words.
-    pub fn scan_projected(&self, line: &[u8]) -> Result<Scanned, String> {
+    /// A message that explains why the line is invalid.
+    pub fn scan_projected(&self, line: &[u8]) -> Result<RecordDigests, String> {
         self.record(line, true)
     }
 
-    fn record(&self, line: &[u8], is_projected: bool) -> Result<Scanned, String> {
+    fn record(&self, line: &[u8], is_projected: bool) -> Result<RecordDigests, String> {
         match (self.shape, self.format.read_record(line)?) {
             (Shape::Items, ExportRecord::Item(item)) => self.item(&item),
             (
@@ -109,14 +108,14 @@ impl RecordRules {
         }
     }
 
-    fn item(&self, item: &Item) -> Result<Scanned, String> {
-        fits(item)?;
+    fn item(&self, item: &Item) -> Result<RecordDigests, String> {
+        check_size(item)?;
         let new = self.images.then(|| Digest::of(item));
         let (key, kinds) = match &self.key {
             Some(names) => key_of(names, item)?,
             None => (new.unwrap_or_else(|| Digest::of(item)), [None, None]),
         };
-        Ok(Scanned {
+        Ok(RecordDigests {
             key,
             kinds,
             old: None,
@@ -124,13 +123,20 @@ impl RecordRules {
         })
     }
 
-    fn change(&self, view: View, change: &Change, is_projected: bool) -> Result<Scanned, String> {
+    fn change(
+        &self,
+        view: View,
+        change: &Change,
+        is_projected: bool,
+    ) -> Result<RecordDigests, String> {
         let names = match &self.key {
             Some(names) => names.clone(),
-            None => KeyNames::of_keys(&change.keys).ok_or_else(|| key_count(&change.keys))?,
+            None => {
+                KeyNames::of_keys(&change.keys).ok_or_else(|| wrong_keys_message(&change.keys))?
+            }
         };
         if change.keys.len() != names.iter().count() {
-            return Err(key_count(&change.keys));
+            return Err(wrong_keys_message(&change.keys));
         }
         let (key, kinds) = key_of(&names, &change.keys).map_err(|what| format!("Keys: {what}"))?;
         for (member, image) in [
@@ -138,10 +144,10 @@ impl RecordRules {
             ("NewImage", &change.new_image),
         ] {
             let Some(image) = image else { continue };
-            fits(image).map_err(|what| format!("{member}: {what}"))?;
+            check_size(image).map_err(|what| format!("{member}: {what}"))?;
             for (name, value) in change.keys.iter() {
                 if !image.get(name).map_or(is_projected, |found| found == value) {
-                    return Err(format!("{member} has another {name} than Keys"));
+                    return Err(format!("{member} differs from Keys in {name}"));
                 }
             }
         }
@@ -151,8 +157,7 @@ impl RecordRules {
             }
             (View::NewAndOldImages, None, None) => {
                 return Err(
-                    "neither OldImage nor NewImage: a key that was never there has no record"
-                        .to_owned(),
+                    "neither OldImage nor NewImage: a record needs at least one image".to_owned(),
                 );
             }
             _ => {}
@@ -161,7 +166,7 @@ impl RecordRules {
             let image = image.as_deref().filter(|_| self.images);
             image.map(Digest::of)
         };
-        Ok(Scanned {
+        Ok(RecordDigests {
             key,
             kinds,
             old: digest(&change.old_image),
@@ -170,16 +175,16 @@ impl RecordRules {
     }
 }
 
-fn key_count(keys: &Item) -> String {
+fn wrong_keys_message(keys: &Item) -> String {
     let names: Vec<&str> = keys.iter().map(|(name, _)| name.as_str()).collect();
     format!(
-        "Keys has other attributes than the key of the table: {}",
+        "Keys does not match the table's key attributes: {}",
         names.join(", ")
     )
 }
 
 /// No item is larger than 400 KB (ITEM-006).
-fn fits(item: &Item) -> Result<(), String> {
+fn check_size(item: &Item) -> Result<(), String> {
     let bytes = item_size_bytes(item);
     if bytes > ITEM_SIZE_BYTES_MAX {
         return Err(format!("the item has {bytes} bytes, more than 400 KB"));

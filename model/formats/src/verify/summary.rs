@@ -1,15 +1,15 @@
-//! What a summary must say (EXPORT-FORMAT-012..017).
+//! Validates `manifest-summary.json` (EXPORT-FORMAT-012..017).
 
 use lookback_protocol::export::{ExportLayout, INCREMENTAL_BILLED_BYTES_MIN};
+use lookback_protocol::time::{MINUTE_US, SECOND_US};
 
 use crate::format::Format;
 use crate::manifest::{ExportKind, Summary};
 
-const MINUTE_US: i64 = 60_000_000;
-/// StartTime of an incremental export is cut to whole seconds (VALIDATION-007).
-const START_UNCERTAINTY_US: i64 = 1_000_000;
+/// StartTime of an incremental export is truncated to whole seconds (VALIDATION-007).
+const START_UNCERTAINTY_US: i64 = SECOND_US;
 
-/// What is wrong with a summary, by itself.
+/// Returns the invalid values and internal contradictions of a summary.
 pub fn summary_faults(summary: &Summary) -> Vec<String> {
     let kind = match summary.kind() {
         Ok(kind) => kind,
@@ -28,14 +28,17 @@ pub fn summary_faults(summary: &Summary) -> Vec<String> {
     };
     expect(summary.version == version, &|| {
         format!(
-            "version is {}, and that of this kind of export {version}",
+            "version is {}, but this export type has version {version}",
             summary.version
         )
     });
-    let of_table = format!("{}/export/", summary.table_arn);
-    let id = summary.export_arn.strip_prefix(&of_table);
+    let arn_prefix = format!("{}/export/", summary.table_arn);
+    let id = summary.export_arn.strip_prefix(&arn_prefix);
     expect(id.is_some_and(|id| !id.contains('/')), &|| {
-        format!("exportArn is none of the table: {}", summary.export_arn)
+        format!(
+            "exportArn does not belong to tableArn: {}",
+            summary.export_arn
+        )
     });
     let layout = ExportLayout::new(
         summary.s3_prefix.as_deref(),
@@ -46,7 +49,7 @@ pub fn summary_faults(summary: &Summary) -> Vec<String> {
         id.is_none() || summary.manifest_files_s3_key == layout.manifest_files(),
         &|| {
             format!(
-                "manifestFilesS3Key is {}, and follows from s3Prefix and exportArn as {}",
+                "manifestFilesS3Key is {}, but s3Prefix and exportArn imply {}",
                 summary.manifest_files_s3_key,
                 layout.manifest_files()
             )
@@ -88,7 +91,9 @@ pub fn summary_faults(summary: &Summary) -> Vec<String> {
             });
             let minutes = 15 * MINUTE_US..=24 * 60 * MINUTE_US;
             expect(minutes.contains(&(to.0.saturating_sub(from.0))), &|| {
-                format!("the period from {from} to {to} is not of 15 minutes to 24 hours")
+                format!(
+                    "the period from {from} to {to} is outside the allowed length of 15 minutes to 24 hours"
+                )
             });
             let billed = summary.billed_size_bytes;
             expect(billed >= INCREMENTAL_BILLED_BYTES_MIN, &|| {

@@ -1,4 +1,4 @@
-//! A bucket in memory, and short words for items and descriptions.
+//! Test fixtures: an in-memory bucket, items and export descriptions.
 
 use std::io::{self, Read as _, Write};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ impl Sink for Bucket {
 }
 
 impl Bucket {
-    /// The bytes of the object whose key ends so.
+    /// The content of the object whose key ends with `suffix`.
     pub fn ending(&self, suffix: &str) -> &[u8] {
         let found = self.0.iter().find(|(key, _)| key.ends_with(suffix));
         &found.unwrap_or_else(|| panic!("no {suffix}")).1
@@ -42,7 +42,7 @@ impl Bucket {
     }
 }
 
-/// What gzip holds.
+/// Decompresses gzip.
 pub fn unzipped(bytes: &[u8]) -> String {
     let mut text = String::new();
     MultiGzDecoder::new(bytes)
@@ -69,7 +69,7 @@ pub fn change(us: i64, pk: &str, old: Option<Value>, new: Option<Value>) -> Expo
     })
 }
 
-/// A key `pk`.
+/// A key schema with the partition key `pk`.
 pub fn key() -> KeySchema {
     KeySchema {
         hash: KeyAttribute {
@@ -80,7 +80,7 @@ pub fn key() -> KeySchema {
     }
 }
 
-fn description(own: Value) -> ExportDescription {
+fn description(overrides: Value) -> ExportDescription {
     let mut all = json!({
         "TableArn": "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders",
         "TableId": "0f0e0d0c-0b0a-4908-8706-050403020100",
@@ -90,7 +90,7 @@ fn description(own: Value) -> ExportDescription {
         "S3SseAlgorithm": "AES256",
         "ExportFormat": "DYNAMODB_JSON",
     });
-    for (name, value) in own.as_object().unwrap() {
+    for (name, value) in overrides.as_object().unwrap() {
         all[name] = value.clone();
     }
     serde_json::from_value(all).unwrap()
@@ -108,7 +108,7 @@ pub fn full(items: i64) -> ExportDescription {
     }))
 }
 
-/// The incremental one: of 2027-02-03T05:00:00Z to 05:15:00Z.
+/// The documentation's incremental export, from 2027-02-03T05:00:00Z to 05:15:00Z.
 pub fn incremental(items: i64) -> ExportDescription {
     description(json!({
         "ExportArn": "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders/export/01801632000000-4e5f6071",

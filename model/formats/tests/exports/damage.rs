@@ -1,4 +1,4 @@
-//! Bytes that are no export: every error says where it is.
+//! Damaged export files produce errors with a location.
 
 use std::io::Write as _;
 
@@ -28,18 +28,18 @@ fn first_error(bytes: &[u8], format: Format) -> (usize, String) {
 const GOOD: &str = "{\"Item\":{\"pk\":{\"S\":\"a\"}}}\n";
 
 #[test]
-fn a_bad_line_is_told_by_its_number() {
+fn a_bad_json_line_is_reported_with_its_number() {
     for (bad, what) in [
         ("", "EOF"),
         ("{", "EOF"),
-        ("{}", "neither an Item alone"),
+        ("{}", "expected either only Item"),
         ("{\"Item\":{\"pk\":{\"N\":\"x\"}}}", "numeric"),
         ("{\"Item\":{\"pk\":{}}}", "Supplied AttributeValue is empty"),
         ("{\"Thing\":{}}", "unknown field"),
-        ("{\"Keys\":{},\"Item\":{}}", "neither an Item alone"),
+        ("{\"Keys\":{},\"Item\":{}}", "expected either only Item"),
         (
             "{\"Metadata\":{},\"Keys\":{\"pk\":{\"S\":\"a\"}}}",
-            "no number WriteTimestampMicros",
+            "no numeric WriteTimestampMicros",
         ),
     ] {
         let file = zipped(&format!("{GOOD}{bad}\n{GOOD}"));
@@ -51,7 +51,7 @@ fn a_bad_line_is_told_by_its_number() {
 }
 
 #[test]
-fn a_bad_ion_line_is_told_by_its_number() {
+fn a_bad_ion_line_is_reported_with_its_number() {
     for bad in [
         "{",
         "5",
@@ -94,7 +94,7 @@ fn nothing_follows_an_error() {
 }
 
 #[test]
-fn a_bad_list_of_data_files_is_told_by_its_line() {
+fn a_bad_manifest_entry_is_reported_with_its_line() {
     let good = "{\"itemCount\":0,\"md5Checksum\":\"m\",\"etag\":\"e\",\"dataFileS3Key\":\"k\"}\n";
     for bad in ["\n", "{}\n", "x\n", "{\"itemCount\":-1}\n", "{}"] {
         let error = FileEntry::read_all(format!("{good}{bad}").as_bytes()).unwrap_err();

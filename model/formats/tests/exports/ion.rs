@@ -1,4 +1,4 @@
-//! Lines of Ion as others may write them, and lines that are damaged.
+//! The Ion parser: alternative syntax and invalid input.
 
 use lookback_formats::Format;
 use serde_json::{Value, json};
@@ -47,39 +47,39 @@ fn every_spelling_of_a_value_is_read() {
 }
 
 #[test]
-fn what_is_no_value_is_told_and_nothing_panics() {
-    for (text, told) in [
-        ("\"\\U00110000\"", "no character has this number"),
-        ("\"\\ud800\"", "no character has this number"),
+fn invalid_values_are_reported_without_panicking() {
+    for (text, message) in [
+        ("\"\\U00110000\"", "invalid code point"),
+        ("\"\\ud800\"", "invalid code point"),
         ("\"\\u+123\"", "hexadecimal digits are missing"),
-        ("\"\\q\"", "no character is escaped like this"),
+        ("\"\\q\"", "invalid escape sequence"),
         ("\"a", "a quote is missing"),
         ("\"\x01\"", "a control character"),
         (
             "{$99999999999999999999:1.}",
-            "$99999999999999999999 is no name",
+            "$99999999999999999999 is not a valid field name",
         ),
-        ("{null:1.}", "null is no name"),
-        ("{b:1.,b:1.}", "b: the field stands there twice"),
+        ("{null:1.}", "null is not a valid field name"),
+        ("{b:1.,b:1.}", "b: duplicate field"),
         ("{b 1.}", "a colon is missing"),
         ("[1. 2.]", "a comma or ] is missing"),
         ("$dynamodb_SS::[1.]", "a set cannot hold this decimal"),
-        ("more::[1.]", "no set has the annotation more"),
-        ("null.string", "a symbol is no attribute value"),
-        ("hello", "a symbol is no attribute value"),
-        ("(1. 2.)", "no attribute value stands"),
-        ("{{\"clob\"}}", "no base64"),
-        ("1e5", "1e5 is no decimal number"),
-        ("01.", "01. is no decimal number"),
-        ("1__0.", "1__0. is no decimal number"),
-        ("2020-01-01", "2020-01-01 is no decimal number"),
-        ("1.}} {Item:{a:1.", "the line goes on behind its value"),
+        ("more::[1.]", "unknown set annotation more"),
+        ("null.string", "a symbol is not an attribute value"),
+        ("hello", "a symbol is not an attribute value"),
+        ("(1. 2.)", "expected an attribute value"),
+        ("{{\"clob\"}}", "invalid base64"),
+        ("1e5", "1e5 is not a decimal number"),
+        ("01.", "01. is not a decimal number"),
+        ("1__0.", "1__0. is not a decimal number"),
+        ("2020-01-01", "2020-01-01 is not a decimal number"),
+        ("1.}} {Item:{a:1.", "unexpected text after the value"),
     ] {
         let error = read(text).unwrap_err();
-        assert!(error.contains(told), "{text}: {error}");
+        assert!(error.contains(message), "{text}: {error}");
     }
     let no_text = Format::Ion.read_record(b"$ion_1_0 {'\xfe':{a:1.}}");
-    assert!(no_text.unwrap_err().contains("no UTF-8"));
+    assert!(no_text.unwrap_err().contains("invalid UTF-8"));
 }
 
 #[test]

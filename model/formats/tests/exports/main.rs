@@ -1,4 +1,4 @@
-//! The bytes of exports: against recorded ones, against snapshots, and back again.
+//! Export format tests: recorded files, snapshots and round trips.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -10,7 +10,7 @@
 mod bucket;
 mod damage;
 mod ion;
-mod others;
+mod ion_oracle;
 mod round_trip;
 mod small;
 mod soundness;

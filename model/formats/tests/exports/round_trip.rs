@@ -1,4 +1,4 @@
-//! What is written is read again, in both formats, whatever the items.
+//! Arbitrary records round-trip through both formats.
 
 use std::io::BufReader;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use proptest::collection::{btree_map, btree_set, vec};
 use proptest::prelude::*;
 
 use crate::bucket::{full, in_ion, unzipped, written};
-use crate::others;
+use crate::ion_oracle;
 
 fn number() -> impl Strategy<Value = Number> {
     let spelled = (any::<bool>(), "[0-9]{1,38}", -120_i32..80).prop_filter_map(
@@ -25,7 +25,7 @@ fn number() -> impl Strategy<Value = Number> {
     prop_oneof![any::<i64>().prop_map(Number::from), spelled]
 }
 
-/// No attribute has an empty name: what is read refuses it.
+/// A non-empty attribute name. The parsers reject empty ones.
 fn name() -> impl Strategy<Value = String> {
     any::<String>().prop_filter("a name", |name| !name.is_empty())
 }
@@ -92,10 +92,10 @@ proptest! {
     }
 
     #[test]
-    fn others_read_the_same_item_from_ion(item in item()) {
+    fn ion_rs_reads_the_same_item(item in item()) {
         let mut line = Vec::new();
         Format::Ion.write_record(&ExportRecord::Item(Arc::new(item.clone())), &mut line);
-        prop_assert_eq!(item_from_wire(others::item(&line)), Ok(item));
+        prop_assert_eq!(item_from_wire(ion_oracle::item(&line)), Ok(item));
     }
 
     /// The law of formats: the JSON and the Ion export of one instant hold the same items.

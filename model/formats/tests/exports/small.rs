@@ -1,4 +1,4 @@
-//! Every byte of small exports.
+//! The exact output for small exports.
 
 use std::fmt::Write as _;
 
@@ -10,8 +10,8 @@ use crate::bucket::{
     Bucket, full, in_ion, incremental, key, order_changes, orders, record, unzipped, written,
 };
 
-/// All objects in their order: key, length, and what is in them; of data files what is compressed.
-fn picture(bucket: &Bucket) -> String {
+/// Renders each object's key, size and decompressed content, in write order.
+fn render(bucket: &Bucket) -> String {
     let mut text = String::new();
     for (key, bytes) in &bucket.0 {
         let content = if key.ends_with(".gz") {
@@ -26,22 +26,22 @@ fn picture(bucket: &Bucket) -> String {
 
 #[test]
 fn a_full_export_in_json() {
-    insta::assert_snapshot!(picture(&written(&full(2), &orders())));
+    insta::assert_snapshot!(render(&written(&full(2), &orders())));
 }
 
 #[test]
 fn a_full_export_in_ion() {
-    insta::assert_snapshot!(picture(&written(&in_ion(full(2)), &orders())));
+    insta::assert_snapshot!(render(&written(&in_ion(full(2)), &orders())));
 }
 
 #[test]
 fn an_incremental_export_in_json() {
-    insta::assert_snapshot!(picture(&written(&incremental(3), &order_changes())));
+    insta::assert_snapshot!(render(&written(&incremental(3), &order_changes())));
 }
 
 #[test]
 fn an_incremental_export_in_ion() {
-    insta::assert_snapshot!(picture(&written(&in_ion(incremental(3)), &order_changes())));
+    insta::assert_snapshot!(render(&written(&in_ion(incremental(3)), &order_changes())));
 }
 
 /// EXPORT-FORMAT-022: the header of the live service, and the 20 bytes of an empty file.
@@ -64,7 +64,7 @@ fn every_data_file_begins_with_the_recorded_header() {
 
 /// EXPORT-FORMAT-009, -010, -017.
 #[test]
-fn the_list_tells_the_checksums_and_counts_of_the_data_files() {
+fn the_manifest_has_each_files_checksum_and_count() {
     let bucket = written(&full(2), &orders());
     let entries = FileEntry::read_all(bucket.ending("manifest-files.json")).unwrap();
     let files: Vec<_> = bucket.data().collect();
@@ -120,27 +120,27 @@ fn names_of_data_files_are_26_letters_and_all_different() {
     assert_eq!(names.len(), 2 * DATA_FILES);
 }
 
-/// EXPORT-FORMAT-027: the items of one hash value are together, and the files share the load.
+/// EXPORT-FORMAT-027: items with one partition key share a file, and the files have similar sizes.
 #[test]
 fn items_are_spread_over_the_data_files_by_their_hash_value() {
     let records: Vec<_> = (0..400)
         .map(|n| record(json!({"pk": {"S": format!("k{:03}", n / 2)}, "n": {"N": n.to_string()}})))
         .collect();
     let bucket = written(&full(400), &records);
-    let mut places = std::collections::BTreeMap::new();
+    let mut file_by_key = std::collections::BTreeMap::new();
     for (number, (_, bytes)) in bucket.data().enumerate() {
         let text = unzipped(bytes);
         assert!((50..150).contains(&text.lines().count()));
         for line in text.lines() {
             let line: serde_json::Value = serde_json::from_str(line).unwrap();
             let pk = line["Item"]["pk"]["S"].as_str().unwrap().to_owned();
-            assert_eq!(*places.entry(pk).or_insert(number), number);
+            assert_eq!(*file_by_key.entry(pk).or_insert(number), number);
         }
     }
-    assert_eq!(places.len(), 200);
+    assert_eq!(file_by_key.len(), 200);
 }
 
-/// No manifest tells of an export that is not whole.
+/// An incomplete export must not have a manifest.
 #[test]
 fn records_that_do_not_fit_the_count_leave_no_manifest() {
     let plan = ExportPlan::new(&full(3), &key()).unwrap();

@@ -1,4 +1,4 @@
-//! What is written is sound by every rule, and what breaks a rule is told.
+//! Validation accepts the writer's output and reports each kind of violation.
 
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::verify::{ETag, RecordRules, Shape, entry_faults, summary_faults};
@@ -19,7 +19,7 @@ fn layout(summary: &Summary) -> ExportLayout {
 }
 
 #[test]
-fn what_is_written_is_sound() {
+fn written_exports_pass_validation() {
     for (description, records) in [
         (full(2), orders()),
         (in_ion(full(2)), orders()),
@@ -48,8 +48,8 @@ fn what_is_written_is_sound() {
     }
 }
 
-/// The summary of an export with other members; null takes one away.
-fn changed(incremental_export: bool, members: Value) -> Vec<String> {
+/// Validates a summary after overriding some members. Null removes a member.
+fn faults_with(incremental_export: bool, members: Value) -> Vec<String> {
     let description = if incremental_export {
         incremental(3)
     } else {
@@ -72,8 +72,8 @@ fn changed(incremental_export: bool, members: Value) -> Vec<String> {
 }
 
 #[test]
-fn a_summary_that_contradicts_itself_is_told() {
-    for (incremental_export, members, told) in [
+fn an_inconsistent_summary_is_reported() {
+    for (incremental_export, members, message) in [
         (
             false,
             json!({"version": "2023-08-01"}),
@@ -108,7 +108,7 @@ fn a_summary_that_contradicts_itself_is_told() {
         (
             false,
             json!({"tableArn": "arn:x"}),
-            "exportArn is none of the table",
+            "exportArn does not belong to tableArn",
         ),
         (false, json!({"outputFormat": "CSV"}), "outputFormat is CSV"),
         (
@@ -143,20 +143,20 @@ fn a_summary_that_contradicts_itself_is_told() {
             "with exportTime",
         ),
     ] {
-        let faults = changed(incremental_export, members.clone());
+        let faults = faults_with(incremental_export, members.clone());
         assert_eq!(faults.len(), 1, "{members}: {faults:?}");
-        assert!(faults[0].contains(told), "{members}: {}", faults[0]);
+        assert!(faults[0].contains(message), "{members}: {}", faults[0]);
     }
 }
 
 #[test]
 fn a_full_summary_may_say_that_it_is_full() {
-    let faults = changed(false, json!({"exportType": "FULL_EXPORT"}));
+    let faults = faults_with(false, json!({"exportType": "FULL_EXPORT"}));
     assert_eq!(faults, Vec::<String>::new());
 }
 
 #[test]
-fn an_entry_that_cannot_be_is_told() {
+fn an_invalid_manifest_entry_is_reported() {
     let bucket = written(&full(2), &orders());
     let layout = layout(&summary(&bucket));
     let good = FileEntry::read_all(bucket.ending("manifest-files.json")).unwrap()[0].clone();
@@ -165,7 +165,7 @@ fn an_entry_that_cannot_be_is_told() {
         change(&mut entry);
         entry_faults(&entry, &layout, Format::DynamoDbJson)
     };
-    for (faults, told) in [
+    for (faults, message) in [
         (change(&|one| one.md5_checksum.push('=')), "md5Checksum"),
         (change(&|one| one.etag.push('x')), "etag"),
         (
@@ -178,11 +178,11 @@ fn an_entry_that_cannot_be_is_told() {
         ),
         (
             change(&|one| one.data_file_s3_key = one.data_file_s3_key.replace("data/", "data/x/")),
-            "strange name",
+            "invalid file name",
         ),
     ] {
         assert_eq!(faults.len(), 1, "{faults:?}");
-        assert!(faults[0].contains(told), "{}", faults[0]);
+        assert!(faults[0].contains(message), "{}", faults[0]);
     }
 }
 
@@ -199,7 +199,7 @@ fn an_etag_follows_from_the_bytes_unless_there_were_several_parts() {
     assert_eq!(ETag::fits(&part_etag(md5).replace("-1", "-12"), md5), None);
 }
 
-fn told(shape: Shape, key: Option<&str>, line: &str) -> Result<(), String> {
+fn validate(shape: Shape, key: Option<&str>, line: &str) -> Result<(), String> {
     let rules = RecordRules {
         format: Format::DynamoDbJson,
         shape,
@@ -211,13 +211,13 @@ fn told(shape: Shape, key: Option<&str>, line: &str) -> Result<(), String> {
 
 #[test]
 fn items_have_their_key() {
-    let told = |key, line| told(Shape::Items, key, line).unwrap_err();
+    let validate = |key, line| validate(Shape::Items, key, line).unwrap_err();
     let item = r#"{"Item":{"pk":{"S":"a"},"n":{"N":"1"},"m":{"M":{}},"e":{"S":""}}}"#;
-    assert!(told(Some("other"), item).contains("the key attribute other is missing"));
-    assert!(told(Some("pk,m"), item).contains("the key attribute m has the type M"));
-    assert!(told(Some("e"), item).contains("the key attribute e is empty"));
+    assert!(validate(Some("other"), item).contains("the key attribute other is missing"));
+    assert!(validate(Some("pk,m"), item).contains("the key attribute m has the type M"));
+    assert!(validate(Some("e"), item).contains("the key attribute e is empty"));
     let change = r#"{"Metadata":{"WriteTimestampMicros":{"N":"5"}},"Keys":{"pk":{"S":"a"}}}"#;
-    assert_eq!(told(None, change), "a change in a full export");
+    assert_eq!(validate(None, change), "a change in a full export");
 }
 
 #[test]
@@ -226,8 +226,8 @@ fn an_item_has_at_most_400_kb() {
         r#"{{"Item":{{"pk":{{"S":"a"}},"t":{{"S":"{}"}}}}}}"#,
         "x".repeat(409_600)
     );
-    let told = told(Shape::Items, None, &item).unwrap_err();
-    assert_eq!(told, "the item has 409604 bytes, more than 400 KB");
+    let message = validate(Shape::Items, None, &item).unwrap_err();
+    assert_eq!(message, "the item has 409604 bytes, more than 400 KB");
 }
 
 #[test]
@@ -246,9 +246,9 @@ fn changes_fit_their_period_their_view_and_their_keys() {
     };
     let image = |member: &str, pk: &str| format!(r#","{member}":{{"pk":{{"S":"{pk}"}}}}"#);
     let put = line(10, &image("NewImage", "a"));
-    assert_eq!(told(both, None, &put), Ok(()));
-    assert_eq!(told(new, Some("pk"), &put), Ok(()));
-    assert_eq!(told(new, None, &line(19, "")), Ok(()));
+    assert_eq!(validate(both, None, &put), Ok(()));
+    assert_eq!(validate(new, Some("pk"), &put), Ok(()));
+    assert_eq!(validate(new, None, &line(19, "")), Ok(()));
     for (shape, key, line, what) in [
         (
             both,
@@ -273,13 +273,13 @@ fn changes_fit_their_period_their_view_and_their_keys() {
             both,
             None,
             line(15, &image("OldImage", "b")),
-            "OldImage has another pk",
+            "OldImage differs from Keys in pk",
         ),
         (
             both,
             None,
             line(15, &image("NewImage", "b")),
-            "NewImage has another pk",
+            "NewImage differs from Keys in pk",
         ),
         (
             both,
@@ -291,7 +291,7 @@ fn changes_fit_their_period_their_view_and_their_keys() {
             both,
             Some("pk,sk"),
             line(15, &image("NewImage", "a")),
-            "Keys has other attributes",
+            "Keys does not match",
         ),
         (
             both,
@@ -300,7 +300,7 @@ fn changes_fit_their_period_their_view_and_their_keys() {
             "an item in an incremental export",
         ),
     ] {
-        let told = told(shape, key, &line).unwrap_err();
-        assert!(told.contains(what), "{line}: {told}");
+        let message = validate(shape, key, &line).unwrap_err();
+        assert!(message.contains(what), "{line}: {message}");
     }
 }

@@ -57,11 +57,11 @@ fn summaries_are_read_as_they_are_written() {
     }
 }
 
-/// EXPORT-FORMAT-015: later copies of the guide show it.
+/// EXPORT-FORMAT-015: newer versions of the developer guide include `exportType`.
 #[test]
-fn a_full_summary_may_tell_its_type() {
-    let told = FULL_SUMMARY.replace("}", r#","exportType":"FULL_EXPORT"}"#);
-    let summary = Summary::read(told.as_bytes()).unwrap();
+fn a_full_summary_may_include_its_type() {
+    let message = FULL_SUMMARY.replace("}", r#","exportType":"FULL_EXPORT"}"#);
+    let summary = Summary::read(message.as_bytes()).unwrap();
     assert_eq!(summary.export_type.as_deref(), Some("FULL_EXPORT"));
 }
 

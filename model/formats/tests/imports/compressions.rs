@@ -31,7 +31,7 @@ fn members_and_frames_may_follow_each_other() {
     let twice = [gzip(&text), gzip(&text)].concat();
     assert_eq!(read(compressed("GZIP"), &twice).counts(), (20, 0));
     let zstd = compress_to_vec(text.as_bytes(), CompressionLevel::Fastest);
-    // A frame without data, as pzstd writes one before each of the others.
+    // A skippable frame, which pzstd writes before each data frame.
     let skipped = [&b"\x50\x2a\x4d\x18\x04\0\0\0"[..], b"abcd"].concat();
     let twice = [&*skipped, &zstd, &skipped, &zstd].concat();
     assert_eq!(read(compressed("ZSTD"), &twice).counts(), (20, 0));
@@ -61,7 +61,7 @@ fn the_wrong_compression_is_one_error() {
 }
 
 #[test]
-fn an_object_that_is_cut_off_is_one_error_after_what_was_there() {
+fn a_truncated_object_yields_its_items_and_one_error() {
     let object = gzip(&lines(10_000));
     let (items, errors) = read(compressed("GZIP"), &object[..object.len() / 2]).counts();
     assert!(items > 0 && items < 10_000, "{items}");

@@ -22,7 +22,7 @@ fn csv(options: Value) -> Value {
     })
 }
 
-/// The example of the format's documentation: the quantity is no key, and so a string.
+/// The documentation's example. `qty` is not a key attribute, so it is imported as a string.
 #[test]
 fn columns_are_strings() {
     let object = "pk;qty;note\no-1;3;first\no-2;1;second\n";
@@ -46,7 +46,7 @@ fn key_attributes_have_their_declared_types() {
 }
 
 #[test]
-fn a_key_that_is_no_number_leaves_its_row_out() {
+fn an_invalid_numeric_key_skips_its_row() {
     let read = read(csv(json!({})), b"pk,sk\na,x\nb,1\n");
     assert_eq!(read.counts(), (1, 1));
 }
@@ -88,7 +88,7 @@ fn quotes_that_are_not_escaped_end_their_object() {
     assert_eq!(at_its_end.counts(), (1, 0));
 }
 
-/// Undocumented: a row of another length ends its object.
+/// Undocumented: a row with the wrong number of columns ends its object.
 #[test]
 fn quotes_hold_delimiters_and_rows_must_have_all_columns() {
     let object = b"pk,v\n\"a,b\",\"say \"\"x\"\"\"\nc\nd,1\n";
@@ -97,12 +97,12 @@ fn quotes_hold_delimiters_and_rows_must_have_all_columns() {
     assert_eq!(read.items, [Some(quoted), None]);
 }
 
-/// Spreadsheets write one, and quotes around a cell with a comma behind it.
+/// Spreadsheet programs write a byte-order mark, and quote the first cell if it contains a comma.
 #[test]
-fn a_byte_order_mark_may_stand_before_a_quoted_cell() {
+fn a_byte_order_mark_may_precede_a_quoted_cell() {
     let object = b"\xef\xbb\xbf\"p,k\",v\na,1\n";
     let item = json!({"p,k": {"S": "a"}, "v": {"S": "1"}});
-    // However little of it comes at a time.
+    // The mark may be split across reads.
     for piece in 1..5 {
         let object = BufReader::with_capacity(piece, &object[..]);
         assert_eq!(
@@ -120,7 +120,7 @@ fn csv_may_be_compressed_too() {
 }
 
 #[test]
-fn a_line_of_spaces_is_no_row() {
+fn a_line_of_spaces_is_skipped() {
     let read = read(csv(json!({})), b"pk,v\na,1\n   \nb,2\n \n");
     assert_eq!(read.counts(), (2, 0));
 }

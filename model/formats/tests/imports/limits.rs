@@ -1,4 +1,4 @@
-//! Memory is bounded for any object, and the bounds lie above every legal item.
+//! The parser's limits bound its memory without rejecting any valid item.
 
 use std::io::{self, BufReader, Read as _};
 

@@ -21,7 +21,7 @@ fn items_need_no_lines_of_their_own() {
 }
 
 #[test]
-fn blank_lines_are_nothing() {
+fn blank_lines_are_skipped() {
     for object in ["", "\n", "  \n\t\n"] {
         let ion = json!({"InputFormat": "ION"});
         assert_eq!(read(json!({}), object.as_bytes()).counts(), (0, 0));
@@ -32,7 +32,7 @@ fn blank_lines_are_nothing() {
 }
 
 #[test]
-fn what_is_no_item_ends_its_object() {
+fn a_malformed_item_ends_its_object() {
     for bad in [
         "x",
         "{",
@@ -49,7 +49,7 @@ fn what_is_no_item_ends_its_object() {
 }
 
 #[test]
-fn a_value_that_cannot_be_leaves_its_item_out_alone() {
+fn an_invalid_value_skips_only_its_item() {
     for bad in [
         "{\"N\":\"x\"}",
         "{}",
@@ -63,7 +63,7 @@ fn a_value_that_cannot_be_leaves_its_item_out_alone() {
 
 /// IMPORT-029.
 #[test]
-fn a_line_of_an_incremental_export_is_no_item() {
+fn an_incremental_export_record_is_rejected() {
     let line =
         "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}}}\n";
     assert_eq!(read(json!({}), line.as_bytes()).counts(), (0, 1));
@@ -119,7 +119,7 @@ fn ion_items_may_span_lines_share_a_line_or_stand_in_a_list() {
 }
 
 #[test]
-fn a_number_of_ion_has_a_decimal_point() {
+fn ion_integers_are_rejected() {
     let ion = json!({"InputFormat": "ION"});
     for (value, counts) in [("1.", (1, 0)), ("1", (0, 1)), ("[{a:1}]", (0, 1))] {
         let object = format!("$ion_1_0 {{Item:{{pk:\"a\",v:{value}}}}}\n");
@@ -132,7 +132,7 @@ fn a_number_of_ion_has_a_decimal_point() {
 }
 
 #[test]
-fn another_encoding_is_named() {
+fn utf16_is_diagnosed() {
     for (format, text) in [
         ("DYNAMODB_JSON", lines(3)),
         ("ION", "$ion_1_0 {Item:{pk:\"a\"}}\n".to_owned()),

@@ -1,4 +1,4 @@
-//! Sources of imports: which items are in them, and what is wrong with the others.
+//! Tests of the import parsers.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

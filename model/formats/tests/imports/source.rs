@@ -1,4 +1,4 @@
-//! Short words for reading a source.
+//! Helpers for parsing import sources.
 
 use std::io::{BufRead, Write as _};
 
@@ -10,14 +10,14 @@ use lookback_protocol::wire::import::ImportTableDescription;
 use lookback_protocol::wire::write_item;
 use serde_json::{Value, json};
 
-/// What an object gave: items, `None` for what was refused, why, and the bytes that were read.
-pub struct Read {
+/// The result of parsing an object. Each rejected item is a `None` in `items` and has a message in `errors`.
+pub struct ParsedObject {
     pub items: Vec<Option<Value>>,
     pub errors: Vec<String>,
     pub bytes: u64,
 }
 
-impl Read {
+impl ParsedObject {
     /// How many items, and how many errors.
     pub fn counts(&self) -> (usize, usize) {
         let items = self.items.iter().flatten().count();
@@ -31,13 +31,13 @@ fn wire(item: &Item) -> Value {
     serde_json::from_slice(&text).unwrap()
 }
 
-/// Reads an object as an import with these members does.
-pub fn read(members: Value, object: &[u8]) -> Read {
+/// Parses an object. `members` override the defaults of the import description.
+pub fn read(members: Value, object: &[u8]) -> ParsedObject {
     read_from(members, object)
 }
 
-/// The same of an object that comes in pieces.
-pub fn read_from(members: Value, object: impl BufRead + Send) -> Read {
+/// Like [`read`], from a reader.
+pub fn read_from(members: Value, object: impl BufRead + Send) -> ParsedObject {
     let mut import = json!({"InputFormat": "DYNAMODB_JSON", "InputCompressionType": "NONE"});
     for (name, value) in members.as_object().unwrap() {
         import[name] = value.clone();
@@ -53,7 +53,7 @@ pub fn read_from(members: Value, object: impl BufRead + Send) -> Read {
         }
     });
     let read = read.collect();
-    Read {
+    ParsedObject {
         items: read,
         errors,
         bytes: items.bytes(),

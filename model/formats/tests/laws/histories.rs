@@ -1,16 +1,16 @@
-//! The laws hold for whatever was written, and one change anywhere is told.
+//! Property tests: the laws hold for any writes, and a single wrong record is detected.
 
 use std::collections::BTreeMap;
 
 use lookback_formats::laws::{
-    Changes, ImageChange, Table, composed, composed_effect, later_full, same_items,
+    Changes, ImageChange, Table, check_replay, composed, composed_effect, same_items,
 };
 use lookback_formats::manifest::View;
 use proptest::prelude::*;
 
 type State = Table<u8, u8>;
 
-/// What changed from one state to the other; with `rewrites`, also what was written and is as before.
+/// The incremental export between two states. With `rewrites`, it includes items rewritten with the same value.
 fn between(before: &State, after: &State, written: &[u8], rewrites: bool) -> Changes<u8, u8> {
     let records = written.iter().filter_map(|key| {
         let old = before.get(key).copied();
@@ -69,24 +69,24 @@ fn keys(writes: &Writes) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn whatever_was_written(a in state(), first in writes(), second in writes(), rewrites: bool) {
+    fn the_laws_hold_for_any_writes(a in state(), first in writes(), second in writes(), rewrites: bool) {
         let b = written(&a, &first);
         let c = written(&b, &second);
         let both: Writes = first.iter().chain(&second).copied().collect();
         let to_b = between(&a, &b, &keys(&first), rewrites);
         let to_c = between(&b, &c, &keys(&second), rewrites);
         let whole = between(&a, &c, &keys(&both), !rewrites);
-        prop_assert_eq!(later_full(&a, &[to_b.clone(), to_c.clone()], &c), []);
+        prop_assert_eq!(check_replay(&a, &[to_b.clone(), to_c.clone()], &c), []);
         prop_assert_eq!(composed(&to_b, &to_c, &whole), []);
         let [to_b, to_c, whole] = [to_b, to_c, whole].map(|one| without_old(&one));
-        prop_assert_eq!(later_full(&a, &[to_b.clone(), to_c.clone()], &c), []);
+        prop_assert_eq!(check_replay(&a, &[to_b.clone(), to_c.clone()], &c), []);
         prop_assert_eq!(composed(&to_b, &to_c, &whole), []);
         prop_assert_eq!(composed_effect(&a, &to_b, &to_c, &whole), []);
     }
 
-    /// A record of an effect that is lost, or has another new image, is told for its key and for no other.
+    /// A lost or altered record is reported for exactly its key.
     #[test]
-    fn one_record_that_is_wrong(
+    fn one_wrong_record_is_detected(
         a in state(),
         writes in writes(),
         at in any::<prop::sample::Index>(),
@@ -102,20 +102,20 @@ proptest! {
             changes.records.get_mut(&key).unwrap().new = Some(9);
         }
         for changes in [changes.clone(), without_old(&changes)] {
-            let told = later_full(&a, std::slice::from_ref(&changes), &b);
-            prop_assert_eq!(told.len(), 1);
-            prop_assert_eq!(told[0].key, key);
+            let reported = check_replay(&a, std::slice::from_ref(&changes), &b);
+            prop_assert_eq!(reported.len(), 1);
+            prop_assert_eq!(reported[0].key, key);
         }
     }
 
     #[test]
-    fn two_tables_differ_where_they_differ(one in state(), other in state()) {
-        let told: BTreeMap<u8, ()> = same_items(&one, &other)
+    fn exactly_the_differing_keys_are_reported(one in state(), other in state()) {
+        let reported: BTreeMap<u8, ()> = same_items(&one, &other)
             .into_iter()
             .map(|difference| (difference.key, ()))
             .collect();
         for key in 0..8 {
-            prop_assert_eq!(told.contains_key(&key), one.get(&key) != other.get(&key));
+            prop_assert_eq!(reported.contains_key(&key), one.get(&key) != other.get(&key));
         }
     }
 }

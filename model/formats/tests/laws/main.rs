@@ -1,5 +1,4 @@
-//! The laws on small tables: they hold for what is right, and tell what is wrong. `model/reference` has them on exports,
-//! restores and imports of random programs.
+//! Tests of the laws on small tables. `model/reference` also checks them against the model, with random programs.
 
 #![allow(
     clippy::unwrap_used,
@@ -11,4 +10,4 @@
 
 mod histories;
 mod names;
-mod told;
+mod violations;

@@ -1,4 +1,4 @@
-//! Names of keys, and records by their keys.
+//! Parsing key names and indexing records by key.
 
 use std::sync::Arc;
 
@@ -21,13 +21,13 @@ fn one_or_two_names_make_a_key() {
     let key: KeyNames = "id,sort".parse().unwrap();
     assert_eq!(key.iter().collect::<Vec<_>>(), ["id", "sort"]);
     for wrong in ["", ",", "id,", ",sort", "id,id", "a,b,c"] {
-        let told = wrong.parse::<KeyNames>().unwrap_err();
-        assert!(told.contains("such as id or id,sort"), "{wrong}");
+        let message = wrong.parse::<KeyNames>().unwrap_err();
+        assert!(message.contains("such as id or id,sort"), "{wrong}");
     }
 }
 
 #[test]
-fn keys_tell_their_names() {
+fn key_names_are_inferred_from_a_record() {
     let names = |keys| KeyNames::of_keys(&item(keys));
     assert_eq!(
         names(json!({"pk": {"S": "a"}})),
@@ -41,7 +41,7 @@ fn keys_tell_their_names() {
 }
 
 #[test]
-fn items_are_gathered_by_key_and_what_is_there_twice_is_told() {
+fn items_are_indexed_by_key_and_duplicates_reported() {
     let one = |n: &str| ExportRecord::Item(item(json!({"pk": {"S": "a"}, "n": {"N": n}})));
     let keyless = ExportRecord::Item(item(json!({"n": {"N": "1"}})));
     let gathered = table_of([one("1"), one("2"), keyless], &"pk".parse().unwrap());
@@ -61,8 +61,8 @@ fn changes_are_gathered_by_their_keys() {
         old_image: None,
         new_image: Some(new_image.clone()),
     });
-    let stranger = ExportRecord::Item(new_image.clone());
-    let gathered = changes_of([change, stranger], View::NewImage);
+    let wrong_type = ExportRecord::Item(new_image.clone());
+    let gathered = changes_of([change, wrong_type], View::NewImage);
     assert_eq!(gathered.strangers, 1);
     let record = &gathered.found.records[r#"{"pk":{"S":"a"}}"#];
     assert_eq!(record.new, Some(new_image));

@@ -1,10 +1,10 @@
-//! What is wrong is told with its key.
+//! Examples of violations and how they are reported.
 
 use std::collections::BTreeMap;
 
 use lookback_formats::laws::{
-    Changes, Departure, Difference, ImageChange, ImportCounts, ImportDeparture, Table, composed,
-    imported, later_full, restored,
+    Changes, Difference, ImageChange, ImportCounts, ImportMismatch, Mismatch, Table, check_replay,
+    composed, imported, restored,
 };
 use lookback_formats::manifest::View;
 
@@ -30,7 +30,7 @@ pub fn changes(
     }
 }
 
-fn at(key: &'static str, departure: Departure<u8>) -> Difference<&'static str, u8> {
+fn at(key: &'static str, departure: Mismatch<u8>) -> Difference<&'static str, u8> {
     Difference { key, departure }
 }
 
@@ -42,15 +42,15 @@ fn a_write_that_an_incremental_export_lost() {
     let expected = [
         at(
             "a",
-            Departure::Differs {
+            Mismatch::Differs {
                 expected: 1,
                 found: 2,
             },
         ),
-        at("b", Departure::Missing { expected: 1 }),
-        at("d", Departure::Unexpected { found: 1 }),
+        at("b", Mismatch::Missing { expected: 1 }),
+        at("d", Mismatch::Unexpected { found: 1 }),
     ];
-    assert_eq!(later_full(&earlier, &[lost], &later), expected);
+    assert_eq!(check_replay(&earlier, &[lost], &later), expected);
     let whole = changes(
         View::NewImage,
         &[
@@ -59,7 +59,7 @@ fn a_write_that_an_incremental_export_lost() {
             ("d", None, Some(1)),
         ],
     );
-    assert_eq!(later_full(&earlier, &[whole], &later), []);
+    assert_eq!(check_replay(&earlier, &[whole], &later), []);
 }
 
 #[test]
@@ -68,13 +68,13 @@ fn an_old_image_that_was_never_there() {
     let later = table(&[("a", 3)]);
     let first = changes(View::NewAndOldImages, &[("a", Some(1), Some(2))]);
     let second = changes(View::NewAndOldImages, &[("a", Some(9), Some(3))]);
-    let departure = Departure::OldImage {
+    let departure = Mismatch::OldImage {
         change: 1,
         expected: Some(2),
         told: Some(9),
     };
-    let told = later_full(&earlier, &[first.clone(), second.clone()], &later);
-    assert_eq!(told, [at("a", departure.clone())]);
+    let reported = check_replay(&earlier, &[first.clone(), second.clone()], &later);
+    assert_eq!(reported, [at("a", departure.clone())]);
     let whole = changes(View::NewAndOldImages, &[("a", Some(1), Some(3))]);
     assert_eq!(composed(&first, &second, &whole), [at("a", departure)]);
 }
@@ -92,19 +92,19 @@ fn records_with_equal_images_do_not_count() {
 }
 
 #[test]
-fn a_whole_that_says_something_else_than_its_parts() {
+fn a_combined_export_that_contradicts_its_parts() {
     let view = View::NewAndOldImages;
     let first = changes(view, &[("a", Some(1), Some(2))]);
     let second = changes(view, &[("a", Some(2), None)]);
     let whole = changes(view, &[("a", Some(1), Some(2))]);
-    let unexpected = at("a", Departure::Unexpected { found: 2 });
+    let unexpected = at("a", Mismatch::Unexpected { found: 2 });
     assert_eq!(composed(&first, &second, &whole), [unexpected]);
     let new = View::NewImage;
     let second = changes(new, &[("a", None, Some(3))]);
     let whole = changes(new, &[("a", None, Some(2))]);
     let differs = at(
         "a",
-        Departure::Differs {
+        Mismatch::Differs {
             expected: 3,
             found: 2,
         },
@@ -123,7 +123,7 @@ fn without_old_images_a_missing_record_contradicts_nothing() {
 #[test]
 fn an_item_that_a_restore_lost() {
     let exported = table(&[("a", 1), ("b", 1)]);
-    let missing = at("b", Departure::Missing { expected: 1 });
+    let missing = at("b", Mismatch::Missing { expected: 1 });
     assert_eq!(restored(&exported, &table(&[("a", 1)])), [missing]);
 }
 
@@ -137,25 +137,25 @@ fn counts_that_do_not_add_up() {
         errors: 0,
     };
     assert_eq!(imported(&exported, &exported, good), []);
-    let told = |counts: ImportCounts| -> Vec<&'static str> {
-        let departures = imported(&exported, &exported, counts).into_iter();
-        let what = departures.map(|departure| match departure {
-            ImportDeparture::Count { what, .. } => what,
-            ImportDeparture::Item(_) => panic!("the items are the same"),
+    let reported = |counts: ImportCounts| -> Vec<&'static str> {
+        let mismatches = imported(&exported, &exported, counts).into_iter();
+        let what = mismatches.map(|departure| match departure {
+            ImportMismatch::Count { what, .. } => what,
+            ImportMismatch::Item(_) => panic!("the items are the same"),
         });
         what.collect()
     };
     let processed = "ProcessedItemCount, and ItemCount of the export";
     let outcomes = "ProcessedItemCount, and ImportedItemCount with ErrorCount";
     assert_eq!(
-        told(ImportCounts {
+        reported(ImportCounts {
             processed: 3,
             ..good
         }),
         [processed, outcomes]
     );
     assert_eq!(
-        told(ImportCounts {
+        reported(ImportCounts {
             imported: 1,
             ..good
         }),
@@ -166,10 +166,10 @@ fn counts_that_do_not_add_up() {
         errors: 1,
         ..good
     };
-    assert_eq!(told(failed), ["ErrorCount"]);
+    assert_eq!(reported(failed), ["ErrorCount"]);
     let items = "ItemCount of the export, and its items";
     assert_eq!(
-        told(ImportCounts {
+        reported(ImportCounts {
             exported: 3,
             ..good
         }),

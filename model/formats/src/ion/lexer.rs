@@ -1,29 +1,29 @@
-//! The words of Ion text: blanks, symbols, strings, numbers and blobs.
+//! The Ion text lexer: whitespace, symbols, strings, numbers and blobs.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-/// A position in a line.
-pub(super) struct Text<'l> {
+/// A cursor in Ion text.
+pub(super) struct Lexer<'l> {
     line: &'l str,
     at: usize,
 }
 
-/// A number of attributes, or an integer of Ion.
+/// An Ion decimal or integer.
 pub(super) struct Numeral {
-    /// As requests spell it.
+    /// The number in DynamoDB's syntax.
     pub(super) text: String,
     pub(super) is_integer: bool,
 }
 
-impl<'l> Text<'l> {
+impl<'l> Lexer<'l> {
     pub(super) fn new(line: &'l [u8]) -> Result<Self, String> {
-        let line = std::str::from_utf8(line).map_err(|error| format!("no UTF-8: {error}"))?;
+        let line = std::str::from_utf8(line).map_err(|error| format!("invalid UTF-8: {error}"))?;
         Ok(Self { line, at: 0 })
     }
 
-    /// What is wrong, and where.
-    pub(super) fn wrong(&self, what: impl std::fmt::Display) -> String {
+    /// Appends the current position to an error message.
+    pub(super) fn error(&self, what: impl std::fmt::Display) -> String {
         let before = self.line.get(..self.at).unwrap_or_default();
         match before.rsplit_once('\n') {
             None => format!("{what} at column {}", self.at + 1),
@@ -41,8 +41,8 @@ impl<'l> Text<'l> {
         self.line.get(self.at..).unwrap_or_default()
     }
 
-    /// Passes over blanks and comments.
-    pub(super) fn blanks(&mut self) {
+    /// Skips whitespace and comments.
+    pub(super) fn skip_whitespace(&mut self) {
         loop {
             let rest = self.rest();
             let text = rest.trim_start_matches([' ', '\t', '\r', '\n', '\x0b', '\x0c']);
@@ -61,18 +61,18 @@ impl<'l> Text<'l> {
         }
     }
 
-    pub(super) fn is_at(&self, mark: &str) -> bool {
-        self.rest().starts_with(mark)
+    pub(super) fn is_at(&self, token: &str) -> bool {
+        self.rest().starts_with(token)
     }
 
-    /// Steps over a mark and the blanks behind it, if it stands here.
-    pub(super) fn eat(&mut self, mark: &str) -> bool {
-        let there = self.is_at(mark);
-        if there {
-            self.at += mark.len();
-            self.blanks();
+    /// Consumes `token` and trailing whitespace if it is next. Returns whether it was.
+    pub(super) fn eat(&mut self, token: &str) -> bool {
+        let found = self.is_at(token);
+        if found {
+            self.at += token.len();
+            self.skip_whitespace();
         }
-        there
+        found
     }
 
     pub(super) fn peek(&self) -> Option<char> {
@@ -85,58 +85,58 @@ impl<'l> Text<'l> {
         next
     }
 
-    /// The characters from here on that belong.
-    fn run(&mut self, belongs: fn(char) -> bool) -> &'l str {
+    /// Consumes characters while they match.
+    fn take_while(&mut self, predicate: fn(char) -> bool) -> &'l str {
         let rest = self.rest();
-        let end = rest.find(|one| !belongs(one)).unwrap_or(rest.len());
+        let end = rest.find(|c| !predicate(c)).unwrap_or(rest.len());
         self.at += end;
         rest.get(..end).unwrap_or_default()
     }
 
-    /// A symbol without quotes; empty where none stands.
+    /// Reads an unquoted symbol. Returns an empty string if there is none.
     pub(super) fn identifier(&mut self) -> &'l str {
         if self.peek().is_some_and(|first| first.is_ascii_digit()) {
             return "";
         }
-        self.run(|one| one.is_ascii_alphanumeric() || matches!(one, '_' | '$'))
+        self.take_while(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '$'))
     }
 
-    /// The name of a field.
+    /// Reads a field name.
     pub(super) fn name(&mut self) -> Result<String, String> {
         let word = self.identifier();
-        // `$10` is the tenth symbol of a table that lines do not have.
+        // `$10` refers to a symbol table, which these files do not have.
         let number = word.strip_prefix('$').unwrap_or_default();
-        let is_number = !number.is_empty() && number.bytes().all(|one| one.is_ascii_digit());
+        let is_number = !number.is_empty() && number.bytes().all(|c| c.is_ascii_digit());
         if is_number || matches!(word, "null" | "true" | "false" | "nan") {
-            return Err(self.wrong(format_args!("{word} is no name")));
+            return Err(self.error(format_args!("{word} is not a valid field name")));
         }
         if !word.is_empty() {
             return Ok(word.to_owned());
         }
         let name = self.quoted()?;
-        name.ok_or_else(|| self.wrong("a field has no name"))
+        name.ok_or_else(|| self.error("a field has no name"))
     }
 
-    /// The text of a string, or of a symbol in quotes, if one stands here.
+    /// Reads a string or a quoted symbol, if one is next.
     pub(super) fn quoted(&mut self) -> Result<Option<String>, String> {
         if !self.is_at("'''") {
             return match self.peek() {
-                Some('"') => self.until("\"").map(Some),
-                Some('\'') => self.until("'").map(Some),
+                Some('"') => self.quoted_by("\"").map(Some),
+                Some('\'') => self.quoted_by("'").map(Some),
                 _ => Ok(None),
             };
         }
-        // A long string has pieces.
+        // Adjacent long strings are concatenated.
         let mut text = String::new();
         while self.is_at("'''") {
-            text.push_str(&self.until("'''")?);
-            self.blanks();
+            text.push_str(&self.quoted_by("'''")?);
+            self.skip_whitespace();
         }
         Ok(Some(text))
     }
 
-    /// What stands between this quote and the next one.
-    fn until(&mut self, quote: &str) -> Result<String, String> {
+    /// Reads from the opening quote to the closing one, decoding escapes.
+    fn quoted_by(&mut self, quote: &str) -> Result<String, String> {
         self.at += quote.len();
         let mut text = String::new();
         loop {
@@ -151,21 +151,21 @@ impl<'l> Text<'l> {
             match self.next() {
                 Some('\\') if self.line_break() => {}
                 Some('\\') => text.push(self.escaped()?),
-                Some(one) if one >= ' ' || "\t\x0b\x0c".contains(one) => text.push(one),
-                Some(_) => return Err(self.wrong("a control character stands in a text")),
-                None => return Err(self.wrong("a quote is missing")),
+                Some(c) if c >= ' ' || "\t\x0b\x0c".contains(c) => text.push(c),
+                Some(_) => return Err(self.error("a control character is not escaped")),
+                None => return Err(self.error("a quote is missing")),
             }
         }
     }
 
-    /// Steps over a line break of any platform, if there is one.
+    /// Consumes CRLF, LF or CR, if one is next.
     fn line_break(&mut self) -> bool {
         let found = ["\r\n", "\n", "\r"].into_iter().find(|end| self.is_at(end));
         self.at += found.map_or(0, str::len);
         found.is_some()
     }
 
-    /// The character behind a backslash.
+    /// Decodes the escape after a backslash.
     fn escaped(&mut self) -> Result<char, String> {
         Ok(match self.next() {
             Some(same @ ('"' | '\'' | '\\' | '/' | '?')) => same,
@@ -177,34 +177,34 @@ impl<'l> Text<'l> {
             Some('b') => '\x08',
             Some('v') => '\x0b',
             Some('f') => '\x0c',
-            Some('x') => self.numbered(2)?,
-            Some('u') => self.numbered(4)?,
-            Some('U') => self.numbered(8)?,
-            _ => return Err(self.wrong("no character is escaped like this")),
+            Some('x') => self.code_point(2)?,
+            Some('u') => self.code_point(4)?,
+            Some('U') => self.code_point(8)?,
+            _ => return Err(self.error("invalid escape sequence")),
         })
     }
 
-    /// The character with a number of so many digits.
-    fn numbered(&mut self, digits: usize) -> Result<char, String> {
+    /// Decodes a code point of `digits` hexadecimal digits.
+    fn code_point(&mut self, digits: usize) -> Result<char, String> {
         let high = self.hexadecimal(digits)?;
         let character = if matches!(high, 0xd800..=0xdbff) && self.is_at("\\u") {
-            // One character in two halves, as JSON spells it.
+            // A surrogate pair, as in JSON.
             self.at += 2;
-            let halves = [high, self.hexadecimal(4)?].map(|half| half as u16);
-            char::decode_utf16(halves).next().and_then(Result::ok)
+            let surrogates = [high, self.hexadecimal(4)?].map(|half| half as u16);
+            char::decode_utf16(surrogates).next().and_then(Result::ok)
         } else {
             char::from_u32(high)
         };
-        character.ok_or_else(|| self.wrong("no character has this number"))
+        character.ok_or_else(|| self.error("invalid code point"))
     }
 
     fn hexadecimal(&mut self, digits: usize) -> Result<u32, String> {
         let text = self.rest().get(..digits).unwrap_or_default();
-        // A sign would be read as well.
+        // `from_str_radix` alone would accept a sign.
         let number = Some(text)
             .filter(|text| text.bytes().all(|digit| digit.is_ascii_hexdigit()))
             .and_then(|text| u32::from_str_radix(text, 16).ok())
-            .ok_or_else(|| self.wrong(format_args!("{digits} hexadecimal digits are missing")))?;
+            .ok_or_else(|| self.error(format_args!("{digits} hexadecimal digits are missing")))?;
         self.at += digits;
         Ok(number)
     }
@@ -213,9 +213,9 @@ impl<'l> Text<'l> {
     pub(super) fn numeral(&mut self) -> Result<Numeral, String> {
         let is_digits = |text: &str| {
             let mut groups = text.split('_');
-            groups.all(|group| !group.is_empty() && group.bytes().all(|one| one.is_ascii_digit()))
+            groups.all(|group| !group.is_empty() && group.bytes().all(|c| c.is_ascii_digit()))
         };
-        let token = self.run(|one| one.is_ascii_alphanumeric() || "+-._:".contains(one));
+        let token = self.take_while(|c| c.is_ascii_alphanumeric() || "+-._:".contains(c));
         let (decimal, exponent) = match token.split_once(['d', 'D']) {
             Some((decimal, exponent)) => (decimal, Some(exponent)),
             None => (token, None),
@@ -230,7 +230,7 @@ impl<'l> Text<'l> {
             && fraction.is_none_or(|digits| digits.is_empty() || is_digits(digits))
             && exponent.is_none_or(|text| is_digits(text.strip_prefix(['+', '-']).unwrap_or(text)));
         if !is_number {
-            return Err(self.wrong(format_args!("{token} is no decimal number")));
+            return Err(self.error(format_args!("{token} is not a decimal number")));
         }
         Ok(Numeral {
             text: token.replace('_', "").replace(['d', 'D'], "e"),
@@ -238,14 +238,14 @@ impl<'l> Text<'l> {
         })
     }
 
-    /// The bytes of `{{AQI=}}`. Two slashes begin no comment here.
+    /// Reads a blob such as `{{AQI=}}`. Inside it, `//` is base64 and not a comment.
     pub(super) fn blob(&mut self) -> Result<Vec<u8>, String> {
         let rest = self.rest();
-        let end = rest.find("}}").ok_or_else(|| self.wrong("}} is missing"))?;
+        let end = rest.find("}}").ok_or_else(|| self.error("}} is missing"))?;
         let mut text = rest.get(2..end).unwrap_or_default().to_owned();
-        text.retain(|one| !one.is_ascii_whitespace());
+        text.retain(|c| !c.is_ascii_whitespace());
         let bytes = STANDARD.decode(text);
-        let bytes = bytes.map_err(|error| self.wrong(format_args!("no base64: {error}")))?;
+        let bytes = bytes.map_err(|error| self.error(format_args!("invalid base64: {error}")))?;
         self.at += end + 2;
         Ok(bytes)
     }

@@ -1,4 +1,4 @@
-//! What another reader of Ion makes of an item, as requests have it.
+//! Parses items with ion-rs, as an independent check of the Ion writer.
 
 use ion_rs::{Element, IonType, Struct, Value};
 use lookback_protocol::wire::{WireItem, WireValue};
@@ -33,10 +33,10 @@ fn value(element: &Element) -> WireValue {
                 Some("$dynamodb_SS") => WireValue::Ss(values.iter().map(text).collect()),
                 Some("$dynamodb_NS") => WireValue::Ns(values.iter().map(number).collect()),
                 Some("$dynamodb_BS") => WireValue::Bs(values.iter().map(bytes).collect()),
-                Some(other) => panic!("{other} is no annotation"),
+                Some(other) => panic!("{other} is not a set annotation"),
             }
         }
-        other => panic!("{other:?} is no attribute value"),
+        other => panic!("{other:?} is not an attribute value"),
     }
 }
 

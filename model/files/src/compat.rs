@@ -1,0 +1,3 @@
+//! Released names that have been replaced. They stay so that existing programs compile.
+
+pub use crate::EncodingError as NotText;
