@@ -1,10 +1,14 @@
-//! The reference server: the model behind the DynamoDB wire protocol, beside the S3 that exports and imports need.
+//! The reference server: the model behind DynamoDB's HTTP protocol, with the S3 API that exports and imports need.
 //!
-//! [`server`] answers requests; [`s3`] has the buckets; [`serve`] is the command `lookback serve`;
-//! [`trust`]: whose certificates are good. It knows nothing of cases.
+//! - [`server::Server`] starts a server inside a program or a test.
+//! - [`cli`] is the `lookback serve` command.
+//! - [`storage`] holds the buckets and runs exports and imports.
 
-mod machine;
-pub mod s3;
-pub mod serve;
+pub mod cli;
+mod compat;
+mod resources;
 pub mod server;
+pub mod storage;
 pub mod trust;
+
+pub use compat::{s3, serve};

@@ -1,25 +1,18 @@
-//! The reference server: the model behind the DynamoDB wire protocol, with a clock that the user moves.
+//! The HTTP server. [`Server::start`] takes a [`Config`] and returns a [`Running`] handle.
 //!
 //! ```text
 //! connections ── http ──┬── control ── clock          GET/POST /_lookback/clock
 //!                       ├── faults                    GET/POST/DELETE /_lookback/faults
 //!                       ├── health                    GET /_lookback/health
-//!                       ├── s3 ── store               signed for s3, no X-Amz-Target
+//!                       ├── s3_api ── storage         signed for s3, no X-Amz-Target
 //!                       └── operation ── backend      POST /
-//!                                 └── files           exports and imports that have come due
 //! ```
 //!
-//! - [`backend`]: what answers an operation, the model or a stand-in for it;
-//! - [`clock`]: the service's clock, which never goes back;
-//! - [`control`], [`faults`], [`health`]: the server's own little protocols;
-//! - [`http`]: routes, size limits, the headers of every answer. Who calls is read from the Authorization header by
-//!   the model; **signatures are not verified**;
-//! - `operation`: asks the model, again where a description shows what is over in a moment;
-//! - [`s3`]: the S3 calls that users of exports and imports need; `files`: writes exports and reads imports.
+//! The Authorization header identifies the caller, but **signatures are not verified**.
 //!
-//! Requests are answered one at a time, in the order in which they reached the lock. What may take long is done on a thread of
-//! its own: a restore of a million items delays the requests behind it and nothing else. `lookback serve` answers on `threads`
-//! that keep their connections; a server within another program on that program's runtime.
+//! One lock protects the model. Restores, exports and imports hold it for one batch at a time (`scheduler`), and a request
+//! waits only for the work that it could observe (`dependencies`). `lookback serve` pins each connection to one of its
+//! `threads`; an embedded server uses its host program's runtime.
 
 pub mod backend;
 mod body;
@@ -27,14 +20,15 @@ pub mod clock;
 mod compressed;
 mod connections;
 pub mod control;
+mod dependencies;
 mod endpoints;
 pub mod faults;
-mod files;
 pub mod health;
 pub mod http;
 mod operation;
 mod origin;
-pub mod s3;
+pub mod s3_api;
+mod scheduler;
 mod sts;
 #[cfg(test)]
 mod tests;
@@ -49,16 +43,17 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-use crate::s3::folder::FolderStore;
-use crate::s3::{OpenError, Place, Store};
+pub use crate::compat::server_s3 as s3;
+use crate::storage::folder::FolderStore;
+use crate::storage::{Location, OpenError, Store};
 use backend::Backend;
 use clock::{Clock, ClockKind};
 use threads::Threads;
 
-/// How long a stop waits for requests that are still being answered.
+/// How long a shutdown waits for requests in progress.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// What a server is started with.
+/// Server configuration.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Where to listen. Port 0 takes any free port. Default: 127.0.0.1, port 0.
@@ -70,7 +65,7 @@ pub struct Config {
     /// Where the clock starts, in microseconds since the Unix epoch. Default: this machine's time.
     pub start_us: Option<i64>,
     /// Where exports are written and imports are read. Default: in memory.
-    pub s3: Place,
+    pub s3: Location,
 }
 
 impl Default for Config {
@@ -80,7 +75,7 @@ impl Default for Config {
             clock: ClockKind::Real,
             settings: Settings::default(),
             start_us: None,
-            s3: Place::default(),
+            s3: Location::default(),
         }
     }
 }
@@ -88,7 +83,7 @@ impl Default for Config {
 /// Why a server could not be started. The text is one line that says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// Somebody else listens there: choose another port.
+    /// Another process is listening on the port.
     #[error(
         "cannot listen on {0}: the port is in use; choose another one, or port 0 for any free one"
     )]
@@ -96,17 +91,17 @@ pub enum Error {
     /// The port is reserved for privileged users: choose one above 1023.
     #[error("cannot listen on {0}: not permitted; choose a port above 1023")]
     NotPermitted(SocketAddr),
-    /// The address is not one of this machine, or the system refused for another reason.
+    /// The address is not local, or binding failed for another reason.
     #[error(
         "cannot listen on {addr}: {source}; choose an address of this machine, such as 127.0.0.1"
     )]
     Listen {
-        /// The address asked for.
+        /// The requested address.
         addr: SocketAddr,
-        /// What the system said.
+        /// The operating system's error.
         source: std::io::Error,
     },
-    /// There is no place for buckets: choose another one.
+    /// The bucket storage cannot be opened.
     #[error(transparent)]
     Buckets(#[from] OpenError),
 }
@@ -121,6 +116,13 @@ impl Error {
     }
 }
 
+/// A model whose transfers and restores are driven by the server's scheduler.
+pub(crate) fn new_service(settings: Settings) -> Service {
+    Service::new(settings)
+        .with_buckets(Buckets::Served)
+        .with_deferred_restores()
+}
+
 /// Starts reference servers.
 #[derive(Clone, Copy, Debug)]
 pub struct Server;
@@ -128,24 +130,23 @@ pub struct Server;
 impl Server {
     /// Serves the reference model.
     pub async fn start(config: Config) -> Result<Running, Error> {
-        let service = Service::new(config.settings.clone()).with_buckets(Buckets::Served);
+        let service = new_service(config.settings.clone());
         Self::start_with(config, Box::new(service)).await
     }
 
-    /// Serves any backend: a mutant of the model, a wrapper that throttles, a test double. The settings in
-    /// `config` play no part.
+    /// Serves any backend, such as a test double or a deliberately faulty model. Ignores `config.settings`.
     pub async fn start_with(config: Config, backend: Box<dyn Backend>) -> Result<Running, Error> {
         Self::start_on(None, config, backend).await
     }
 
-    /// The same on threads of its own, for a process that does nothing else.
+    /// Like [`Server::start_with`], optionally on dedicated threads.
     pub(crate) async fn start_on(
         threads: Option<Threads>,
         config: Config,
         mut backend: Box<dyn Backend>,
     ) -> Result<Running, Error> {
-        // Only a fixed start repeats the ids of an earlier run.
-        if let (Some(_), Place::Folder(folder)) = (config.start_us, &config.s3)
+        // Export ids can collide with those of an earlier run only if the start time is fixed.
+        if let (Some(_), Location::Folder(folder)) = (config.start_us, &config.s3)
             && let Some(service) = backend.files()
         {
             service.reserve_export_ids(FolderStore(folder.clone()).export_ids());
@@ -161,7 +162,9 @@ impl Server {
             backend,
             Arc::new(Store::open(&config.s3)?),
         ));
-        files::watch(Arc::downgrade(&state), config.clock);
+        tokio::spawn(scheduler::run_background_work(Arc::downgrade(
+            &state.scheduler,
+        )));
         let (stop, stopped) = oneshot::channel::<()>();
         let task = tokio::spawn(connections::serve(listener, state, threads, stopped));
         Ok(Running {
@@ -172,7 +175,7 @@ impl Server {
     }
 }
 
-/// A server at work. Dropping it stops it without waiting.
+/// A running server. Dropping the handle stops it without waiting.
 #[derive(Debug)]
 pub struct Running {
     addr: SocketAddr,

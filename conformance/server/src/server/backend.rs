@@ -1,4 +1,4 @@
-//! What stands behind the wire: the model, or something that behaves like it.
+//! The interface between the HTTP layer and the model.
 
 use lookback_reference::{Answer, Caller, Service};
 
@@ -13,7 +13,7 @@ pub trait Backend: Send + 'static {
     /// by itself; none where nothing is pending. The automatic clock jumps there.
     fn next_due(&self, now_us: i64) -> Option<i64>;
 
-    /// The model whose exports are to be written and whose imports are to be read; none where there is no model.
+    /// The underlying model, if there is one. The server runs its exports, imports and background work.
     fn files(&mut self) -> Option<&mut Service> {
         None
     }

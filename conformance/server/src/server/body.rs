@@ -1,28 +1,27 @@
-//! Bodies of requests, read whole.
+//! Reads request bodies into memory.
 
 use axum::body::{Body, Bytes};
 use bytes::BytesMut;
 use futures::StreamExt;
 
-/// How much of a body that is too large is read and thrown away, so that its sender gets to see the answer
-/// instead of a broken connection.
+/// How much of an oversized body is drained, so that the client gets the error response instead of a connection reset.
 const DRAINED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Why a body cannot be had.
+/// A request body could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// It is too long.
+    /// The body exceeds this limit.
     #[error("the body is longer than {0} bytes")]
     TooLarge(usize),
-    /// Its sender broke off.
+    /// The connection failed before the end of the body.
     #[error("the body ended early: {0}")]
     Broken(axum::Error),
 }
 
-/// Reads a body of at most `bytes_max` bytes; what is longer is read to its end and thrown away.
+/// Reads a body of at most `bytes_max` bytes. A longer body is drained and rejected.
 pub async fn read(body: Body, bytes_max: usize) -> Result<Bytes, ReadError> {
     let mut frames = body.into_data_stream();
-    // Most bodies come in one piece, which is handed on as it is.
+    // Most bodies arrive in one frame, which is returned without a copy.
     let mut whole = Bytes::new();
     let mut joined = BytesMut::new();
     let mut length = 0_usize;

@@ -16,13 +16,13 @@ pub enum ClockKind {
     Auto,
 }
 
-/// A clock and what time it showed last.
+/// A monotonic clock that can be moved forward.
 #[derive(Debug)]
 pub struct Clock {
     kind: ClockKind,
-    /// The latest instant that was ever shown: the floor of whatever comes.
-    shown_us: i64,
-    /// What is added to this machine's time; stays 0 for a clock that stands still.
+    /// The latest reading. No later reading is smaller.
+    latest_us: i64,
+    /// The offset from the system time. Only a real clock uses it.
     offset_us: i64,
     machine_us: fn() -> i64,
 }
@@ -30,13 +30,13 @@ pub struct Clock {
 /// Why a clock was not moved.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClockError {
-    /// The instant asked for is before the one the clock shows.
+    /// The requested time is in the past.
     #[error("the clock shows {now_s} and does not go back")]
     Backwards {
-        /// What the clock shows, in epoch seconds.
+        /// The current time, in epoch seconds.
         now_s: String,
     },
-    /// The instant asked for is after the year 9998.
+    /// The requested time is after the year 9998.
     #[error("the clock ends with the year 9998 (epoch second 253370764799)")]
     End,
 }
@@ -49,46 +49,46 @@ impl Clock {
 
     fn with_machine(kind: ClockKind, start_us: Option<i64>, machine_us: fn() -> i64) -> Self {
         let machine_now_us = machine_us();
-        let shown_us = start_us.unwrap_or(machine_now_us).clamp(0, END_US);
+        let latest_us = start_us.unwrap_or(machine_now_us).clamp(0, END_US);
         Self {
             kind,
-            shown_us,
-            offset_us: shown_us - machine_now_us,
+            latest_us,
+            offset_us: latest_us - machine_now_us,
             machine_us,
         }
     }
 
-    /// How it runs.
+    /// The clock's mode.
     pub fn kind(&self) -> ClockKind {
         self.kind
     }
 
-    /// What the clock shows. This machine's time may be set back: then the clock stands until it is reached.
+    /// The current time. If the system time is set back, the clock pauses until it has caught up.
     pub fn now_us(&mut self) -> i64 {
         if self.kind == ClockKind::Real {
             let running_us = (self.machine_us)().saturating_add(self.offset_us);
-            self.shown_us = self.shown_us.max(running_us.min(END_US));
+            self.latest_us = self.latest_us.max(running_us.min(END_US));
         }
-        self.shown_us
+        self.latest_us
     }
 
-    /// Lets `by_us` microseconds pass and answers what the clock shows then.
+    /// Advances the clock by `by_us` microseconds and returns the new time.
     pub fn advance(&mut self, by_us: u64) -> Result<i64, ClockError> {
         let now_us = self.now_us();
         let to_us = i64::try_from(by_us)
             .ok()
             .and_then(|by_us| now_us.checked_add(by_us));
-        self.moved(now_us, to_us.ok_or(ClockError::End)?)
+        self.move_to(now_us, to_us.ok_or(ClockError::End)?)
     }
 
-    /// Moves the clock to `to_us` and answers what it shows then.
+    /// Moves the clock to `to_us` and returns the new time.
     pub fn set(&mut self, to_us: i64) -> Result<i64, ClockError> {
         let now_us = self.now_us();
-        self.moved(now_us, to_us)
+        self.move_to(now_us, to_us)
     }
 
-    /// A running clock is read once for each move: it goes on meanwhile.
-    fn moved(&mut self, now_us: i64, to_us: i64) -> Result<i64, ClockError> {
+    /// Takes `now_us` as an argument, because a second reading of a real clock could already be past `to_us`.
+    fn move_to(&mut self, now_us: i64, to_us: i64) -> Result<i64, ClockError> {
         if to_us < now_us {
             return Err(ClockError::Backwards {
                 now_s: seconds_text(now_us),
@@ -98,7 +98,7 @@ impl Clock {
             return Err(ClockError::End);
         }
         self.offset_us = self.offset_us.saturating_add(to_us - now_us);
-        self.shown_us = to_us;
+        self.latest_us = to_us;
         Ok(to_us)
     }
 }
@@ -113,9 +113,9 @@ pub fn seconds_text(us: i64) -> String {
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
-/// This machine's time.
+/// The system time, in microseconds since the Unix epoch.
 pub fn machine_us() -> i64 {
-    // A machine whose clock stands before 1970 counts as standing at it.
+    // A system time before 1970 is treated as 0.
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .ok()
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_runs_on_while_it_is_moved_is_moved() {
+    fn a_move_succeeds_while_system_time_advances() {
         MACHINE_US.set(1_000);
         let running = || {
             MACHINE_US.set(MACHINE_US.get() + 1);
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_real_clock_stands_while_the_machine_is_set_back() {
+    fn a_real_clock_pauses_when_system_time_goes_back() {
         let mut clock = clock(ClockKind::Real, 1_000);
         MACHINE_US.set(400);
         assert_eq!(clock.now_us(), 1_000);

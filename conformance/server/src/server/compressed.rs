@@ -1,4 +1,4 @@
-//! Bodies that clients compress: gzip and deflate, as on the live service (record 10.16).
+//! Decompresses request bodies. Like DynamoDB, the server accepts gzip and deflate (record 10.16).
 
 use std::io::Read;
 
@@ -7,19 +7,22 @@ use flate2::read::{MultiGzDecoder, ZlibDecoder};
 
 /// Why a body cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unreadable {
-    /// It is not what its Content-Encoding says: the live service answers HTTP 500.
-    NotCompressedSo,
-    /// It is longer than a body may be once it is decompressed. The live service was seen to take more; here memory is
-    /// bounded.
+pub enum DecompressError {
+    /// The Content-Encoding is unknown or does not match the body. DynamoDB returns HTTP 500.
+    InvalidEncoding,
+    /// The decompressed body exceeds the size limit. DynamoDB was seen to accept more, but this server bounds its memory.
     TooLarge,
 }
 
-/// The body as it was before its sender compressed it.
+/// Decodes a body according to its Content-Encoding.
 ///
 /// # Errors
-/// An encoding that nobody knows, bytes that are not of it, or more than `bytes_max` bytes.
-pub fn plain(encoding: Option<&str>, body: Bytes, bytes_max: usize) -> Result<Bytes, Unreadable> {
+/// The encoding is unknown, the data is corrupt, or the result exceeds `bytes_max`.
+pub fn decompress(
+    encoding: Option<&str>,
+    body: Bytes,
+    bytes_max: usize,
+) -> Result<Bytes, DecompressError> {
     let Some(encoding) = encoding.filter(|encoding| !encoding.eq_ignore_ascii_case("identity"))
     else {
         return Ok(body);
@@ -27,16 +30,16 @@ pub fn plain(encoding: Option<&str>, body: Bytes, bytes_max: usize) -> Result<By
     let decoder: Box<dyn Read> = match encoding.to_ascii_lowercase().as_str() {
         "gzip" => Box::new(MultiGzDecoder::new(&*body)),
         "deflate" if !body.is_empty() => Box::new(ZlibDecoder::new(&*body)),
-        _ => return Err(Unreadable::NotCompressedSo),
+        _ => return Err(DecompressError::InvalidEncoding),
     };
     let mut plain = Vec::new();
     let beyond = bytes_max as u64 + 1;
     decoder
         .take(beyond)
         .read_to_end(&mut plain)
-        .map_err(|_| Unreadable::NotCompressedSo)?;
+        .map_err(|_| DecompressError::InvalidEncoding)?;
     if plain.len() > bytes_max {
-        return Err(Unreadable::TooLarge);
+        return Err(DecompressError::TooLarge);
     }
     Ok(plain.into())
 }
@@ -56,8 +59,8 @@ mod tests {
         encoder.finish().unwrap()
     }
 
-    fn read(encoding: &str, body: Vec<u8>) -> Result<Bytes, Unreadable> {
-        plain(Some(encoding), body.into(), 100)
+    fn read(encoding: &str, body: Vec<u8>) -> Result<Bytes, DecompressError> {
+        decompress(Some(encoding), body.into(), 100)
     }
 
     #[test]
@@ -68,7 +71,7 @@ mod tests {
         for end in 0..body.len() {
             assert_eq!(
                 read("deflate", body[..end].to_vec()),
-                Err(Unreadable::NotCompressedSo),
+                Err(DecompressError::InvalidEncoding),
                 "{end}"
             );
         }
@@ -76,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn gzip_is_undone_whatever_the_case_of_its_name() {
+    fn the_encoding_name_is_case_insensitive() {
         assert_eq!(read("gzip", gzip(b"{}")).unwrap(), "{}");
         assert_eq!(read("GZIP", gzip(b"{}")).unwrap(), "{}");
     }
@@ -90,13 +93,16 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_compressed_stays_as_it_is() {
+    fn an_uncompressed_body_is_unchanged() {
         assert_eq!(read("identity", b"{}".to_vec()).unwrap(), "{}");
-        assert_eq!(plain(None, Bytes::from_static(b"{}"), 100).unwrap(), "{}");
+        assert_eq!(
+            decompress(None, Bytes::from_static(b"{}"), 100).unwrap(),
+            "{}"
+        );
     }
 
     #[test]
-    fn what_is_no_gzip_or_cut_short_or_otherwise_encoded_is_refused() {
+    fn corrupt_data_and_unknown_encodings_are_rejected() {
         let cut = |mut body: Vec<u8>| {
             body.pop();
             body
@@ -107,13 +113,16 @@ mod tests {
             ("gzip", cut(gzip(b"{}"))),
             ("garbage", b"{}".to_vec()),
         ] {
-            assert_eq!(read(encoding, body), Err(Unreadable::NotCompressedSo));
+            assert_eq!(read(encoding, body), Err(DecompressError::InvalidEncoding));
         }
     }
 
     #[test]
-    fn a_body_is_no_longer_than_bodies_are_allowed_to_be() {
+    fn the_size_limit_applies_after_decompression() {
         assert_eq!(read("gzip", gzip(&[b' '; 100])).unwrap().len(), 100);
-        assert_eq!(read("gzip", gzip(&[b' '; 101])), Err(Unreadable::TooLarge));
+        assert_eq!(
+            read("gzip", gzip(&[b' '; 101])),
+            Err(DecompressError::TooLarge)
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! Connections: taken in, served, and ended when the server stops.
+//! Accepts and serves connections, and closes them on shutdown.
 
 use std::net::{Ipv4Addr, UdpSocket};
 use std::sync::Arc;
@@ -15,19 +15,19 @@ use tokio::sync::oneshot;
 use super::http::{State, respond};
 use super::threads::Threads;
 
-/// How long the server rests after a client that it could not take in.
-const REST: Duration = Duration::from_millis(20);
-/// How often it says so.
-const SAID_EVERY: Duration = Duration::from_secs(10);
+/// How long to wait for the connection that is to be rejected.
+const REJECT_TIMEOUT: Duration = Duration::from_millis(20);
+/// Minimum interval between warnings about rejected connections.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The answer is not to be sent: the connection breaks instead.
+/// An injected fault: the connection is closed without a response.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("the connection breaks on demand")]
-pub struct Lost;
+#[error("the connection was closed by an injected fault")]
+pub struct ConnectionDropped;
 
-/// Takes in connections until `stopped` resolves; then lets requests in progress end, and closes idle connections.
+/// Accepts connections until `stopped` resolves, then finishes requests in progress and closes idle connections.
 ///
-/// Connections go to `threads` in turn; without them they stay on the caller's runtime.
+/// Connections are assigned to `threads` round-robin, or else run on the caller's runtime.
 pub async fn serve(
     listener: TcpListener,
     state: Arc<State>,
@@ -35,7 +35,7 @@ pub async fn serve(
     mut stopped: oneshot::Receiver<()>,
 ) {
     let connections = GracefulShutdown::new();
-    let mut spare = Spare::new();
+    let mut spare = SpareDescriptor::new();
     loop {
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,
@@ -45,13 +45,13 @@ pub async fn serve(
         let stream = match accepted {
             Ok((stream, _)) => stream,
             Err(error) => {
-                spare.turn_away(&listener, &error).await;
+                spare.reject_next(&listener, &error).await;
                 continue;
             }
         };
         // Nagle's algorithm would hold small answers back for the client's delayed acknowledgement.
         let _ = stream.set_nodelay(true);
-        let connection = answer(stream, Arc::clone(&state), connections.watcher());
+        let connection = serve_connection(stream, Arc::clone(&state), connections.watcher());
         match threads.as_ref().and_then(Threads::next) {
             Some(thread) => thread.spawn(connection),
             None => tokio::spawn(connection),
@@ -62,52 +62,55 @@ pub async fn serve(
 }
 
 /// Answers the requests of one client.
-async fn answer(stream: TcpStream, state: Arc<State>, watcher: Watcher) {
-    // The stream has to wake up the thread that answers.
+async fn serve_connection(stream: TcpStream, state: Arc<State>, watcher: Watcher) {
+    // Register the socket with this thread's runtime.
     let moved = stream.into_std().and_then(TcpStream::from_std);
     let Ok(stream) = moved else {
         return;
     };
     let service = service_fn(move |request: hyper::Request<hyper::body::Incoming>| {
         let state = Arc::clone(&state);
-        // An error ends the connection without an answer, which is what a broken one looks like.
+        // On an error, hyper closes the connection without a response.
         async move { respond(&state, request.map(Body::new)).await }
     });
     let connection = http1::Builder::new().serve_connection(TokioIo::new(stream), service);
-    // A client that hangs up is no error of the server's.
+    // Client disconnects are not server errors.
     let _ = watcher.watch(connection).await;
 }
 
-/// A socket held in reserve. At the limit of open files nobody can be taken in, and clients would wait for ever; with this
-/// one closed, the next of them can be, and is sent away.
-struct Spare {
+/// A reserved file descriptor. At the open-file limit, `accept` fails and clients would hang. Releasing the descriptor
+/// lets the server accept the next connection and close it.
+struct SpareDescriptor {
     socket: Option<UdpSocket>,
-    said: Option<Instant>,
+    warned_at: Option<Instant>,
 }
 
-impl Spare {
+impl SpareDescriptor {
     fn new() -> Self {
         Self {
             socket: UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).ok(),
-            said: None,
+            warned_at: None,
         }
     }
 
-    async fn turn_away(&mut self, listener: &TcpListener, error: &std::io::Error) {
+    async fn reject_next(&mut self, listener: &TcpListener, error: &std::io::Error) {
         use std::io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
         let gone = [ConnectionAborted, ConnectionRefused, ConnectionReset];
         if gone.contains(&error.kind()) {
-            // That client has gone by itself; the next one is welcome.
+            // Only this connection failed; descriptors are not exhausted.
             return;
         }
-        if self.said.is_none_or(|said| said.elapsed() > SAID_EVERY) {
-            self.said = Some(Instant::now());
+        if self
+            .warned_at
+            .is_none_or(|warned_at| warned_at.elapsed() > WARNING_INTERVAL)
+        {
+            self.warned_at = Some(Instant::now());
             tracing::warn!(%error, "a client was turned away; where too many files are open, close connections or raise `ulimit -n`");
         }
         self.socket = None;
-        // The client may have gone meanwhile.
-        let turned_away = tokio::time::timeout(REST, listener.accept()).await;
-        drop(turned_away);
+        // The client may have disconnected already.
+        let rejected = tokio::time::timeout(REJECT_TIMEOUT, listener.accept()).await;
+        drop(rejected);
         self.socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).ok();
     }
 }

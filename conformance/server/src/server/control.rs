@@ -13,19 +13,19 @@ use serde_json::{Map, Value};
 
 use super::clock::{Clock, seconds_text};
 
-/// What the paths of the server's own protocols begin with.
+/// The path prefix of Lookback's control routes.
 pub const PREFIX: &str = "/_lookback/";
 
-/// The path of the protocol.
+/// The clock route.
 pub const PATH: &str = "/_lookback/clock";
 
 /// The largest body that is read, in bytes.
 pub const BODY_BYTES_MAX: usize = 4096;
 
-const HOW: &str =
+const USAGE: &str =
     "send {\"advance_s\": <seconds, 0 or more>} or {\"set\": <epoch seconds, not backwards>}";
 
-/// What a request asks of the clock.
+/// A requested clock change.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Move {
     AdvanceUs(u64),
@@ -34,37 +34,39 @@ enum Move {
 
 /// Answers `GET`: `{"now": ...}`.
 pub fn show(clock: &mut Clock) -> String {
-    shape(clock.now_us())
+    time_body(clock.now_us())
 }
 
-/// Answers `POST`: the same shape after the move, or the reason why there was none.
+/// Answers `POST`: returns the new time like [`show`], or an error message.
 pub fn apply(clock: &mut Clock, body: &[u8]) -> Result<String, String> {
     let moved = match parse(body)? {
         Move::AdvanceUs(by_us) => clock.advance(by_us),
         Move::SetUs(to_us) => clock.set(to_us),
     };
-    moved.map(shape).map_err(|error| format!("{error}: {HOW}"))
+    moved
+        .map(time_body)
+        .map_err(|error| format!("{error}: {USAGE}"))
 }
 
-/// The body of a refusal.
+/// The JSON body of an error response.
 pub fn error_body(text: &str) -> String {
     Value::from(Map::from_iter([("error".to_owned(), Value::from(text))])).to_string()
 }
 
-fn shape(now_us: i64) -> String {
+fn time_body(now_us: i64) -> String {
     format!("{{\"now\": {}}}", seconds_text(now_us))
 }
 
 fn parse(body: &[u8]) -> Result<Move, String> {
     let value: Value = serde_json::from_slice(body)
-        .map_err(|error| format!("the body is not JSON ({error}): {HOW}"))?;
+        .map_err(|error| format!("the body is not JSON ({error}): {USAGE}"))?;
     let object = value
         .as_object()
-        .ok_or_else(|| format!("the body is not a JSON object: {HOW}"))?;
+        .ok_or_else(|| format!("the body is not a JSON object: {USAGE}"))?;
     let mut members = object.iter();
     let (Some((name, value)), None) = (members.next(), members.next()) else {
         return Err(format!(
-            "the body has {} members instead of one: {HOW}",
+            "the body has {} members instead of one: {USAGE}",
             object.len()
         ));
     };
@@ -72,29 +74,29 @@ fn parse(body: &[u8]) -> Result<Move, String> {
         "advance_s" => Ok(Move::AdvanceUs(micros(name, value)?)),
         "set" => i64::try_from(micros(name, value)?)
             .map(Move::SetUs)
-            .map_err(|_| format!("\"set\" is after the end of the clock: {HOW}")),
-        other => Err(format!("unknown member {}: {HOW}", Value::from(other))),
+            .map_err(|_| format!("\"set\" is after the end of the clock: {USAGE}")),
+        other => Err(format!("unknown member {}: {USAGE}", Value::from(other))),
     }
 }
 
 /// Seconds to microseconds. Whole seconds are taken exactly; fractions are rounded to the nearest.
 fn micros(name: &str, value: &Value) -> Result<u64, String> {
-    let refuse = |what: &str| Err(format!("\"{name}\" {what}: {HOW}"));
+    let invalid = |what: &str| Err(format!("\"{name}\" {what}: {USAGE}"));
     if let Some(whole) = value.as_u64() {
         return whole
             .checked_mul(1_000_000)
-            .map_or_else(|| refuse("is too large"), Ok);
+            .map_or_else(|| invalid("is too large"), Ok);
     }
     let Some(seconds) = value.as_f64() else {
-        return refuse("is not a number");
+        return invalid("is not a number");
     };
     if seconds < 0.0 {
-        return refuse("is negative");
+        return invalid("is negative");
     }
     let micros = (seconds * 1e6).round();
     // Beyond 2^63 the conversion would saturate.
     if !micros.is_finite() || micros >= 9.2e18 {
-        return refuse("is too large");
+        return invalid("is too large");
     }
     Ok(micros as u64)
 }
@@ -114,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn moves_answer_what_the_clock_shows_then() {
+    fn a_move_returns_the_new_time() {
         for (body, now) in [
             (r#"{"advance_s": 3456000}"#, "1767096000.25"),
             (r#"{"advance_s": 0.000001}"#, "1763640000.250001"),
@@ -133,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_input_is_told_what_to_send() {
+    fn errors_explain_the_expected_input() {
         let bodies = [
             "",
             "40 days",
@@ -161,27 +163,27 @@ mod tests {
             .map(|body| (body, apply(&mut clock, body.as_bytes()).unwrap_err()))
             .collect();
         for (body, answer) in &answers {
-            assert!(answer.ends_with(HOW), "{body}: {answer}");
+            assert!(answer.ends_with(USAGE), "{body}: {answer}");
         }
         assert_eq!(
             show(&mut clock),
             r#"{"now": 1763640000.25}"#,
-            "a refused move moves nothing"
+            "a rejected request leaves the clock unchanged"
         );
         let texts: Vec<_> = answers
             .iter()
-            .map(|(body, text)| format!("{body:<42} {}", text.trim_end_matches(HOW)))
+            .map(|(body, text)| format!("{body:<42} {}", text.trim_end_matches(USAGE)))
             .collect();
         insta::assert_snapshot!(texts.join("\n"));
     }
 
     #[test]
-    fn refusals_are_json_whatever_they_quote() {
-        let refusal = apply(&mut clock(), br#"{"a\"b": 1}"#).unwrap_err();
-        let body: Value = serde_json::from_str(&error_body(&refusal)).unwrap();
+    fn error_bodies_escape_quoted_input() {
+        let error = apply(&mut clock(), br#"{"a\"b": 1}"#).unwrap_err();
+        let body: Value = serde_json::from_str(&error_body(&error)).unwrap();
         assert_eq!(
             body.get("error").and_then(Value::as_str),
-            Some(refusal.as_str())
+            Some(error.as_str())
         );
     }
 }

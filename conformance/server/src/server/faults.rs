@@ -1,13 +1,13 @@
-//! The protocol that makes calls go wrong.
+//! The fault injection route.
 //!
 //! | request | answer |
 //! |---|---|
-//! | `GET /_lookback/faults` | `{"faults": [...]}`: what is to go wrong, as it would be asked for now |
+//! | `GET /_lookback/faults` | `{"faults": [...]}`: the remaining faults, with `nth` counted from now |
 //! | `POST /_lookback/faults` with `[{"operation": "PutItem", "nth": 1, "kind": "lose_answer"}]` | the same shape, with these added |
 //! | `DELETE /_lookback/faults` | the same shape, empty |
 //! | anything else | HTTP 400 with `{"error": "what to send"}`; nothing is added |
 //!
-//! Requests carry no signature. The kinds are those of the rehearsals: [`lookback_faults::Fault`].
+//! Requests carry no signature. Each kind is a variant of [`lookback_faults::Fault`].
 
 use std::time::Duration;
 
@@ -15,17 +15,17 @@ use lookback_faults::{Fault, Plan, Rule, When};
 use lookback_protocol::wire::Operation;
 use serde::{Deserialize, Serialize};
 
-/// The path of the protocol.
+/// The route's path.
 pub const PATH: &str = "/_lookback/faults";
 
 /// The largest body that is read, in bytes.
 pub const BODY_BYTES_MAX: usize = 64 * 1024;
 
-const HOW: &str = "send a list of {\"operation\": \"PutItem\", \"nth\": 1, \"kind\": \"lose_answer\"}; without \"operation\" \
+const USAGE: &str = "send a list of {\"operation\": \"PutItem\", \"nth\": 1, \"kind\": \"lose_answer\"}; without \"operation\" \
                    any; \"rate\": 0.1 with \"seed\": 7 instead of \"nth\"; kinds: lose_request, lose_answer, throttle, \
                    server_error, unprocessed, delay (with \"delay_ms\")";
 
-/// One fault as it travels.
+/// The JSON form of a [`Rule`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
@@ -37,21 +37,22 @@ struct Entry {
     rate: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     seed: Option<u64>,
-    kind: Kind,
+    kind: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     delay_ms: Option<u64>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Kind {
-    LoseRequest,
-    LoseAnswer,
-    Throttle,
-    ServerError,
-    Delay,
-    Unprocessed,
-}
+/// The `kind` of [`Fault::Slow`].
+const DELAY: &str = "delay";
+
+/// The `kind` of each fault that has no parameter.
+const KINDS: [(&str, Fault); 5] = [
+    ("lose_request", Fault::LoseRequest),
+    ("lose_answer", Fault::LoseAnswer),
+    ("throttle", Fault::Throttle),
+    ("server_error", Fault::ServerError),
+    ("unprocessed", Fault::Unprocessed),
+];
 
 /// Answers `GET`.
 pub fn show(plan: &Plan) -> String {
@@ -59,12 +60,12 @@ pub fn show(plan: &Plan) -> String {
     serde_json::json!({ "faults": entries }).to_string()
 }
 
-/// Answers `POST`: the same shape after the faults were added, or the reason why none was.
+/// Answers `POST`: adds all faults and returns the plan like [`show`], or adds none and returns an error message.
 pub fn add(plan: &mut Plan, body: &[u8]) -> Result<String, String> {
     let entries: Vec<Entry> =
-        serde_json::from_slice(body).map_err(|error| format!("{error}: {HOW}"))?;
+        serde_json::from_slice(body).map_err(|error| format!("{error}: {USAGE}"))?;
     let rules: Result<Vec<Rule>, String> = entries.into_iter().map(rule).collect();
-    for rule in rules.map_err(|error| format!("{error}: {HOW}"))? {
+    for rule in rules.map_err(|error| format!("{error}: {USAGE}"))? {
         plan.add(rule);
     }
     Ok(show(plan))
@@ -86,15 +87,14 @@ fn rule(entry: Entry) -> Result<Rule, String> {
         (None, Some(_), _) => return Err("\"rate\" is from 0 to 1".to_owned()),
         _ => return Err("give either \"nth\" or \"rate\"".to_owned()),
     };
-    let fault = match (entry.kind, entry.delay_ms) {
-        (Kind::Delay, Some(delay_ms)) => Fault::Slow(Duration::from_millis(delay_ms)),
-        (Kind::Delay, None) => return Err("a delay has \"delay_ms\"".to_owned()),
+    let fault = match (entry.kind.as_str(), entry.delay_ms) {
+        (DELAY, Some(delay_ms)) => Fault::Slow(Duration::from_millis(delay_ms)),
+        (DELAY, None) => return Err("a delay has \"delay_ms\"".to_owned()),
         (_, Some(_)) => return Err("only a delay has \"delay_ms\"".to_owned()),
-        (Kind::LoseRequest, None) => Fault::LoseRequest,
-        (Kind::LoseAnswer, None) => Fault::LoseAnswer,
-        (Kind::Throttle, None) => Fault::Throttle,
-        (Kind::ServerError, None) => Fault::ServerError,
-        (Kind::Unprocessed, None) => Fault::Unprocessed,
+        (kind, None) => match KINDS.into_iter().find(|(name, _)| *name == kind) {
+            Some((_, fault)) => fault,
+            None => return Err(format!("unknown kind {kind:?}")),
+        },
     };
     Ok(Rule {
         operation: entry.operation,
@@ -103,27 +103,22 @@ fn rule(entry: Entry) -> Result<Rule, String> {
     })
 }
 
-/// `None`: a kind that no request can ask for.
+/// Returns `None` for a fault that has no JSON form.
 fn entry(rule: Rule) -> Option<Entry> {
     let (nth, rate, seed) = match rule.when {
         When::Nth(nth) => (Some(nth), None, None),
         When::Rate { rate, seed } => (None, Some(rate), Some(seed)),
     };
     let (kind, delay_ms) = match rule.fault {
-        Fault::LoseRequest => (Kind::LoseRequest, None),
-        Fault::LoseAnswer => (Kind::LoseAnswer, None),
-        Fault::Throttle => (Kind::Throttle, None),
-        Fault::ServerError => (Kind::ServerError, None),
-        Fault::Unprocessed => (Kind::Unprocessed, None),
-        Fault::Slow(late) => (Kind::Delay, u64::try_from(late.as_millis()).ok()),
-        _ => return None,
+        Fault::Slow(delay) => (DELAY, u64::try_from(delay.as_millis()).ok()),
+        fault => (KINDS.iter().find(|(_, known)| *known == fault)?.0, None),
     };
     Some(Entry {
         operation: rule.operation,
         nth,
         rate,
         seed,
-        kind,
+        kind: kind.to_owned(),
         delay_ms,
     })
 }
@@ -133,18 +128,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_asked_for_is_shown() {
+    fn added_faults_are_listed() {
         let mut plan = Plan::default();
         assert_eq!(show(&plan), r#"{"faults":[]}"#);
-        let asked = r#"[{"operation":"PutItem","nth":2,"kind":"lose_answer"},{"rate":0.5,"seed":7,"kind":"delay","delay_ms":30}]"#;
-        let shown = add(&mut plan, asked.as_bytes()).unwrap();
+        let request = r#"[{"operation":"PutItem","nth":2,"kind":"lose_answer"},{"rate":0.5,"seed":7,"kind":"delay","delay_ms":30}]"#;
+        let shown = add(&mut plan, request.as_bytes()).unwrap();
         let value = |text: &str| serde_json::from_str::<serde_json::Value>(text).unwrap();
-        assert_eq!(value(&shown), serde_json::json!({ "faults": value(asked) }));
+        assert_eq!(
+            value(&shown),
+            serde_json::json!({ "faults": value(request) })
+        );
         assert_eq!(show(&plan), shown);
     }
 
     #[test]
-    fn a_wrong_one_adds_none_and_is_answered_with_what_to_send() {
+    fn one_invalid_entry_rejects_the_whole_list() {
         let good = r#"{"nth":1,"kind":"throttle"}"#;
         for (entry, what) in [
             (r#"{"nth":1,"kind":"explode"}"#, "explode"),
@@ -166,7 +164,7 @@ mod tests {
             let mut plan = Plan::default();
             let error = add(&mut plan, format!("[{good},{entry}]").as_bytes()).unwrap_err();
             assert!(
-                error.contains(what) && error.ends_with(HOW),
+                error.contains(what) && error.ends_with(USAGE),
                 "{entry}: {error}"
             );
             assert!(plan.is_empty(), "{entry}");

@@ -1,6 +1,4 @@
-//! `GET /_lookback/health`: whether the server is there, for containers and scripts that wait for it.
-//!
-//! It waits for nothing itself: not for the model, and not for exports and imports.
+//! `GET /_lookback/health`: a liveness check for containers and scripts. It never waits for the model.
 
 use axum::body::Body;
 use axum::http::{HeaderValue, header};

@@ -1,4 +1,4 @@
-//! Routes, size limits and the headers of every answer (WIRE-001, WIRE-002, WIRE-009, WIRE-010, WIRE-015).
+//! Routing, size limits and common response headers (WIRE-001, WIRE-002, WIRE-009, WIRE-010, WIRE-015).
 
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,19 +14,18 @@ use axum::response::Response;
 use lookback_faults::{Fault, Plan};
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, CONTENT_TYPE, Caller, answer_headers, request_id};
-use tokio::sync::Mutex;
 
 use super::backend::Backend;
 use super::body::{ReadError, read};
 use super::clock::{Clock, ClockKind, machine_us};
-use super::compressed::{self, Unreadable};
-use super::connections::Lost;
-use super::files::Files;
-use super::operation::{self, Asked};
-use super::s3::Front;
-use super::s3::request::{credential, is_s3};
+use super::compressed::{self, DecompressError};
+use super::connections::ConnectionDropped;
+use super::operation::{self, OperationRequest};
+use super::s3_api::S3Api;
+use super::s3_api::request::{credential, is_s3};
+use super::scheduler::Scheduler;
 use super::{control, endpoints, faults, health, origin, sts};
-use crate::s3::Store;
+use crate::storage::Store;
 
 /// The largest body of an operation, in bytes: 16 MB (WIRE-015).
 pub const BODY_BYTES_MAX: usize = lookback_reference::BODY_BYTES_MAX;
@@ -36,31 +35,23 @@ pub const HEAD_BYTES_MAX: usize = 16 * 1024;
 
 const TARGET: HeaderName = HeaderName::from_static("x-amz-target");
 
-/// Set by callers that move the clock themselves: descriptions show this instant and wait for nothing.
+/// Sent by clients that move the clock themselves: `Describe*` returns the current status without waiting.
 const AT_ONCE: HeaderName = HeaderName::from_static("x-lookback-at-once");
 
-/// From here on a client may take the difference of the server's clock and this machine's for an error of its own clock.
-const AWAY_US: u64 = 60_000_000;
+/// The clock offset from which an SDK may start to correct for clock skew.
+const CLOCK_SKEW_US: u64 = 60_000_000;
 
-/// What the handlers share.
+/// State shared by all request handlers.
 pub struct State {
-    served: Arc<Mutex<Served>>,
-    /// What is to go wrong.
+    pub(super) scheduler: Arc<Scheduler>,
+    /// The faults to inject.
     plan: std::sync::Mutex<Plan>,
-    /// What the identifiers of requests are drawn from: unlikely to be another server's.
+    /// The seed of request ids, chosen to differ between servers.
     ids_seed: u64,
     requests: AtomicU64,
-    /// The buckets, where they are served from here.
-    s3: Option<Front>,
-    pub(super) files: Files,
-    /// Whether the clock only moves when it is told to: then what has come due is done before anybody looks.
-    stands: bool,
-}
-
-/// What one request at a time may touch.
-pub(super) struct Served {
-    pub clock: Clock,
-    pub backend: Box<dyn Backend>,
+    /// The S3 API, unless the buckets are at an external endpoint.
+    s3: Option<S3Api>,
+    clock_kind: ClockKind,
 }
 
 impl State {
@@ -69,39 +60,36 @@ impl State {
         let started_ns = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |time| time.as_nanos() as u64);
-        let stands = clock.kind() != ClockKind::Real;
-        let served = Arc::new(Mutex::new(Served { clock, backend }));
         Self {
             ids_seed: started_ns ^ u64::from(std::process::id()).rotate_left(32),
             requests: AtomicU64::new(0),
-            s3: store.is_local().then(|| Front::new(Arc::clone(&store))),
-            files: Files::new(Arc::clone(&served), store),
-            served,
+            s3: store.is_local().then(|| S3Api::new(Arc::clone(&store))),
+            clock_kind: clock.kind(),
+            scheduler: Scheduler::new(clock, backend, store),
             plan: std::sync::Mutex::default(),
-            stands,
         }
     }
 }
 
-/// An answer before its common headers.
+/// A response without the common headers.
 struct Reply {
     status: StatusCode,
     content_type: &'static str,
     allow: Option<&'static str>,
     body: Vec<u8>,
-    /// What the clock showed when the request was answered, in microseconds.
+    /// The service time of the response, in microseconds.
     now_us: i64,
-    /// What goes wrong on the way back.
+    /// The fault to inject when sending the response.
     fault: Option<Fault>,
 }
 
-/// Every path and method leads to one place: DynamoDB has no routes (WIRE-001). For a server of your own; an answer that is to
-/// be lost breaks off here.
+/// A router for embedding in another axum server. One handler takes every path and method (WIRE-001).
+/// An injected connection loss appears as an error in the response body.
 pub fn router(state: Arc<State>) -> Router {
     Router::new().fallback(move |request: Request| {
         let state = Arc::clone(&state);
         async move {
-            let broken = |lost: Lost| {
+            let broken = |lost: ConnectionDropped| {
                 Response::new(Body::from_stream(futures::stream::iter([Err::<Bytes, _>(
                     lost,
                 )])))
@@ -114,8 +102,11 @@ pub fn router(state: Arc<State>) -> Router {
 /// Answers one request.
 ///
 /// # Errors
-/// The answer is to be lost: the connection breaks.
-pub(super) async fn respond(state: &State, request: Request) -> Result<Response, Lost> {
+/// An injected fault requires closing the connection.
+pub(super) async fn respond(
+    state: &State,
+    request: Request,
+) -> Result<Response, ConnectionDropped> {
     if request.uri().path() == health::PATH && request.method() == Method::GET {
         return Ok(health::answer());
     }
@@ -123,23 +114,21 @@ pub(super) async fn respond(state: &State, request: Request) -> Result<Response,
         let body = control::error_body(text);
         return Ok(state.finish(json(StatusCode::FORBIDDEN, body, state.now_us().await)));
     }
-    if state.stands {
-        state.files.settle().await;
-    }
     let (parts, body) = request.into_parts();
     if let Some(s3) = state.s3.as_ref().filter(|_| is_s3(&parts)) {
-        return Ok(s3.answer(Request::from_parts(parts, body)).await);
+        if state.clock_kind != ClockKind::Real {
+            let bucket = parts.uri.path().split('/').nth(1).unwrap_or_default();
+            state.scheduler.wait_for_bucket(bucket).await;
+        }
+        // Boxed, so that the future of every DynamoDB request does not have to be as large as this one.
+        return Ok(Box::pin(s3.answer(Request::from_parts(parts, body))).await);
     }
     let reply = handle(state, parts, body).await;
-    if state.stands {
-        // An export that has begun shows it before anything else happens.
-        state.files.settle().await;
-    }
     if let Some(fault) = &reply.fault {
         if fault.breaks_connection() {
-            return Err(Lost);
+            return Err(ConnectionDropped);
         }
-        tokio::time::sleep(fault.late()).await;
+        tokio::time::sleep(fault.delay()).await;
     }
     Ok(state.finish(reply))
 }
@@ -147,7 +136,7 @@ pub(super) async fn respond(state: &State, request: Request) -> Result<Response,
 async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
     if let Err(text) = check_head(&parts) {
         return state
-            .refuse(StatusCode::BAD_REQUEST, &ServiceError::validation(text))
+            .error_reply(StatusCode::BAD_REQUEST, &ServiceError::validation(text))
             .await;
     }
     match (&parts.method, parts.uri.path()) {
@@ -156,7 +145,12 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
         (_, "/") => state.wrong_method("GET, POST").await,
         (&Method::GET, control::PATH) => state.control(|clock| Ok(control::show(clock))).await,
         (&Method::POST, control::PATH) => match read(body, control::BODY_BYTES_MAX).await {
-            Ok(body) => state.control(|clock| control::apply(clock, &body)).await,
+            Ok(body) => {
+                let reply = state.control(|clock| control::apply(clock, &body)).await;
+                // A client that moves the clock expects the files of all exports that became due.
+                state.scheduler.wait_for_all_transfers().await;
+                reply
+            }
             Err(error) => state.control(|_| Err(error.to_string())).await,
         },
         (_, control::PATH) => state.wrong_method("GET, POST").await,
@@ -177,7 +171,7 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
         (_, path) => {
             let text = format!("no such path {path:?}: operations are sent as POST to \"/\"");
             state
-                .refuse(
+                .error_reply(
                     StatusCode::NOT_FOUND,
                     &ServiceError::new(ErrorCode::UnknownOperationException, text),
                 )
@@ -188,7 +182,7 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
 
 /// Request line and header block are at most 16 KB each (WIRE-015).
 fn check_head(parts: &Parts) -> Result<(), &'static str> {
-    // Method, two spaces and " HTTP/1.1" belong to the line as well; the target alone decides here.
+    // Only the target is counted, not the method and the HTTP version.
     let line = parts
         .uri
         .path_and_query()
@@ -196,7 +190,7 @@ fn check_head(parts: &Parts) -> Result<(), &'static str> {
     if line > HEAD_BYTES_MAX {
         return Err("The request line is longer than 16384 bytes");
     }
-    // A header travels as "name: value\r\n".
+    // Each header is sent as "name: value\r\n".
     let block: usize = parts
         .headers
         .iter()
@@ -214,7 +208,7 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
         Err(ReadError::TooLarge(_)) => return state.too_large().await,
         Err(error @ ReadError::Broken(_)) => {
             return state
-                .refuse(
+                .error_reply(
                     StatusCode::BAD_REQUEST,
                     &ServiceError::serialization(error.to_string()),
                 )
@@ -222,7 +216,7 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
         }
     };
     let target = text(&parts.headers, &TARGET);
-    // Operations of DynamoDB are named in a header, others in their body.
+    // DynamoDB names the operation in a header, STS in the body.
     if let Some(account) = target.is_none().then(|| sts::account(parts)).flatten() {
         let (status, body) = sts::answer(&account, &body);
         return Reply {
@@ -235,55 +229,45 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
         };
     }
     let encoding = text(&parts.headers, &header::CONTENT_ENCODING);
-    let body = match compressed::plain(encoding.as_deref(), body, BODY_BYTES_MAX) {
+    let body = match compressed::decompress(encoding.as_deref(), body, BODY_BYTES_MAX) {
         Ok(body) => body,
-        Err(Unreadable::TooLarge) => return state.too_large().await,
-        Err(Unreadable::NotCompressedSo) => {
+        Err(DecompressError::TooLarge) => return state.too_large().await,
+        Err(DecompressError::InvalidEncoding) => {
             let encoding = encoding.unwrap_or_default();
             tracing::info!(%encoding, "a body is neither valid gzip nor valid deflate: the live service answers HTTP 500, too");
             let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
             return state
-                .refuse(StatusCode::INTERNAL_SERVER_ERROR, &error)
+                .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
                 .await;
         }
     };
     let caller = match caller(parts) {
         Ok(caller) => caller,
-        Err(error) => return state.refuse(StatusCode::BAD_REQUEST, &error).await,
+        Err(error) => return state.error_reply(StatusCode::BAD_REQUEST, &error).await,
     };
     let name = operation::name(target.as_deref());
-    let fault = state.strike(name, &caller, &body);
-    let asked = Arc::new(Asked {
+    let fault = state.next_fault(name, &caller, &body);
+    let request = OperationRequest {
         caller,
         target: target.map(Cow::into_owned),
         body,
         fault,
         at_once: parts.headers.contains_key(AT_ONCE),
-    });
-    let mut since_us = None;
-    let answered = loop {
-        let Some(answered) = asked.ask(&state.served, since_us).await else {
-            tracing::error!("an operation failed inside the server; this is a defect of Lookback");
-            let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
-            return state
-                .refuse(StatusCode::INTERNAL_SERVER_ERROR, &error)
-                .await;
-        };
-        let Some(wait) = answered.again_in else {
-            break answered;
-        };
-        since_us.get_or_insert(answered.now_us);
-        tokio::time::sleep(wait).await;
-        // What has come due meanwhile may be an export, which is over when its files are written.
-        state.files.settle().await;
     };
-    let answer = answered.answer.unwrap_or(Answer {
+    let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {
+        tracing::error!("an operation failed inside the server; this is a defect of Lookback");
+        let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
+        return state
+            .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
+            .await;
+    };
+    let answer = attempt.answer.unwrap_or(Answer {
         status: 200,
         body: Vec::new(),
     });
     let host = text(&parts.headers, &header::HOST);
-    let body = match (endpoints::OPERATION == asked.name(), host) {
-        (true, Some(host)) => endpoints::at(&host, answer.body),
+    let body = match (endpoints::OPERATION == request.name(), host) {
+        (true, Some(host)) => endpoints::with_host(&host, answer.body),
         _ => answer.body,
     };
     Reply {
@@ -291,12 +275,12 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
         content_type: CONTENT_TYPE,
         allow: None,
         body,
-        now_us: answered.now_us,
-        fault: asked.fault.clone(),
+        now_us: attempt.now_us,
+        fault: request.fault.clone(),
     }
 }
 
-/// Who calls: as the Authorization header says, or without one the query of a presigned address.
+/// Identifies the caller from the Authorization header or, without one, from a presigned URL.
 fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
     let header = text(&parts.headers, &header::AUTHORIZATION);
     let presigned = || {
@@ -306,10 +290,12 @@ fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
     Caller::of_authorization(header.or_else(presigned).as_deref())
 }
 
-/// A header's text. Bytes that are not UTF-8 are replaced: the operation's own checks refuse them then.
+/// A header's text. Invalid UTF-8 is replaced, and later validation rejects it.
 fn text<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Option<Cow<'h, str>> {
     let value = headers.get(name)?;
-    Some(String::from_utf8_lossy(value.as_bytes()))
+    // Strict validation is faster than the lossy conversion.
+    let bytes = value.as_bytes();
+    Some(std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed))
 }
 
 fn reply(status: StatusCode, error: &ServiceError, now_us: i64) -> Reply {
@@ -323,7 +309,7 @@ fn reply(status: StatusCode, error: &ServiceError, now_us: i64) -> Reply {
     }
 }
 
-/// An answer of the server's own protocols.
+/// A response of a control route.
 fn json(status: StatusCode, body: String, now_us: i64) -> Reply {
     Reply {
         status,
@@ -337,10 +323,10 @@ fn json(status: StatusCode, body: String, now_us: i64) -> Reply {
 
 impl State {
     async fn now_us(&self) -> i64 {
-        self.served.lock().await.clock.now_us()
+        self.scheduler.lock().await.clock.now_us()
     }
 
-    async fn refuse(&self, status: StatusCode, error: &ServiceError) -> Reply {
+    async fn error_reply(&self, status: StatusCode, error: &ServiceError) -> Reply {
         reply(status, error, self.now_us().await)
     }
 
@@ -350,7 +336,8 @@ impl State {
             ErrorCode::RequestEntityTooLargeException,
             format!("The request body is longer than {BODY_BYTES_MAX} bytes"),
         );
-        self.refuse(StatusCode::PAYLOAD_TOO_LARGE, &error).await
+        self.error_reply(StatusCode::PAYLOAD_TOO_LARGE, &error)
+            .await
     }
 
     async fn wrong_method(&self, allow: &'static str) -> Reply {
@@ -360,11 +347,13 @@ impl State {
         );
         Reply {
             allow: Some(allow),
-            ..self.refuse(StatusCode::METHOD_NOT_ALLOWED, &error).await
+            ..self
+                .error_reply(StatusCode::METHOD_NOT_ALLOWED, &error)
+                .await
         }
     }
 
-    /// What load balancers ask for.
+    /// Answers `GET /`, DynamoDB's health check.
     async fn healthy(&self, parts: &Parts) -> Reply {
         let region = caller(parts).map_or_else(|_| "us-east-1".to_owned(), |caller| caller.region);
         let body = format!("healthy: dynamodb.{region}.amazonaws.com ").into_bytes();
@@ -378,42 +367,35 @@ impl State {
         }
     }
 
-    async fn control(&self, ask: impl FnOnce(&mut Clock) -> Result<String, String>) -> Reply {
-        let mut served = self.served.lock().await;
-        let before_us = served.clock.now_us();
-        let (status, body) = match ask(&mut served.clock) {
+    async fn control(&self, handler: impl FnOnce(&mut Clock) -> Result<String, String>) -> Reply {
+        let mut model = self.scheduler.lock().await;
+        let (status, body) = match handler(&mut model.clock) {
             Ok(body) => (StatusCode::OK, body),
             Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
         };
-        let now_us = served.clock.now_us();
-        drop(served);
-        if now_us > before_us {
-            // Whoever has moved the clock finds done what has come due.
-            self.files.settle().await;
-        }
-        json(status, body, now_us)
+        json(status, body, model.clock.now_us())
     }
 
     fn plan(&self) -> MutexGuard<'_, Plan> {
         self.plan.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn faults(&self, ask: impl FnOnce(&mut Plan) -> Result<String, String>) -> Reply {
-        let asked = ask(&mut self.plan());
-        let (status, body) = match asked {
+    async fn faults(&self, handler: impl FnOnce(&mut Plan) -> Result<String, String>) -> Reply {
+        let result = handler(&mut self.plan());
+        let (status, body) = match result {
             Ok(body) => (StatusCode::OK, body),
             Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
         };
         json(status, body, self.now_us().await)
     }
 
-    /// What goes wrong with a call.
-    fn strike(&self, operation: &str, caller: &Caller, body: &[u8]) -> Option<Fault> {
+    /// The fault to inject into this call, if any.
+    fn next_fault(&self, operation: &str, caller: &Caller, body: &[u8]) -> Option<Fault> {
         let mut plan = self.plan();
         if plan.is_empty() {
             return None;
         }
-        plan.strike(operation, caller, SystemTime::now(), body)
+        plan.next_fault(operation, caller, SystemTime::now(), body)
     }
 
     fn finish(&self, reply: Reply) -> Response {
@@ -425,9 +407,8 @@ impl State {
                 headers.insert(name, value);
             }
         }
-        if reply.now_us.abs_diff(machine_us()) >= AWAY_US {
-            // The AWS SDK for JavaScript sets its clock by the Date of answers that have no age, and then repeats every
-            // rejected call.
+        if reply.now_us.abs_diff(machine_us()) >= CLOCK_SKEW_US {
+            // Without an Age header, the AWS SDK for JavaScript adjusts its clock to Date and retries every rejected call.
             headers.insert(header::AGE, HeaderValue::from_static("0"));
         }
         if reply.status == StatusCode::PAYLOAD_TOO_LARGE {

@@ -1,7 +1,7 @@
-//! One operation and its answer, as often as it takes.
+//! Executes one DynamoDB operation.
 //!
-//! Whoever waits for a table polls: an SDK's waiter at once, and then again after 20 seconds. So a description waits a moment
-//! for what is on its way, and a clock that stands jumps to its end.
+//! An SDK waiter polls immediately and then sleeps for 20 seconds. To spare it that sleep, a `Describe*` call that finds a
+//! transitional status is repeated: after a short wait on the real clock, or after a jump of the automatic clock.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -9,42 +9,43 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use lookback_faults::{Extent, Fault};
+use lookback_protocol::time::{HOUR_US, SECOND_US};
 use lookback_reference::{Answer, Caller};
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::OwnedMutexGuard;
 
 use super::clock::ClockKind;
-use super::http::Served;
+use super::dependencies::Dependencies;
+use super::scheduler::{Model, Scheduler};
 
-/// For how long a description waits, in microseconds: whatever the model does in no time by default is over by then.
-const PATIENCE_US: i64 = 2_000_000;
-/// How far a clock that stands jumps at most, in microseconds. What is due later is no work on its way, but something kept.
-const REACH_US: i64 = 3_600_000_000;
-/// How much time passes on a clock that stands when a call is rejected for its rate, in microseconds.
-const RATE_US: i64 = 1_000_000;
-/// The largest body of an operation that needs no thread of its own, in bytes.
+/// The longest wait of a `Describe*` call on the real clock. It covers the model's default delays.
+const DESCRIBE_WAIT_US_MAX: i64 = 2 * SECOND_US;
+/// The longest jump of the automatic clock. Later events are expiries, which polling must not trigger.
+const JUMP_US_MAX: i64 = HOUR_US;
+/// How far the automatic clock advances after a throttled call.
+const THROTTLE_ADVANCE_US: i64 = SECOND_US;
+/// Requests with larger bodies run on the blocking thread pool.
 const QUICK_BYTES_MAX: usize = 64 * 1024;
-/// How often the model is looked at before a request waits for it: some microseconds.
-const LOOKS: usize = 200;
 
-/// An operation on its way to the model.
-pub struct Asked {
+/// A DynamoDB request.
+#[derive(Clone)]
+pub struct OperationRequest {
     pub caller: Caller,
     pub target: Option<String>,
     pub body: Bytes,
-    /// What goes wrong with it.
+    /// The fault to inject.
     pub fault: Option<Fault>,
-    /// Whether the caller moves the clock itself, and wants to see this instant.
+    /// Whether the client sent `X-Lookback-At-Once`, which disables waiting and clock jumps.
     pub at_once: bool,
 }
 
-/// What the model did with it.
-pub struct Answered {
-    /// What the clock showed then, in microseconds.
+/// The result of passing a request to the model once.
+pub struct Attempt {
+    /// The service time of the attempt, in microseconds.
     pub now_us: i64,
     /// `None`: the request never reached the model.
     pub answer: Option<Answer>,
-    /// How long to wait before it is asked again, because something is on its way that will be over then.
-    pub again_in: Option<Duration>,
+    /// Set if the response shows a transitional status: the delay after which to try again.
+    pub retry_after: Option<Duration>,
 }
 
 /// The operation's name in an X-Amz-Target.
@@ -53,21 +54,20 @@ pub fn name(target: Option<&str>) -> &str {
     name.unwrap_or_default()
 }
 
-impl Asked {
+impl OperationRequest {
     pub fn name(&self) -> &str {
         name(self.target.as_deref())
     }
 
-    /// Whether it only looks.
-    fn looks(&self) -> bool {
+    /// Whether clients use this operation to poll.
+    fn is_poll(&self) -> bool {
         let verbs = ["Describe", "List", "Get"];
         verbs.iter().any(|verb| self.name().starts_with(verb))
     }
 
-    /// Whether it takes microseconds, so that it is answered where it is: another thread would take longer to wake up. What is
-    /// unknown may take any time.
+    /// Whether the operation is known to take less time than a hand-over to another thread.
     fn is_quick(&self) -> bool {
-        const ON_ITEMS: [&str; 10] = [
+        const ITEM_OPERATIONS: [&str; 10] = [
             "GetItem",
             "PutItem",
             "UpdateItem",
@@ -81,98 +81,112 @@ impl Asked {
         ];
         let name = self.name();
         let describes = name.starts_with("Describe") || name.starts_with("List");
-        self.body.len() <= QUICK_BYTES_MAX && (describes || ON_ITEMS.contains(&name))
+        self.body.len() <= QUICK_BYTES_MAX && (describes || ITEM_OPERATIONS.contains(&name))
     }
 
-    /// Asks the model. `since_us`: when it was asked first. `None`: the model panicked.
-    pub async fn ask(
-        self: &Arc<Self>,
-        served: &Arc<Mutex<Served>>,
-        since_us: Option<i64>,
-    ) -> Option<Answered> {
-        // A tokio lock is not poisoned by a panic, and a client that hangs up does not interrupt its request.
-        if self.is_quick() {
-            let mut served = turn(served).await;
-            return catch_unwind(AssertUnwindSafe(|| served.answer(self, since_us))).ok();
+    /// Executes the request, repeating it while it shows a transitional status. Returns `None` if the model panicked.
+    pub async fn execute(&self, scheduler: &Arc<Scheduler>, clock: ClockKind) -> Option<Attempt> {
+        let dependencies = Dependencies::new(&self.caller, self.name(), &self.body);
+        let is_virtual = clock != ClockKind::Real;
+        let mut since_us = None;
+        loop {
+            // On the real clock a transfer may simply be in progress. In virtual time, what is due must appear complete.
+            let waits_for_transfers = is_virtual || since_us.is_some();
+            let (model, now_us) = scheduler.lock_for(&dependencies, waits_for_transfers).await;
+            let first_us = *since_us.get_or_insert(now_us);
+            // Tokio's lock is not poisoned by a panic.
+            let run = move |mut model: OwnedMutexGuard<Model>,
+                            request: &Self,
+                            scheduler: &Arc<Scheduler>| {
+                let attempt =
+                    catch_unwind(AssertUnwindSafe(|| model.answer(request, now_us, first_us)))
+                        .ok()?;
+                let after_us = if is_virtual {
+                    model.clock.now_us()
+                } else {
+                    now_us
+                };
+                Some((attempt, scheduler.start_worker(&mut model, after_us)))
+            };
+            let (attempt, started_worker) = if self.is_quick() {
+                run(model, self, scheduler)?
+            } else {
+                let (request, scheduler) = (self.clone(), Arc::clone(scheduler));
+                tokio::task::spawn_blocking(move || run(model, &request, &scheduler))
+                    .await
+                    .ok()??
+            };
+            if is_virtual && started_worker && self.name() == "ExportTableToPointInTime" {
+                // Programs that read the bucket's folder directly expect the start marker when the call returns.
+                scheduler.wait_for_all_transfers().await;
+            }
+            match attempt.retry_after {
+                Some(delay) => tokio::time::sleep(delay).await,
+                None => return Some(attempt),
+            }
         }
-        let mut served = Arc::clone(served).lock_owned().await;
-        let asked = Arc::clone(self);
-        let answer =
-            move || catch_unwind(AssertUnwindSafe(|| served.answer(&asked, since_us))).ok();
-        tokio::task::spawn_blocking(answer).await.ok().flatten()
     }
 }
 
-/// The model, once it is free. Another thread mostly has it for microseconds, less than this one takes to fall asleep and wake up.
-async fn turn(served: &Mutex<Served>) -> MutexGuard<'_, Served> {
-    for _ in 0..LOOKS {
-        if let Ok(served) = served.try_lock() {
-            return served;
-        }
-        std::hint::spin_loop();
-    }
-    served.lock().await
-}
-
-impl Served {
-    fn answer(&mut self, asked: &Asked, since_us: Option<i64>) -> Answered {
-        let now_us = self.clock.now_us();
-        let since_us = since_us.unwrap_or(now_us);
-        let (backend, target) = (&mut self.backend, asked.target.as_deref());
-        let (caller, body) = (&asked.caller, &*asked.body);
-        let mut carry_out = |extent| match backend.files() {
+impl Model {
+    /// Answers at `now_us` and advances the automatic clock. `since_us` is the time of the first attempt.
+    fn answer(&mut self, request: &OperationRequest, now_us: i64, since_us: i64) -> Attempt {
+        let (backend, target) = (&mut self.backend, request.target.as_deref());
+        let (caller, body) = (&request.caller, &*request.body);
+        let mut execute = |extent| match backend.files() {
             Some(model) if extent == Extent::Part => {
                 model.answer_in_part(now_us, caller, target, body)
             }
             _ => backend.answer(now_us, caller, target, body),
         };
-        let answer = match &asked.fault {
-            Some(fault) => fault.befall(asked.name(), carry_out),
-            None => Some(carry_out(Extent::Whole)),
+        let answer = match &request.fault {
+            Some(fault) => fault.apply(request.name(), execute),
+            None => Some(execute(Extent::Whole)),
         };
-        let kind = if asked.at_once {
+        let kind = if request.at_once {
             ClockKind::Manual
         } else {
             self.clock.kind()
         };
         let waits = kind != ClockKind::Manual
-            && asked.name().starts_with("Describe")
+            && request.name().starts_with("Describe")
             && answer
                 .as_ref()
-                .is_some_and(|answer| is_on_its_way(&answer.body));
-        let reach_us = since_us.saturating_add(if kind == ClockKind::Auto {
-            REACH_US
+                .is_some_and(|answer| has_transitional_status(&answer.body));
+        let limit_us = since_us.saturating_add(if kind == ClockKind::Auto {
+            JUMP_US_MAX
         } else {
-            PATIENCE_US
+            DESCRIBE_WAIT_US_MAX
         });
-        let mut again_in = None;
+        let mut retry_after = None;
         if waits || kind == ClockKind::Auto {
             let due_us = self.backend.next_due(now_us);
-            let due_us = due_us.filter(|due_us| (now_us + 1..=reach_us).contains(due_us));
+            let due_us = due_us.filter(|due_us| (now_us + 1..=limit_us).contains(due_us));
             if kind == ClockKind::Auto {
-                // Whoever looks, or is rejected, tries again: time has to pass for that.
+                // A client that polls or is rejected will try again, which helps only if time has passed.
                 let rejected = answer.as_ref().filter(|answer| answer.status == 400);
-                let rate = rejected.is_some_and(|answer| is_of_rate(&answer.body));
-                let to_us = due_us.or(rate.then_some(now_us.saturating_add(RATE_US)));
-                if let Some(to_us) = to_us.filter(|_| rejected.is_some() || asked.looks()) {
+                let throttled = rejected.is_some_and(|answer| is_throttled(&answer.body));
+                let to_us =
+                    due_us.or(throttled.then_some(now_us.saturating_add(THROTTLE_ADVANCE_US)));
+                if let Some(to_us) = to_us.filter(|_| rejected.is_some() || request.is_poll()) {
                     let _ = self.clock.set(to_us);
                 }
-                again_in = due_us.filter(|_| waits).map(|_| Duration::ZERO);
+                retry_after = due_us.filter(|_| waits).map(|_| Duration::ZERO);
             } else {
                 let wait = |due_us: i64| Duration::from_micros((due_us - now_us).unsigned_abs());
-                again_in = due_us.map(wait);
+                retry_after = due_us.map(wait);
             }
         }
-        Answered {
+        Attempt {
             now_us,
             answer,
-            again_in,
+            retry_after,
         }
     }
 }
 
 /// Whether a description shows a status that will change by itself.
-fn is_on_its_way(body: &[u8]) -> bool {
+fn has_transitional_status(body: &[u8]) -> bool {
     const STATUSES: [&str; 6] = [
         "CREATING",
         "UPDATING",
@@ -192,8 +206,8 @@ fn is_on_its_way(body: &[u8]) -> bool {
     })
 }
 
-/// Whether a call was rejected for its rate.
-fn is_of_rate(body: &[u8]) -> bool {
+/// Whether the response is a throttling or limit error.
+fn is_throttled(body: &[u8]) -> bool {
     let text = std::str::from_utf8(body).unwrap_or_default();
     ["ThrottlingException", "ThroughputExceeded", "LimitExceeded"]
         .iter()

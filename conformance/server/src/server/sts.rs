@@ -1,16 +1,15 @@
-//! GetCallerIdentity of the Security Token Service: programs ask for the account before they name a table's ARN, Terraform
-//! before anything else. Nothing more of that service is here.
+//! STS GetCallerIdentity, the only STS operation served. Programs call it to build ARNs, and Terraform calls it on start-up.
 
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use lookback_reference::Caller;
 
-use super::s3::request::credential;
+use super::s3_api::request::credential;
 
-/// The media type of its answers.
+/// The media type of STS responses.
 pub const CONTENT_TYPE: &str = "text/xml";
 
-/// The account that signed a request for that service; nothing where it is for another one.
+/// The calling account, or `None` if the request is not signed for STS.
 pub fn account(parts: &Parts) -> Option<String> {
     let credential = credential(parts)?;
     let scope = credential.strip_suffix("/sts/aws4_request")?;
@@ -21,10 +20,10 @@ pub fn account(parts: &Parts) -> Option<String> {
 
 /// The answer to a form `Action=NAME&...`.
 pub fn answer(account: &str, form: &[u8]) -> (StatusCode, String) {
-    let asks_who = form
+    let is_get_caller_identity = form
         .split(|byte| *byte == b'&')
         .any(|pair| pair == b"Action=GetCallerIdentity");
-    if !asks_who {
+    if !is_get_caller_identity {
         let error = "<ErrorResponse xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\"><Error><Type>Sender</Type>\
                      <Code>InvalidAction</Code><Message>Only GetCallerIdentity is served here</Message></Error>\
                      </ErrorResponse>";

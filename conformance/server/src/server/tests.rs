@@ -1,4 +1,4 @@
-//! The server over real loopback sockets, before a stand-in for the model.
+//! Server tests. Most use loopback sockets and a test double for the model.
 
 mod auto_clock;
 mod client;
@@ -7,6 +7,7 @@ mod double;
 mod faults;
 mod garbage;
 mod headers;
+mod interleaving;
 mod lifecycle;
 mod limits;
 mod model;
@@ -18,14 +19,14 @@ mod s3;
 use super::{Config, Running, Server};
 use crate::server::clock::ClockKind;
 
-/// A manual clock that starts at a known instant.
+/// The start time of the test clock.
 const START_US: i64 = 1_763_640_000_250_000;
 
 async fn start(clock: ClockKind) -> Running {
     start_gated(clock).await.0
 }
 
-/// With what holds slow answers back.
+/// Also returns the gate that blocks the double's `Slow` operation.
 async fn start_gated(clock: ClockKind) -> (Running, double::Gate) {
     let config = Config {
         clock,

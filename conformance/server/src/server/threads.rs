@@ -1,7 +1,6 @@
-//! Threads that answer requests, each with a runtime of its own: a connection stays where it is.
+//! Request threads, each with a single-threaded runtime. A connection stays on one thread.
 //!
-//! A runtime that hands tasks from thread to thread wakes up another one for most requests, and that takes longer than the
-//! model does.
+//! A work-stealing runtime wakes a second thread for most requests, which takes longer than the model needs to answer.
 
 use std::io;
 use std::num::NonZero;
@@ -11,7 +10,7 @@ use std::thread;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-/// The threads. They end when nobody holds them any more, and their connections with them.
+/// The thread pool. Dropping it stops the threads and closes their connections.
 #[derive(Debug)]
 pub struct Threads {
     handles: Vec<Handle>,
@@ -20,20 +19,20 @@ pub struct Threads {
 }
 
 impl Threads {
-    /// One for each processor.
+    /// Starts one thread per core.
     ///
     /// # Errors
-    /// The system has no thread left.
+    /// A thread or its runtime cannot be created.
     pub fn start() -> io::Result<Self> {
         let count = thread::available_parallelism().map_or(1, NonZero::get);
         let (mut handles, mut ends) = (Vec::new(), Vec::new());
-        for place in 0..count {
+        for index in 0..count {
             let runtime = Builder::new_current_thread().enable_all().build()?;
             handles.push(runtime.handle().clone());
             let (end, ended) = oneshot::channel::<()>();
             ends.push(end);
             thread::Builder::new()
-                .name(format!("requests-{place}"))
+                .name(format!("requests-{index}"))
                 .spawn(move || runtime.block_on(ended))?;
         }
         Ok(Self {
@@ -43,7 +42,7 @@ impl Threads {
         })
     }
 
-    /// The thread whose turn it is to get a connection.
+    /// The runtime for the next connection, round-robin.
     pub fn next(&self) -> Option<&Handle> {
         let turn = self.next.fetch_add(1, Ordering::Relaxed);
         self.handles.get(turn % self.handles.len().max(1))

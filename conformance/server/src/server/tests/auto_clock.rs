@@ -1,12 +1,14 @@
 //! The automatic clock jumps when a poll finds something pending.
 
-use super::client::{ask, operation};
+use super::client::{operation, round_trip};
 use super::double::PENDING_US;
 use super::{START_US, start};
 use crate::server::clock::ClockKind;
 
-async fn ask_for(server: &crate::server::Running, name: &str) -> (i64, bool) {
-    let answer = ask(server.addr(), &operation(name, b"{}")).await.json();
+async fn time_and_pending(server: &crate::server::Running, name: &str) -> (i64, bool) {
+    let answer = round_trip(server.addr(), &operation(name, b"{}"))
+        .await
+        .json();
     (
         answer["now_us"].as_i64().unwrap_or_default(),
         answer["pending"].as_bool().unwrap_or_default(),
@@ -17,15 +19,19 @@ async fn ask_for(server: &crate::server::Running, name: &str) -> (i64, bool) {
 async fn a_poll_sees_pending_once() {
     for poll in ["DescribeBackup", "ListBackups", "GetItem"] {
         let server = start(ClockKind::Auto).await;
-        ask_for(&server, "Begin").await;
-        assert_eq!(ask_for(&server, poll).await, (START_US, true), "{poll}");
+        time_and_pending(&server, "Begin").await;
         assert_eq!(
-            ask_for(&server, poll).await,
+            time_and_pending(&server, poll).await,
+            (START_US, true),
+            "{poll}"
+        );
+        assert_eq!(
+            time_and_pending(&server, poll).await,
             (START_US + PENDING_US, false),
             "{poll}"
         );
         assert_eq!(
-            ask_for(&server, poll).await,
+            time_and_pending(&server, poll).await,
             (START_US + PENDING_US, false),
             "{poll}"
         );
@@ -35,17 +41,20 @@ async fn a_poll_sees_pending_once() {
 #[tokio::test]
 async fn other_operations_do_not_move_it() {
     let server = start(ClockKind::Auto).await;
-    ask_for(&server, "Begin").await;
+    time_and_pending(&server, "Begin").await;
     for _ in 0..3 {
-        assert_eq!(ask_for(&server, "PutItem").await, (START_US, true));
+        assert_eq!(time_and_pending(&server, "PutItem").await, (START_US, true));
     }
 }
 
 #[tokio::test]
 async fn manual_clocks_do_not_jump() {
     let server = start(ClockKind::Manual).await;
-    ask_for(&server, "Begin").await;
+    time_and_pending(&server, "Begin").await;
     for _ in 0..3 {
-        assert_eq!(ask_for(&server, "DescribeBackup").await, (START_US, true));
+        assert_eq!(
+            time_and_pending(&server, "DescribeBackup").await,
+            (START_US, true)
+        );
     }
 }

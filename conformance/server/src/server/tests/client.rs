@@ -1,4 +1,4 @@
-//! A client that sends bytes as they are written and reads what comes back.
+//! A raw HTTP client, which can also send malformed requests.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -6,15 +6,15 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// An answer as it came.
+/// An unprocessed HTTP response.
 #[derive(Debug)]
-pub struct Raw {
+pub struct RawResponse {
     pub status: u16,
     pub head: String,
     pub body: Vec<u8>,
 }
 
-impl Raw {
+impl RawResponse {
     pub fn header(&self, name: &str) -> Option<&str> {
         self.head
             .lines()
@@ -59,13 +59,13 @@ impl Client {
         }
     }
 
-    /// Sends bytes; a server that has already answered and hung up does not matter here.
+    /// Sends bytes. Errors are ignored, because the server may already have answered and closed the connection.
     pub async fn send(&mut self, bytes: &[u8]) {
         let _ = self.stream.write_all(bytes).await;
     }
 
     /// The next answer, or none where the server closed the connection without one.
-    pub async fn receive(&mut self) -> Option<Raw> {
+    pub async fn receive(&mut self) -> Option<RawResponse> {
         let read = async {
             let head_end = loop {
                 if let Some(at) = self
@@ -79,7 +79,7 @@ impl Client {
             };
             let head = String::from_utf8(self.pending.drain(..head_end).collect()).unwrap();
             let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-            let mut raw = Raw {
+            let mut raw = RawResponse {
                 status,
                 head,
                 body: Vec::new(),
@@ -154,8 +154,8 @@ pub fn operation(name: &str, body: &[u8]) -> Vec<u8> {
     )
 }
 
-/// Sends bytes on a connection of their own and reads one answer.
-pub async fn ask(addr: SocketAddr, bytes: &[u8]) -> Raw {
+/// Sends bytes on a new connection and reads one response.
+pub async fn round_trip(addr: SocketAddr, bytes: &[u8]) -> RawResponse {
     let mut client = Client::connect(addr).await;
     client.send(bytes).await;
     client.receive().await.expect("an answer")

@@ -4,19 +4,19 @@ use std::net::SocketAddr;
 
 use serde_json::json;
 
-use super::client::{Raw, ask, operation, request};
+use super::client::{RawResponse, operation, request, round_trip};
 use super::double::Double;
 use super::{Config, Server, start};
 use crate::server::clock::ClockKind;
 
 const CLOCK: &str = "/_lookback/clock";
 
-async fn get(addr: SocketAddr) -> Raw {
-    ask(addr, &request(&format!("GET {CLOCK}"), &[], b"")).await
+async fn get(addr: SocketAddr) -> RawResponse {
+    round_trip(addr, &request(&format!("GET {CLOCK}"), &[], b"")).await
 }
 
-async fn post(addr: SocketAddr, body: &str) -> Raw {
-    ask(
+async fn post(addr: SocketAddr, body: &str) -> RawResponse {
+    round_trip(
         addr,
         &request(&format!("POST {CLOCK}"), &[], body.as_bytes()),
     )
@@ -42,7 +42,7 @@ async fn operations_and_date_follow_its_moves() {
         (raw.status, raw.json()),
         (200, json!({"now": 1_767_096_000.25}))
     );
-    let raw = ask(server.addr(), &operation("Echo", b"{}")).await;
+    let raw = round_trip(server.addr(), &operation("Echo", b"{}")).await;
     assert_eq!(raw.json()["now_us"], json!(1_767_096_000_250_000_i64));
     assert_eq!(raw.header("date"), Some("Tue, 30 Dec 2025 12:00:00 GMT"));
 }
@@ -52,11 +52,11 @@ async fn clients_do_not_set_their_clocks_by_a_clock_that_was_moved() {
     let server = Server::start_with(Config::default(), Box::new(Double::default()))
         .await
         .unwrap();
-    let raw = ask(server.addr(), &operation("Refuse", b"{}")).await;
+    let raw = round_trip(server.addr(), &operation("Refuse", b"{}")).await;
     assert_eq!(raw.header("age"), None);
     post(server.addr(), r#"{"advance_s": 3600}"#).await;
     for name in ["Echo", "Refuse"] {
-        let raw = ask(server.addr(), &operation(name, b"{}")).await;
+        let raw = round_trip(server.addr(), &operation(name, b"{}")).await;
         assert_eq!(raw.header("age"), Some("0"), "{name}");
     }
 }

@@ -1,4 +1,4 @@
-//! A stand-in for the model: it answers with what it was asked.
+//! A test double for the model. It echoes requests, and has a few special operations.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -12,32 +12,32 @@ use crate::server::backend::Backend;
 /// How long `Begin` leaves something pending, in microseconds.
 pub const PENDING_US: i64 = 50_000;
 
-/// How long `Slow` waits to be let go, at most.
+/// The longest time for which `Slow` blocks.
 const SLOW_MAX: Duration = Duration::from_secs(60);
 
-/// What holds `Slow` back.
+/// Blocks `Slow` operations until it is opened.
 #[derive(Clone, Default)]
 pub struct Gate(Arc<(AtomicU32, AtomicBool)>);
 
 impl Gate {
-    /// How many `Slow` have begun.
+    /// The number of `Slow` operations that have started.
     pub fn begun(&self) -> u32 {
         self.0.0.load(Ordering::SeqCst)
     }
 
-    /// Waits until so many have begun.
+    /// Waits until `count` operations have started.
     pub async fn until_begun(&self, count: u32) {
         while self.begun() < count {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
 
-    /// Lets all of them go.
+    /// Unblocks all operations.
     pub fn open(&self) {
         self.0.1.store(true, Ordering::SeqCst);
     }
 
-    /// Whether it was let go before its time was up.
+    /// Blocks until the gate opens. Returns false on a timeout.
     fn wait(&self) -> bool {
         self.0.0.fetch_add(1, Ordering::SeqCst);
         let begun = Instant::now();
@@ -53,9 +53,8 @@ impl Gate {
 
 #[derive(Default)]
 pub struct Double {
-    /// What holds `Slow` back.
     pub gate: Gate,
-    /// When the pending thing is done.
+    /// When the work started by `Begin` is due.
     pending_us: Option<i64>,
 }
 

@@ -4,16 +4,16 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::client::{Client, Raw, ask, operation, request};
+use super::client::{Client, RawResponse, operation, request, round_trip};
 use super::start;
 use crate::server::Running;
 use crate::server::clock::ClockKind;
 
 const FAULTS: &str = "/_lookback/faults";
 
-async fn faults(server: &Running, method: &str, body: &str) -> Raw {
+async fn faults(server: &Running, method: &str, body: &str) -> RawResponse {
     let line = format!("{method} {FAULTS}");
-    ask(server.addr(), &request(&line, &[], body.as_bytes())).await
+    round_trip(server.addr(), &request(&line, &[], body.as_bytes())).await
 }
 
 async fn plan(server: &Running, faults_wanted: Value) {
@@ -29,7 +29,7 @@ async fn status(server: &Running, name: &str) -> Option<u16> {
 }
 
 #[tokio::test]
-async fn each_kind_does_what_it_says_once() {
+async fn each_fault_kind_fires_once() {
     let server = start(ClockKind::Manual).await;
     for (kind, first) in [
         ("lose_request", None),
@@ -62,13 +62,13 @@ async fn a_lost_answer_was_carried_out_and_a_lost_request_was_not() {
         let server = start(ClockKind::Manual).await;
         plan(&server, json!([{"nth": 1, "kind": kind}])).await;
         assert_eq!(status(&server, "Begin").await, None);
-        let raw = ask(server.addr(), &operation("Echo", b"{}")).await;
+        let raw = round_trip(server.addr(), &operation("Echo", b"{}")).await;
         assert_eq!(raw.json()["pending"], pending, "{kind}");
     }
 }
 
 #[tokio::test]
-async fn they_are_shown_and_cleared() {
+async fn faults_can_be_listed_and_cleared() {
     let server = start(ClockKind::Manual).await;
     let always = json!({"rate": 1.0, "seed": 7, "kind": "server_error"});
     plan(&server, json!([always])).await;

@@ -1,18 +1,18 @@
-//! Whatever is sent, the server answers without a 5xx or hangs up, and goes on.
+//! Malformed requests never cause a 5xx response or stop the server.
 
 use std::time::Duration;
 
-use super::client::{Client, ask, authorization, operation, request};
+use super::client::{Client, authorization, operation, request, round_trip};
 use super::start;
 use crate::server::clock::ClockKind;
 
-/// What is answered at all is answered within this time, also on a machine that does much else.
+/// The response timeout, long enough for a heavily loaded machine.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
 
 /// A small generator: the same garbage in every run.
-struct Draw(u64);
+struct Rng(u64);
 
-impl Draw {
+impl Rng {
     fn next(&mut self, below: usize) -> usize {
         self.0 = self
             .0
@@ -29,25 +29,25 @@ impl Draw {
 }
 
 /// A request with some of its bytes replaced, dropped or doubled.
-fn damaged(draw: &mut Draw) -> Vec<u8> {
+fn damaged(rng: &mut Rng) -> Vec<u8> {
     let key = authorization("k", "us-east-1");
-    let mut bytes = match draw.next(4) {
-        0 => operation("Echo", &draw.bytes(64)),
+    let mut bytes = match rng.next(4) {
+        0 => operation("Echo", &rng.bytes(64)),
         1 => request("POST /_lookback/clock", &[], br#"{"advance_s": 1}"#),
         2 => request(
             "GET /",
             &[("Authorization", &key), ("Expect", "100-continue")],
             b"",
         ),
-        _ => draw.bytes(400),
+        _ => rng.bytes(400),
     };
-    for _ in 0..draw.next(6) {
+    for _ in 0..rng.next(6) {
         if bytes.is_empty() {
             break;
         }
-        let at = draw.next(bytes.len());
-        match draw.next(3) {
-            0 => bytes[at] = draw.next(256) as u8,
+        let at = rng.next(bytes.len());
+        match rng.next(3) {
+            0 => bytes[at] = rng.next(256) as u8,
             1 => drop(bytes.remove(at)),
             _ => bytes.insert(at, bytes[at]),
         }
@@ -58,12 +58,12 @@ fn damaged(draw: &mut Draw) -> Vec<u8> {
 #[tokio::test]
 async fn garbage_never_gets_a_5xx_and_never_stops_the_server() {
     let server = &start(ClockKind::Manual).await;
-    let mut draw = Draw(7);
-    let rounds: Vec<Vec<u8>> = (0..400).map(|_| damaged(&mut draw)).collect();
+    let mut rng = Rng(7);
+    let rounds: Vec<Vec<u8>> = (0..400).map(|_| damaged(&mut rng)).collect();
     let rounds = rounds.iter().enumerate().map(|(round, bytes)| async move {
         let mut client = Client::connect(server.addr()).await;
         client.send(bytes).await;
-        // Garbage may be the beginning of a request whose rest never comes: then nothing has to come back.
+        // The input may be an incomplete request, which gets no response.
         let Ok(Some(raw)) = tokio::time::timeout(ANSWERS_WITHIN, client.receive()).await else {
             return false;
         };
@@ -75,25 +75,29 @@ async fn garbage_never_gets_a_5xx_and_never_stops_the_server() {
         );
         true
     });
-    // Side by side: whoever gets no answer waits for all of that time.
+    // Run concurrently, because each unanswered request takes the full timeout.
     let answered = futures::future::join_all(rounds).await;
     let answered = answered.into_iter().filter(|answered| *answered).count();
     assert!(answered > 100, "{answered}");
     assert_eq!(
-        ask(server.addr(), &operation("Echo", b"{}")).await.status,
+        round_trip(server.addr(), &operation("Echo", b"{}"))
+            .await
+            .status,
         200
     );
 }
 
 #[tokio::test]
-async fn a_client_that_hangs_up_disturbs_nobody() {
+async fn a_disconnect_does_not_affect_other_clients() {
     let server = start(ClockKind::Manual).await;
     for _ in 0..20 {
         let mut client = Client::connect(server.addr()).await;
         client.send(&operation("Echo", b"{}")).await;
     }
     assert_eq!(
-        ask(server.addr(), &operation("Echo", b"{}")).await.status,
+        round_trip(server.addr(), &operation("Echo", b"{}"))
+            .await
+            .status,
         200
     );
 }

@@ -1,18 +1,18 @@
-//! Headers of answers and what is read from those of requests.
+//! Request and response headers.
 
 use lookback_reference::Caller;
 use serde_json::json;
 
-use super::client::{Raw, ask, authorization, operation, request};
+use super::client::{RawResponse, authorization, operation, request, round_trip};
 use super::start;
 use crate::server::clock::ClockKind;
 
-fn assert_common(raw: &Raw) {
+fn assert_common(raw: &RawResponse) {
     let id = raw.header("x-amzn-requestid").expect("a request id");
     assert_eq!(id.len(), 52, "{id}");
     assert!(
         id.bytes()
-            .all(|sign| sign.is_ascii_uppercase() || sign.is_ascii_digit()),
+            .all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit()),
         "{id}"
     );
     assert_eq!(
@@ -27,7 +27,7 @@ fn assert_common(raw: &Raw) {
 }
 
 #[tokio::test]
-async fn success_refusal_and_empty_body_carry_the_common_headers() {
+async fn every_response_has_the_common_headers() {
     let server = start(ClockKind::Manual).await;
     for (name, status) in [
         ("Echo", 200),
@@ -35,7 +35,7 @@ async fn success_refusal_and_empty_body_carry_the_common_headers() {
         ("Empty", 200),
         ("Panic", 500),
     ] {
-        let raw = ask(server.addr(), &operation(name, b"{}")).await;
+        let raw = round_trip(server.addr(), &operation(name, b"{}")).await;
         assert_eq!(raw.status, status, "{name}");
         assert_common(&raw);
         assert_eq!(
@@ -49,7 +49,7 @@ async fn success_refusal_and_empty_body_carry_the_common_headers() {
 #[tokio::test]
 async fn an_empty_body_has_no_byte() {
     let server = start(ClockKind::Manual).await;
-    let raw = ask(server.addr(), &operation("Empty", b"{}")).await;
+    let raw = round_trip(server.addr(), &operation("Empty", b"{}")).await;
     assert_eq!(
         (raw.body.len(), raw.header("content-length")),
         (0, Some("0"))
@@ -59,8 +59,8 @@ async fn an_empty_body_has_no_byte() {
 #[tokio::test]
 async fn request_ids_differ() {
     let server = start(ClockKind::Manual).await;
-    let first = ask(server.addr(), &operation("Echo", b"{}")).await;
-    let second = ask(server.addr(), &operation("Echo", b"{}")).await;
+    let first = round_trip(server.addr(), &operation("Echo", b"{}")).await;
+    let second = round_trip(server.addr(), &operation("Echo", b"{}")).await;
     assert_ne!(
         first.header("x-amzn-requestid"),
         second.header("x-amzn-requestid")
@@ -77,7 +77,7 @@ async fn target_body_and_caller_reach_the_model() {
             &*authorization("123456789012", "eu-west-1"),
         ),
     ];
-    let raw = ask(server.addr(), &request("POST /", &headers, b"12345")).await;
+    let raw = round_trip(server.addr(), &request("POST /", &headers, b"12345")).await;
     assert_eq!(
         raw.json(),
         json!({"now_us": super::START_US, "account": "123456789012", "region": "eu-west-1", "target": "Whatever.It-Is",
@@ -88,7 +88,7 @@ async fn target_body_and_caller_reach_the_model() {
 #[tokio::test]
 async fn a_missing_target_is_left_to_the_model() {
     let server = start(ClockKind::Manual).await;
-    let raw = ask(
+    let raw = round_trip(
         server.addr(),
         &request(
             "POST /",
@@ -102,11 +102,11 @@ async fn a_missing_target_is_left_to_the_model() {
 }
 
 #[tokio::test]
-async fn a_presigned_address_names_the_caller() {
+async fn a_presigned_url_identifies_the_caller() {
     let server = start(ClockKind::Manual).await;
     let line = "POST /?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=123456789012%2F20260101%2Feu-west-1%2Fdynamodb%2Faws4_request&X-Amz-Signature=00";
     let headers = [("X-Amz-Target", "DynamoDB_20120810.ListTables")];
-    let raw = ask(server.addr(), &request(line, &headers, b"{}")).await;
+    let raw = round_trip(server.addr(), &request(line, &headers, b"{}")).await;
     assert_eq!(raw.json()["account"], "123456789012");
     assert_eq!(raw.json()["region"], "eu-west-1");
 }
@@ -114,7 +114,7 @@ async fn a_presigned_address_names_the_caller() {
 #[tokio::test]
 async fn a_missing_authorization_is_a_missing_token() {
     let server = start(ClockKind::Manual).await;
-    let raw = ask(
+    let raw = round_trip(
         server.addr(),
         &request(
             "POST /",
@@ -139,7 +139,7 @@ async fn an_unreadable_authorization_is_an_incomplete_signature() {
         "\u{7f}",
         "AWS4-HMAC-SHA256 Credential=\u{e9}",
     ] {
-        let raw = ask(
+        let raw = round_trip(
             server.addr(),
             &request("POST /", &[("Authorization", value)], b"{}"),
         )
@@ -155,7 +155,7 @@ async fn an_unreadable_authorization_is_an_incomplete_signature() {
 async fn a_status_that_does_not_exist_becomes_500() {
     let server = start(ClockKind::Manual).await;
     assert_eq!(
-        ask(server.addr(), &operation("Nonsense", b"{}"))
+        round_trip(server.addr(), &operation("Nonsense", b"{}"))
             .await
             .status,
         500

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::client::{Client, ask, operation};
+use super::client::{Client, operation, round_trip};
 use super::{double::Double, start, start_gated};
 use crate::server::clock::ClockKind;
 use crate::server::{Config, Error, Server};
@@ -18,13 +18,15 @@ async fn a_connection_is_kept_for_many_requests() {
 }
 
 #[tokio::test]
-async fn a_panic_behind_the_wire_is_one_500_and_nothing_more() {
+async fn a_backend_panic_fails_only_its_own_request() {
     let server = start(ClockKind::Manual).await;
     for _ in 0..3 {
-        let raw = ask(server.addr(), &operation("Panic", b"{}")).await;
+        let raw = round_trip(server.addr(), &operation("Panic", b"{}")).await;
         assert_eq!((raw.status, &*raw.error()), (500, "InternalServerError"));
         assert_eq!(
-            ask(server.addr(), &operation("Echo", b"{}")).await.status,
+            round_trip(server.addr(), &operation("Echo", b"{}"))
+                .await
+                .status,
             200
         );
     }
@@ -32,14 +34,14 @@ async fn a_panic_behind_the_wire_is_one_500_and_nothing_more() {
 
 #[tokio::test]
 async fn a_long_answer_does_not_hold_up_the_runtime() {
-    // One thread for everything: it would stand still if the answer were made on it, and nobody would let that go.
+    // The runtime has one thread. If `Slow` ran on it, the gate could never be opened.
     let (server, gate) = start_gated(ClockKind::Manual).await;
     let slow = operation("Slow", b"{}");
-    let letting_go = async {
+    let open_gate = async {
         gate.until_begun(1).await;
         gate.open();
     };
-    let (raw, ()) = tokio::join!(ask(server.addr(), &slow), letting_go);
+    let (raw, ()) = tokio::join!(round_trip(server.addr(), &slow), open_gate);
     assert_eq!((raw.status, raw.json()["let_go"] == true), (200, true));
 }
 
@@ -47,16 +49,16 @@ async fn a_long_answer_does_not_hold_up_the_runtime() {
 async fn requests_are_answered_one_at_a_time() {
     let (server, gate) = start_gated(ClockKind::Manual).await;
     let slow = operation("Slow", b"{}");
-    let letting_go = async {
+    let open_gate = async {
         gate.until_begun(1).await;
         tokio::time::sleep(Duration::from_millis(100)).await;
         assert_eq!(gate.begun(), 1, "both at once");
         gate.open();
     };
     tokio::join!(
-        ask(server.addr(), &slow),
-        ask(server.addr(), &slow),
-        letting_go
+        round_trip(server.addr(), &slow),
+        round_trip(server.addr(), &slow),
+        open_gate
     );
     assert_eq!(gate.begun(), 2);
 }
@@ -70,18 +72,18 @@ async fn a_stop_lets_requests_end_and_closes_idle_connections() {
     assert_eq!(idle.receive().await.unwrap().status, 200);
     busy.send(&operation("Slow", b"{}")).await;
     gate.until_begun(1).await;
-    let letting_go = async {
+    let open_gate = async {
         tokio::time::sleep(Duration::from_millis(50)).await;
         gate.open();
     };
-    let (raw, (), ()) = tokio::join!(busy.receive(), server.shutdown(), letting_go);
+    let (raw, (), ()) = tokio::join!(busy.receive(), server.shutdown(), open_gate);
     assert_eq!(raw.unwrap().status, 200);
     assert!(idle.is_closed().await);
     assert!(tokio::net::TcpStream::connect(addr).await.is_err());
 }
 
 #[tokio::test]
-async fn a_stop_does_not_wait_for_a_client_that_says_nothing() {
+async fn shutdown_does_not_wait_for_a_stalled_client() {
     let server = start(ClockKind::Manual).await;
     let mut client = Client::connect(server.addr()).await;
     client

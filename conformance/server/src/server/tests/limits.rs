@@ -1,6 +1,6 @@
 //! Size limits (WIRE-015).
 
-use super::client::{Client, ask, authorization, operation, request};
+use super::client::{Client, authorization, operation, request, round_trip};
 use super::start;
 use crate::server::clock::ClockKind;
 use crate::server::http::BODY_BYTES_MAX;
@@ -8,7 +8,7 @@ use crate::server::http::BODY_BYTES_MAX;
 #[tokio::test]
 async fn a_body_of_16_mb_is_read_whole() {
     let server = start(ClockKind::Manual).await;
-    let raw = ask(
+    let raw = round_trip(
         server.addr(),
         &operation("Echo", &vec![b'x'; BODY_BYTES_MAX]),
     )
@@ -42,14 +42,14 @@ async fn chunked_bodies_are_limited_too() {
         bytes.extend_from_slice(b"\r\n");
     }
     bytes.extend_from_slice(b"0\r\n\r\n");
-    assert_eq!(ask(server.addr(), &bytes).await.status, 413);
+    assert_eq!(round_trip(server.addr(), &bytes).await.status, 413);
 }
 
 #[tokio::test]
 async fn a_long_request_line_is_a_400() {
     let server = start(ClockKind::Manual).await;
     let line = format!("POST /?{}", "q".repeat(16 * 1024));
-    let raw = ask(server.addr(), &request(&line, &[], b"{}")).await;
+    let raw = round_trip(server.addr(), &request(&line, &[], b"{}")).await;
     assert_eq!((raw.status, &*raw.error()), (400, "ValidationException"));
 }
 
@@ -57,7 +57,7 @@ async fn a_long_request_line_is_a_400() {
 async fn a_long_header_block_is_a_400() {
     let server = start(ClockKind::Manual).await;
     let long = "v".repeat(16 * 1024);
-    let raw = ask(
+    let raw = round_trip(
         server.addr(),
         &request("POST /", &[("X-Long", &long)], b"{}"),
     )
@@ -74,7 +74,7 @@ async fn a_large_header_block_within_the_limit_is_read() {
         ("Authorization", &authorization("k", "r")),
     ];
     assert_eq!(
-        ask(server.addr(), &request("POST /", &headers, b"{}"))
+        round_trip(server.addr(), &request("POST /", &headers, b"{}"))
             .await
             .status,
         200
@@ -89,7 +89,7 @@ async fn a_body_that_is_not_compressed_as_its_header_says_is_an_internal_error()
             ("Content-Encoding", encoding),
             ("Authorization", &*authorization("k", "r")),
         ];
-        let raw = ask(server.addr(), &request("POST /", &headers, b"\x1f\x8b")).await;
+        let raw = round_trip(server.addr(), &request("POST /", &headers, b"\x1f\x8b")).await;
         assert_eq!((raw.status, &*raw.error()), (500, "InternalServerError"));
     }
 }

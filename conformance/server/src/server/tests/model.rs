@@ -1,8 +1,8 @@
-//! The reference model behind the wire.
+//! The server with the real model as its backend.
 
 use serde_json::{Value, json};
 
-use super::client::{ask, authorization, operation, request};
+use super::client::{authorization, operation, request, round_trip};
 use crate::server::clock::ClockKind;
 use crate::server::{Config, Running, Server};
 
@@ -16,7 +16,7 @@ async fn start(clock: ClockKind) -> Running {
 }
 
 async fn call(server: &Running, name: &str, body: Value) -> Value {
-    let raw = ask(server.addr(), &operation(name, body.to_string().as_bytes())).await;
+    let raw = round_trip(server.addr(), &operation(name, body.to_string().as_bytes())).await;
     assert_eq!(raw.status, 200, "{name}: {}", raw.text());
     raw.json()
 }
@@ -46,7 +46,7 @@ async fn on_a_manual_clock_a_table_is_creating_until_time_passes() {
     for _ in 0..5 {
         assert_eq!(status(&server).await, "CREATING");
     }
-    let moved = ask(
+    let moved = round_trip(
         server.addr(),
         &request("POST /_lookback/clock", &[], br#"{"advance_s": 1}"#),
     )
@@ -82,7 +82,7 @@ async fn the_caller_learns_its_account() {
         ),
     ] {
         let headers = [("authorization", &*signed)];
-        let raw = ask(server.addr(), &request("POST /", &headers, form.as_bytes())).await;
+        let raw = round_trip(server.addr(), &request("POST /", &headers, form.as_bytes())).await;
         assert_eq!(raw.status, status, "{form}");
         assert!(raw.text().contains(part), "{}", raw.text());
     }
@@ -102,7 +102,7 @@ async fn an_unknown_operation_and_a_broken_body_are_400s() {
             "ResourceNotFoundException",
         ),
     ] {
-        let raw = ask(server.addr(), &operation(name, body.as_bytes())).await;
+        let raw = round_trip(server.addr(), &operation(name, body.as_bytes())).await;
         assert_eq!((raw.status, &*raw.error()), (400, error), "{name} {body}");
     }
 }
@@ -120,7 +120,7 @@ async fn accounts_and_regions_share_nothing() {
             ("X-Amz-Target", "DynamoDB_20120810.ListTables"),
             ("Authorization", &*authorization(key, region)),
         ];
-        let raw = ask(server.addr(), &request("POST /", &headers, b"{}")).await;
+        let raw = round_trip(server.addr(), &request("POST /", &headers, b"{}")).await;
         assert_eq!(raw.json()["TableNames"], tables, "{key} {region}");
     }
 }
@@ -143,7 +143,7 @@ async fn garbage_for_every_operation_is_never_a_5xx() {
     for kind in lookback_protocol::wire::Operation::ALL {
         for body in bodies {
             let name = kind.name();
-            let raw = ask(server.addr(), &operation(name, body)).await;
+            let raw = round_trip(server.addr(), &operation(name, body)).await;
             assert!(
                 raw.status < 500,
                 "{name} {:?}: {}",

@@ -1,15 +1,15 @@
 //! Requests of web pages.
 
-use super::client::{Raw, ask};
+use super::client::{RawResponse, round_trip};
 use super::start;
 use crate::server::Running;
 use crate::server::clock::ClockKind;
 
-async fn send(server: &Running, line: &str, headers: &str) -> Raw {
+async fn send(server: &Running, line: &str, headers: &str) -> RawResponse {
     let body = r#"{"advance_s": 1}"#;
     let length = body.len();
     let request = format!("{line} HTTP/1.1\r\n{headers}\r\nContent-Length: {length}\r\n\r\n{body}");
-    ask(server.addr(), request.as_bytes()).await
+    round_trip(server.addr(), request.as_bytes()).await
 }
 
 #[tokio::test]

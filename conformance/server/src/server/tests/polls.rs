@@ -1,11 +1,11 @@
-//! Whoever waits for a table has it at the first look: the second one of an SDK's waiter comes after 20 seconds.
+//! A waiter's first poll should succeed, because SDK waiters sleep for 20 seconds before the second.
 
 use std::time::{Duration, Instant};
 
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
-use super::client::{Raw, ask, authorization, operation, request};
+use super::client::{RawResponse, authorization, operation, request, round_trip};
 use crate::server::clock::ClockKind;
 use crate::server::{Config, Running, Server};
 
@@ -22,11 +22,11 @@ async fn start(clock: ClockKind, choices: Choices) -> Running {
     Server::start(config).await.unwrap()
 }
 
-async fn call(server: &Running, name: &str, body: Value) -> Raw {
-    ask(server.addr(), &operation(name, body.to_string().as_bytes())).await
+async fn call(server: &Running, name: &str, body: Value) -> RawResponse {
+    round_trip(server.addr(), &operation(name, body.to_string().as_bytes())).await
 }
 
-async fn on_music(server: &Running, name: &str) -> Raw {
+async fn on_music(server: &Running, name: &str) -> RawResponse {
     call(server, name, json!({"TableName": "music"})).await
 }
 
@@ -42,9 +42,9 @@ async fn create(server: &Running) {
 }
 
 #[tokio::test]
-async fn a_caller_that_moves_the_clock_sees_this_instant() {
+async fn the_at_once_header_returns_the_current_status() {
     for clock in [ClockKind::Real, ClockKind::Auto] {
-        // Typical: a table takes seconds.
+        // With typical choices, creating a table takes seconds.
         let server = start(clock, Choices::typical()).await;
         create(&server).await;
         let headers = [
@@ -52,16 +52,16 @@ async fn a_caller_that_moves_the_clock_sees_this_instant() {
             ("Authorization", &authorization("k", "us-east-1")),
             ("X-Lookback-At-Once", "true"),
         ];
-        let look = request("POST /", &headers, br#"{"TableName": "music"}"#);
+        let describe = request("POST /", &headers, br#"{"TableName": "music"}"#);
         for _ in 0..2 {
-            let table = ask(server.addr(), &look).await.json();
+            let table = round_trip(server.addr(), &describe).await.json();
             assert_eq!(table["Table"]["TableStatus"], "CREATING", "{clock:?}");
         }
     }
 }
 
 #[tokio::test]
-async fn the_first_look_finds_done_what_takes_a_moment() {
+async fn the_first_poll_waits_for_a_short_transition() {
     for clock in [ClockKind::Real, ClockKind::Auto] {
         let server = start(clock, Choices::exact()).await;
         create(&server).await;
@@ -85,7 +85,7 @@ async fn the_first_look_finds_done_what_takes_a_moment() {
 }
 
 #[tokio::test]
-async fn what_takes_long_is_shown_on_its_way() {
+async fn a_long_transition_is_returned_without_waiting() {
     let server = start(ClockKind::Real, Choices::typical()).await;
     create(&server).await;
     let begun = Instant::now();
@@ -114,7 +114,7 @@ async fn a_batch_leaves_something_unprocessed_on_demand() {
     on_music(&server, "DescribeTable").await;
     let faults = br#"[{"nth": 1, "kind": "unprocessed", "operation": "BatchWriteItem"}]"#;
     let planned = request("POST /_lookback/faults", &[], faults);
-    assert_eq!(ask(server.addr(), &planned).await.status, 200);
+    assert_eq!(round_trip(server.addr(), &planned).await.status, 200);
     let put = |pk: &str| json!({"PutRequest": {"Item": {"pk": {"S": pk}}}});
     let mut items = json!({"music": [put("1"), put("2"), put("3")]});
     for left in [1, 0] {
@@ -131,7 +131,7 @@ async fn a_batch_leaves_something_unprocessed_on_demand() {
 }
 
 #[tokio::test]
-async fn an_automatic_clock_does_not_jump_to_the_end_of_what_is_kept() {
+async fn an_automatic_clock_does_not_jump_to_an_expiry() {
     let server = start(ClockKind::Auto, Choices::exact()).await;
     create(&server).await;
     on_music(&server, "DescribeTable").await;
@@ -141,7 +141,7 @@ async fn an_automatic_clock_does_not_jump_to_the_end_of_what_is_kept() {
         200
     );
     on_music(&server, "DeleteTable").await;
-    // The SYSTEM backup stays for 35 days, however often anybody looks.
+    // Polling must not advance the clock to the SYSTEM backup's expiry in 35 days.
     for _ in 0..10 {
         let list = json!({"BackupType": "ALL"});
         call(&server, "ListBackups", list).await;

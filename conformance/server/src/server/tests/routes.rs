@@ -1,19 +1,19 @@
 //! Paths and methods.
 
-use super::client::{ask, authorization, request};
+use super::client::{authorization, request, round_trip};
 use super::start;
 use crate::server::clock::ClockKind;
 
 #[tokio::test]
 async fn get_says_healthy() {
     let server = start(ClockKind::Manual).await;
-    let raw = ask(server.addr(), &request("GET /", &[], b"")).await;
+    let raw = round_trip(server.addr(), &request("GET /", &[], b"")).await;
     assert_eq!(
         (raw.status, &*raw.text()),
         (200, "healthy: dynamodb.us-east-1.amazonaws.com ")
     );
     let headers = [("Authorization", &*authorization("k", "eu-west-1"))];
-    let raw = ask(server.addr(), &request("GET /", &headers, b"")).await;
+    let raw = round_trip(server.addr(), &request("GET /", &headers, b"")).await;
     assert_eq!(raw.text(), "healthy: dynamodb.eu-west-1.amazonaws.com ");
 }
 
@@ -23,11 +23,11 @@ async fn health_waits_for_nothing() {
     let slow = super::client::operation("Slow", b"{}");
     let meanwhile = async {
         gate.until_begun(1).await;
-        let raw = ask(server.addr(), &request("GET /_lookback/health", &[], b"")).await;
+        let raw = round_trip(server.addr(), &request("GET /_lookback/health", &[], b"")).await;
         gate.open();
         (raw.status, raw.json()["status"].clone())
     };
-    let (_, health) = tokio::join!(ask(server.addr(), &slow), meanwhile);
+    let (_, health) = tokio::join!(round_trip(server.addr(), &slow), meanwhile);
     assert_eq!(health, (200, "ok".into()));
 }
 
@@ -41,7 +41,7 @@ async fn other_paths_are_not_found() {
         "POST /_lookback/clock/",
         "GET /_lookback",
     ] {
-        let raw = ask(server.addr(), &request(line, &[], b"{}")).await;
+        let raw = round_trip(server.addr(), &request(line, &[], b"{}")).await;
         assert_eq!(
             (raw.status, &*raw.error()),
             (404, "UnknownOperationException"),
@@ -52,7 +52,7 @@ async fn other_paths_are_not_found() {
 }
 
 #[tokio::test]
-async fn other_methods_are_told_which_ones_there_are() {
+async fn a_wrong_method_gets_405_with_an_allow_header() {
     let server = start(ClockKind::Manual).await;
     for line in [
         "PUT /",
@@ -61,7 +61,7 @@ async fn other_methods_are_told_which_ones_there_are() {
         "PATCH /_lookback/clock",
         "NONSENSE /",
     ] {
-        let raw = ask(server.addr(), &request(line, &[], b"{}")).await;
+        let raw = round_trip(server.addr(), &request(line, &[], b"{}")).await;
         assert_eq!(
             (raw.status, raw.header("allow")),
             (405, Some("GET, POST")),
@@ -75,7 +75,7 @@ async fn other_methods_are_told_which_ones_there_are() {
 async fn a_full_url_as_target_is_understood() {
     let server = start(ClockKind::Manual).await;
     let headers = [("Authorization", &*authorization("k", "r"))];
-    let raw = ask(
+    let raw = round_trip(
         server.addr(),
         &request("POST http://localhost/", &headers, b"{}"),
     )

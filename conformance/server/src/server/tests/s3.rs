@@ -1,32 +1,32 @@
-//! The S3 calls, as clients word them.
+//! The S3 API over HTTP.
 
 use lookback_formats::Md5;
 
-use super::client::{Raw, ask, request};
+use super::client::{RawResponse, request, round_trip};
 use super::start;
 use crate::server::Running;
 use crate::server::clock::ClockKind;
 
 const PLAIN: &str = "hello";
 
-async fn send(server: &Running, line: &str, headers: &[(&str, &str)], body: &[u8]) -> Raw {
-    of("111122223333", "us-east-1", server, line, headers, body).await
+async fn send(server: &Running, line: &str, headers: &[(&str, &str)], body: &[u8]) -> RawResponse {
+    send_as("111122223333", "us-east-1", server, line, headers, body).await
 }
 
-async fn of(
+async fn send_as(
     key: &str,
     region: &str,
     server: &Running,
     line: &str,
     headers: &[(&str, &str)],
     body: &[u8],
-) -> Raw {
+) -> RawResponse {
     let signed = format!(
         "AWS4-HMAC-SHA256 Credential={key}/20260101/{region}/s3/aws4_request, SignedHeaders=host, Signature=0"
     );
     let mut all = vec![("Authorization", signed.as_str())];
     all.extend_from_slice(headers);
-    ask(server.addr(), &request(line, &all, body)).await
+    round_trip(server.addr(), &request(line, &all, body)).await
 }
 
 async fn with_bucket() -> Running {
@@ -36,7 +36,7 @@ async fn with_bucket() -> Running {
 }
 
 #[tokio::test]
-async fn a_bucket_is_its_makers() {
+async fn a_bucket_belongs_to_its_creator() {
     let server = with_bucket().await;
     assert_eq!(
         send(&server, "PUT /files", &[], b"").await.status,
@@ -47,7 +47,7 @@ async fn a_bucket_is_its_makers() {
         ("111122223333", "eu-west-1", "BucketAlreadyOwnedByYou"),
         ("444455556666", "us-east-1", "BucketAlreadyExists"),
     ] {
-        let raw = of(key, region, &server, "PUT /files", &[], b"").await;
+        let raw = send_as(key, region, &server, "PUT /files", &[], b"").await;
         assert_eq!(raw.status, 409, "{key} {region}");
         assert!(
             raw.text().contains(&format!("<Code>{code}</Code>")),
@@ -57,14 +57,14 @@ async fn a_bucket_is_its_makers() {
     }
     let mine = send(&server, "GET /", &[], b"").await.text();
     assert!(mine.contains("<Name>files</Name>"), "{mine}");
-    let theirs = of("444455556666", "us-east-1", &server, "GET /", &[], b"")
+    let theirs = send_as("444455556666", "us-east-1", &server, "GET /", &[], b"")
         .await
         .text();
     assert!(!theirs.contains("files"), "{theirs}");
 }
 
 #[tokio::test]
-async fn writes_keep_to_their_conditions() {
+async fn preconditions_are_enforced() {
     let server = with_bucket().await;
     let etag = format!("\"{}\"", Md5::of(PLAIN).to_hex());
     let other = format!("\"{}\"", Md5::of("other").to_hex());
@@ -98,7 +98,7 @@ async fn writes_keep_to_their_conditions() {
 }
 
 #[tokio::test]
-async fn bytes_that_are_not_as_promised_are_rejected() {
+async fn a_checksum_mismatch_rejects_the_upload() {
     let server = with_bucket().await;
     let (good, bad) = (Md5::of(PLAIN).to_base64(), Md5::of("other").to_base64());
     for (header, value, code) in [
@@ -129,7 +129,7 @@ async fn bytes_that_are_not_as_promised_are_rejected() {
 }
 
 #[tokio::test]
-async fn a_checksum_behind_the_last_chunk_counts() {
+async fn a_trailing_checksum_is_verified() {
     let server = with_bucket().await;
     let headers = [
         ("x-amz-content-sha256", "STREAMING-UNSIGNED-PAYLOAD-TRAILER"),
@@ -145,7 +145,7 @@ async fn a_checksum_behind_the_last_chunk_counts() {
 }
 
 #[tokio::test]
-async fn parts_are_put_together_as_listed_or_not_at_all() {
+async fn a_multipart_upload_needs_a_valid_part_list() {
     let server = with_bucket().await;
     let begun = send(&server, "POST /files/big?uploads", &[], b"")
         .await
@@ -196,11 +196,11 @@ async fn parts_are_put_together_as_listed_or_not_at_all() {
 }
 
 #[tokio::test]
-async fn an_address_signed_the_older_way_is_of_s3() {
+async fn a_sigv2_presigned_url_is_routed_to_s3() {
     let server = with_bucket().await;
     send(&server, "PUT /files/k", &[], PLAIN.as_bytes()).await;
     let line = "GET /files/k?AWSAccessKeyId=111122223333&Signature=a%2Bb%3D&Expires=1767225600";
-    let raw = ask(server.addr(), &request(line, &[], b"")).await;
+    let raw = round_trip(server.addr(), &request(line, &[], b"")).await;
     assert_eq!((raw.status, &*raw.text()), (200, PLAIN));
 }
 

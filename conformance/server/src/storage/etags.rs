@@ -1,8 +1,7 @@
-//! What S3 calls each version of an object: the MD5 of its bytes in hex, or of its parts' digests with their number.
+//! S3-style ETags: the MD5 of an object in hex or, for a multipart upload, the MD5 of the part digests plus the part count.
 //!
-//! The places themselves name versions in ways of their own, so ETags are remembered. Those that do not follow from the bytes
-//! alone are written beside a folder of buckets, so that a server that starts again tells the same; what nobody remembers
-//! is read once, as if it had been put in one piece.
+//! The underlying stores use other version identifiers, so ETags are cached here. Multipart ETags cannot be derived from the
+//! content, so folder storage also saves them to disk. An object without a known ETag is hashed as a single-part upload.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,18 +11,18 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use object_store::ObjectMeta;
 use object_store::path::Path;
 
-/// Where ETags are written, below the folder of the buckets; no bucket has such a name.
+/// Subfolder for saved ETags. It is not a valid bucket name.
 const FOLDER: &str = ".lookback-etags";
 
 /// ETags without quotes, by path.
 #[derive(Debug, Default)]
 pub struct ETags {
     known: Mutex<BTreeMap<Path, (Version, String)>>,
-    /// Where those of uploads in parts are written.
+    /// Where multipart ETags are saved.
     folder: Option<PathBuf>,
 }
 
-/// What tells one version of an object from another: what the place says, its size and when it was written.
+/// Identifies a version of an object: the store's own tag, the size and the modification time.
 type Version = String;
 
 fn version(meta: &ObjectMeta) -> Version {
@@ -36,8 +35,8 @@ fn version(meta: &ObjectMeta) -> Version {
 }
 
 impl ETags {
-    /// Those of the buckets in this folder, which outlive the process.
-    pub fn beside(buckets: &Folder) -> Self {
+    /// A cache that is persisted in the folder that holds the buckets.
+    pub fn persisted_in(buckets: &Folder) -> Self {
         Self {
             known: Mutex::default(),
             folder: Some(buckets.join(FOLDER)),
@@ -48,7 +47,7 @@ impl ETags {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Where the ETag of an object is written, after its version: at its path or, where no file can have that, under a digest.
+    /// Candidate files for a saved ETag: the object's path, and a digest of it for paths that the file system rejects.
     fn files(&self, path: &Path) -> Vec<PathBuf> {
         let Some(folder) = &self.folder else {
             return Vec::new();
@@ -76,7 +75,7 @@ impl ETags {
     /// Remembers the ETag of this version.
     pub fn set(&self, meta: &ObjectMeta, etag: String) {
         let version = version(meta);
-        // Where nothing can be written, the ETag after a restart is the MD5 of the bytes.
+        // If saving fails, the ETag falls back to the MD5 of the content after a restart.
         for file in self.files(&meta.location) {
             let done = match etag.contains('-') {
                 true => fs::create_dir_all(file.parent().unwrap_or(&file))
@@ -93,7 +92,7 @@ impl ETags {
     /// Forgets an object.
     pub fn forget(&self, path: &Path) {
         for file in self.files(path) {
-            // What is left of an object that is gone fits no other version.
+            // A leftover file is harmless: it matches no later version.
             let _ = fs::remove_file(file);
         }
         self.known().remove(path);

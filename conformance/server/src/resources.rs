@@ -1,19 +1,19 @@
-//! What a server that runs for long takes of its machine: files and memory.
+//! Operating-system resources of a long-running server: open files and memory.
 
 use std::time::Duration;
 
-/// How much memory is worth a word, in bytes.
-const LARGE_BYTES: u64 = 1 << 30;
-/// How often it is looked at.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+/// Resident memory at which the server warns.
+const MEMORY_WARNING_BYTES: u64 = 1 << 30;
+/// Interval between memory checks.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-/// As many open files as this process may have: each client takes one, and the usual limit is low.
-pub fn allow_many_files() {
+/// Raises the open-file limit: each connection needs a descriptor, and the default limit is low.
+pub fn raise_open_file_limit() {
     #[cfg(unix)]
     {
         use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
         let limit = getrlimit(Resource::Nofile);
-        // Some systems take no limit for more than they can have.
+        // Some systems reject an unlimited value, so there is a fixed fallback.
         for current in [limit.maximum, Some(10_240)] {
             let maximum = limit.maximum;
             if setrlimit(Resource::Nofile, Rlimit { current, maximum }).is_ok() {
@@ -23,10 +23,10 @@ pub fn allow_many_files() {
     }
 }
 
-/// Says once that this process has grown large, and what helps. Only where the system says how large it is.
-pub async fn warn_of_memory() {
-    while resident_bytes().is_some_and(|bytes| bytes < LARGE_BYTES) {
-        tokio::time::sleep(LOOK_EVERY).await;
+/// Warns once about high memory use. Does nothing on systems without `/proc`.
+pub async fn warn_on_high_memory() {
+    while resident_bytes().is_some_and(|bytes| bytes < MEMORY_WARNING_BYTES) {
+        tokio::time::sleep(CHECK_INTERVAL).await;
     }
     if let Some(bytes) = resident_bytes() {
         let held_mb = bytes / 1_000_000;
@@ -38,7 +38,7 @@ pub async fn warn_of_memory() {
     }
 }
 
-/// The memory of this process.
+/// The resident set size of this process.
 fn resident_bytes() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status

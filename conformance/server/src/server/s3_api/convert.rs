@@ -1,33 +1,33 @@
-//! How answers are worded: refusals, objects, pages of keys.
+//! Converts storage errors, objects and listings to and from S3's types.
 
 use s3s::dto::*;
 use s3s::{S3Error, S3ErrorCode};
 
-use super::listing::{Ask, PAGE_MAX, Page};
-use crate::s3::keys::percent_encoded;
-use crate::s3::{ObjectInfo, Refusal};
+use super::listing::{ListQuery, PAGE_MAX, Page};
+use crate::storage::keys::percent_encoded;
+use crate::storage::{ObjectInfo, StoreError};
 
-/// How S3 words a refusal.
-pub fn refused(refusal: Refusal) -> S3Error {
-    let text = refusal.to_string();
-    let code = match refusal {
-        Refusal::NoSuchBucket(_) => S3ErrorCode::NoSuchBucket,
-        Refusal::NoSuchKey(_) => S3ErrorCode::NoSuchKey,
-        Refusal::BucketExists(_) => S3ErrorCode::BucketAlreadyOwnedByYou,
-        Refusal::BucketNotEmpty(_) => S3ErrorCode::BucketNotEmpty,
-        Refusal::Denied(_) => S3ErrorCode::AccessDenied,
-        Refusal::Broken(_) => S3ErrorCode::InternalError,
+/// The S3 error for a storage error.
+pub fn to_s3_error(error: StoreError) -> S3Error {
+    let text = error.to_string();
+    let code = match error {
+        StoreError::NoSuchBucket(_) => S3ErrorCode::NoSuchBucket,
+        StoreError::NoSuchKey(_) => S3ErrorCode::NoSuchKey,
+        StoreError::BucketExists(_) => S3ErrorCode::BucketAlreadyOwnedByYou,
+        StoreError::BucketNotEmpty(_) => S3ErrorCode::BucketNotEmpty,
+        StoreError::Denied(_) => S3ErrorCode::AccessDenied,
+        StoreError::Broken(_) => S3ErrorCode::InternalError,
     };
     S3Error::with_message(code, text)
 }
 
-/// How an ETag is told.
+/// The object's ETag.
 pub fn etag(info: &ObjectInfo) -> Option<ETag> {
     Some(ETag::Strong(info.etag.clone()))
 }
 
-/// A size as answers tell it.
-pub fn signed(size: u64) -> Option<i64> {
+/// A size as the signed integer that S3 uses.
+pub fn signed_size(size: u64) -> Option<i64> {
     i64::try_from(size).ok()
 }
 
@@ -36,7 +36,7 @@ fn object(info: ObjectInfo) -> Object {
         e_tag: etag(&info),
         key: Some(info.key),
         last_modified: Some(info.modified.into()),
-        size: signed(info.size),
+        size: signed_size(info.size),
         storage_class: Some(ObjectStorageClass::from_static(
             ObjectStorageClass::STANDARD,
         )),
@@ -44,24 +44,24 @@ fn object(info: ObjectInfo) -> Object {
     }
 }
 
-fn folded(prefixes: Vec<String>) -> Option<Vec<CommonPrefix>> {
+fn common_prefixes(prefixes: Vec<String>) -> Option<Vec<CommonPrefix>> {
     let prefix = |prefix| CommonPrefix {
         prefix: Some(prefix),
     };
     Some(prefixes.into_iter().map(prefix).collect())
 }
 
-/// Keys are given as they are asked for: percent-encoded where a client says that it decodes.
-fn worded(encoding: Option<&EncodingType>, key: String) -> String {
+/// Percent-encodes a key if the client requested `encoding-type=url`.
+fn encode_key(encoding: Option<&EncodingType>, key: String) -> String {
     match encoding.map(EncodingType::as_str) {
         Some(EncodingType::URL) => percent_encoded(&key),
         _ => key,
     }
 }
 
-/// What ListObjects asks for.
-pub fn ask(input: &ListObjectsInput) -> Ask<'_> {
-    Ask {
+/// The parameters of a ListObjects request.
+pub fn list_query(input: &ListObjectsInput) -> ListQuery<'_> {
+    ListQuery {
         prefix: input.prefix.as_deref().unwrap_or_default(),
         delimiter: input.delimiter.as_deref(),
         after: input.marker.as_deref(),
@@ -69,10 +69,10 @@ pub fn ask(input: &ListObjectsInput) -> Ask<'_> {
     }
 }
 
-/// What ListObjectsV2 asks for.
-pub fn ask_v2(input: &ListObjectsV2Input) -> Ask<'_> {
+/// The parameters of a ListObjectsV2 request.
+pub fn list_query_v2(input: &ListObjectsV2Input) -> ListQuery<'_> {
     let token = input.continuation_token.as_deref();
-    Ask {
+    ListQuery {
         prefix: input.prefix.as_deref().unwrap_or_default(),
         delimiter: input.delimiter.as_deref(),
         after: token.or(input.start_after.as_deref()),
@@ -83,52 +83,52 @@ pub fn ask_v2(input: &ListObjectsV2Input) -> Ask<'_> {
 fn contents(page: &mut Page, encoding: Option<&EncodingType>) -> Option<Vec<Object>> {
     let objects = std::mem::take(&mut page.objects).into_iter().map(object);
     let objects = objects.map(|one| Object {
-        key: one.key.map(|key| worded(encoding, key)),
+        key: one.key.map(|key| encode_key(encoding, key)),
         ..one
     });
     Some(objects.collect())
 }
 
-fn asked_for(count: Option<i32>) -> Option<i32> {
+fn max_keys(count: Option<i32>) -> Option<i32> {
     count.or(i32::try_from(PAGE_MAX).ok())
 }
 
-/// A page as ListObjects answers it.
-pub fn listed(input: ListObjectsInput, mut page: Page) -> ListObjectsOutput {
+/// The ListObjects response for a page.
+pub fn list_output(input: ListObjectsInput, mut page: Page) -> ListObjectsOutput {
     let encoding = input.encoding_type;
-    let word = |key: String| worded(encoding.as_ref(), key);
+    let encode = |key: String| encode_key(encoding.as_ref(), key);
     ListObjectsOutput {
         name: Some(input.bucket),
         contents: contents(&mut page, encoding.as_ref()),
-        common_prefixes: folded(page.prefixes.into_iter().map(word).collect()),
+        common_prefixes: common_prefixes(page.prefixes.into_iter().map(encode).collect()),
         is_truncated: Some(page.next.is_some()),
-        next_marker: page.next.map(word),
-        prefix: input.prefix.map(word),
+        next_marker: page.next.map(encode),
+        prefix: input.prefix.map(encode),
         delimiter: input.delimiter,
-        marker: input.marker.map(word),
-        max_keys: asked_for(input.max_keys),
+        marker: input.marker.map(encode),
+        max_keys: max_keys(input.max_keys),
         encoding_type: encoding.clone(),
         ..Default::default()
     }
 }
 
-/// A page as ListObjectsV2 answers it.
-pub fn listed_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV2Output {
+/// The ListObjectsV2 response for a page.
+pub fn list_output_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV2Output {
     let encoding = input.encoding_type;
-    let word = |key: String| worded(encoding.as_ref(), key);
+    let encode = |key: String| encode_key(encoding.as_ref(), key);
     let key_count = i32::try_from(page.objects.len() + page.prefixes.len()).ok();
     ListObjectsV2Output {
         name: Some(input.bucket),
         contents: contents(&mut page, encoding.as_ref()),
-        common_prefixes: folded(page.prefixes.into_iter().map(word).collect()),
+        common_prefixes: common_prefixes(page.prefixes.into_iter().map(encode).collect()),
         is_truncated: Some(page.next.is_some()),
         next_continuation_token: page.next,
         continuation_token: input.continuation_token,
-        start_after: input.start_after.map(word),
-        prefix: input.prefix.map(word),
+        start_after: input.start_after.map(encode),
+        prefix: input.prefix.map(encode),
         delimiter: input.delimiter,
         key_count,
-        max_keys: asked_for(input.max_keys),
+        max_keys: max_keys(input.max_keys),
         encoding_type: encoding.clone(),
         ..Default::default()
     }

@@ -11,45 +11,45 @@ use lookback_protocol::value::{Item, item_size_bytes};
 use lookback_reference::{DueImport, Failure};
 use tokio::runtime::Handle;
 
-use super::export::{account, admit};
-use super::office::Office;
-use super::refusal::Refusal;
+use super::error::StoreError;
+use super::export::{account, check_bucket_owner};
 use super::store::{Bytestream, Store};
+use super::transfers::ModelHandle;
 
 /// How many rejected items of an import are logged one by one.
 const LOGGED_MAX: usize = 20;
 
-/// How much is put into a table at a time, in bytes of items: what is held in memory.
-const BATCH_BYTES: usize = 1024 * 1024;
+/// Batch size, in bytes of items. The model is locked while a batch is inserted, so this bounds other requests' wait.
+const BATCH_BYTES: usize = 128 * 1024;
 
-/// Reads every object of an import, in the order of their keys, and says how it ended.
-pub fn read(store: &Store, due: &DueImport, office: &impl Office, runtime: &Handle) {
+/// Reads the objects of an import in key order and reports the outcome to the model.
+pub fn read(store: &Store, due: &DueImport, model: &impl ModelHandle, runtime: &Handle) {
     let arn = due.description.import_arn.as_deref().unwrap_or_default();
-    let ended = match begin(store, due, runtime) {
-        // Nothing can be read: there is no table (IMPORT-023).
-        Err(refusal) => Err(refusal.failure()),
-        Ok(source) => match office.enter(|service, _| service.open_import(arn)) {
-            Some(true) => source.items(store, arn, office, runtime),
+    let ended = match list_source(store, due, runtime) {
+        // An unreadable source creates no table (IMPORT-023).
+        Err(error) => Err(error.failure()),
+        Ok(source) => match model.enter(|service, _| service.open_import(arn)) {
+            Some(true) => source.items(store, arn, model, runtime),
             _ => return,
         },
     };
     if let Err(failure) = &ended {
         tracing::info!(%arn, code = %failure.code, reason = %failure.message, "an import failed");
     }
-    office.enter(|service, _| service.import_ended(arn, ended));
+    model.enter(|service, _| service.import_ended(arn, ended));
 }
 
-/// What is to be read.
+/// The objects to import, and their format.
 struct Source {
     bucket: String,
     keys: Vec<String>,
     format: ImportSource,
 }
 
-fn begin(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Source, Refusal> {
+fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Source, StoreError> {
     let description = &due.description;
     let format = ImportSource::of(description);
-    let format = format.map_err(|error| Refusal::Broken(error.to_string()))?;
+    let format = format.map_err(|error| StoreError::Broken(error.to_string()))?;
     let source = description.s3_bucket_source.as_ref();
     let bucket = source
         .map(|source| source.s3_bucket.clone())
@@ -57,9 +57,9 @@ fn begin(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Source, Ref
     let owner = source.and_then(|source| source.s3_bucket_owner.as_deref());
     let prefix = source.and_then(|source| source.s3_key_prefix.as_deref());
     let arn = description.import_arn.as_deref().unwrap_or_default();
-    admit(store, &bucket, account(arn), owner)?;
+    check_bucket_owner(store, &bucket, account(arn), owner)?;
     let objects = runtime.block_on(store.list(&bucket, prefix.unwrap_or_default()))?;
-    // What has no bytes has no items (IMPORT-021): folders, as consoles make them, are such objects.
+    // Skip empty objects, such as the folder markers that consoles create (IMPORT-021).
     let objects = objects.into_iter().filter(|object| object.size > 0);
     let keys = objects.map(|object| object.key).collect();
     Ok(Source {
@@ -70,49 +70,52 @@ fn begin(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Source, Ref
 }
 
 impl Source {
-    /// Puts the items of all objects into the table; how many uncompressed bytes that were.
+    /// Inserts the items of all objects. Returns the number of uncompressed bytes read.
     fn items(
         &self,
         store: &Store,
         arn: &str,
-        office: &impl Office,
+        model: &impl ModelHandle,
         runtime: &Handle,
     ) -> Result<u64, Failure> {
         let mut bytes = 0;
         let mut rejected = 0;
         for key in &self.keys {
-            let pieces = match runtime.block_on(store.get(&self.bucket, key, None)) {
-                Ok((_, pieces)) => pieces,
-                // It was there a moment ago: the source has changed (IMPORT-047).
-                Err(Refusal::NoSuchKey(_)) => {
+            let chunks = match runtime.block_on(store.get(&self.bucket, key, None)) {
+                Ok((_, chunks)) => chunks,
+                // The object was deleted after the listing (IMPORT-047).
+                Err(StoreError::NoSuchKey(_)) => {
                     let gone = ServiceError::validation(format!("The object {key} is gone"));
-                    office.enter(|service, _| service.import_items(arn, [Err(gone)]));
+                    model.enter(|service, _| service.import_items(arn, [Err(gone)]));
                     continue;
                 }
-                Err(refusal) => return Err(refusal.failure()),
+                Err(error) => return Err(error.failure()),
             };
-            let broken = Arc::new(Mutex::new(None));
-            let object = Object {
-                pieces,
+            let stream_error = Arc::new(Mutex::new(None));
+            let object = ObjectReader {
+                chunks,
                 rest: Bytes::new(),
                 runtime: runtime.clone(),
-                broken: Arc::clone(&broken),
+                stream_error: Arc::clone(&stream_error),
             };
             let mut items = self.format.read(BufReader::new(object));
             let mut number = 0;
             while let Some(batch) = batch(&mut items) {
-                // A place that breaks off is no fault of an item.
-                if let Some(refusal) = broken.lock().unwrap_or_else(PoisonError::into_inner).take()
+                // A storage failure must not be counted as an invalid item.
+                if let Some(error) = stream_error
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .take()
                 {
-                    return Err(Refusal::failure(&refusal));
+                    return Err(StoreError::failure(&error));
                 }
                 let count = batch.len();
-                let refused = office.enter(|service, _| service.import_items(arn, batch));
-                for (place, error) in refused.into_iter().flatten() {
+                let invalid = model.enter(|service, _| service.import_items(arn, batch));
+                for (index, error) in invalid.into_iter().flatten() {
                     rejected += 1;
                     if rejected <= LOGGED_MAX {
                         let object = format_args!("s3://{}/{key}", self.bucket);
-                        let item = number + place + 1;
+                        let item = number + index + 1;
                         tracing::info!(%object, item, reason = error.message.as_deref(), "an import leaves out an item");
                     }
                 }
@@ -127,7 +130,7 @@ impl Source {
     }
 }
 
-/// The next items, as many as are held at a time.
+/// Reads about [`BATCH_BYTES`] of items. Returns `None` at the end.
 fn batch(
     items: &mut impl Iterator<Item = Result<Item, ServiceError>>,
 ) -> Option<Vec<Result<Item, ServiceError>>> {
@@ -142,32 +145,35 @@ fn batch(
     (!batch.is_empty()).then_some(batch)
 }
 
-/// An object, read from a thread that may block.
-struct Object {
-    pieces: Bytestream,
+/// A blocking reader over an object's byte stream.
+struct ObjectReader {
+    chunks: Bytestream,
     rest: Bytes,
     runtime: Handle,
-    /// Why it broke off.
-    broken: Arc<Mutex<Option<Refusal>>>,
+    /// The storage error that ended the stream, if any.
+    stream_error: Arc<Mutex<Option<StoreError>>>,
 }
 
-impl Read for Object {
+impl Read for ObjectReader {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
         while self.rest.is_empty() {
-            match self.runtime.block_on(self.pieces.try_next()) {
-                Ok(Some(piece)) => self.rest = piece,
+            match self.runtime.block_on(self.chunks.try_next()) {
+                Ok(Some(chunk)) => self.rest = chunk,
                 Ok(None) => return Ok(0),
-                Err(refusal) => {
-                    let words = refusal.to_string();
-                    *self.broken.lock().unwrap_or_else(PoisonError::into_inner) = Some(refusal);
-                    return Err(std::io::Error::other(words));
+                Err(error) => {
+                    let message = error.to_string();
+                    *self
+                        .stream_error
+                        .lock()
+                        .unwrap_or_else(PoisonError::into_inner) = Some(error);
+                    return Err(std::io::Error::other(message));
                 }
             }
         }
         let count = self.rest.len().min(buffer.len());
-        let piece = self.rest.split_to(count);
+        let chunk = self.rest.split_to(count);
         if let Some(target) = buffer.get_mut(..count) {
-            target.copy_from_slice(&piece);
+            target.copy_from_slice(&chunk);
         }
         Ok(count)
     }

@@ -1,14 +1,14 @@
-//! Any key of S3 as a path of `object_store`, and back.
+//! Converts between S3 keys and `object_store` paths.
 //!
-//! A key may begin or end with a slash, hold two in a row, or a segment `.`; a path may not. Within a segment, what a
-//! path cannot hold is percent-encoded; a segment without letters becomes `%2F`, which no other segment does.
+//! Unlike a path, a key may contain empty segments and `.`. Characters that a path cannot hold are percent-encoded.
+//! An empty segment becomes `%2F`, which no other segment encodes to.
 
 use object_store::path::{Path, PathPart};
 
-/// What stands for a segment without letters.
+/// The encoding of an empty segment.
 const EMPTY: &str = "%2F";
 
-/// The path of a key; below a bucket's folder if there is one.
+/// The path of a key, inside `folder` if one is given.
 pub fn path(folder: Option<&str>, key: &str) -> Path {
     let segments = folder.into_iter().chain(key.split('/'));
     let parts = segments.map(|segment| match segment {
@@ -18,7 +18,7 @@ pub fn path(folder: Option<&str>, key: &str) -> Path {
     parts.collect()
 }
 
-/// The key of a path, which lies below the bucket's folder if there is one. `None`: it lies elsewhere.
+/// The inverse of [`path`]. Returns `None` if the path is outside `folder`.
 pub fn key(folder: Option<&str>, path: &Path) -> Option<String> {
     let text = path.as_ref();
     let below = match folder {
@@ -32,7 +32,7 @@ pub fn key(folder: Option<&str>, path: &Path) -> Option<String> {
     Some(segments.collect::<Vec<_>>().join("/"))
 }
 
-/// A key as it stands in an address.
+/// Encodes a key for use in a URL.
 pub fn percent_encoded(key: &str) -> String {
     let keep = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
     let mut text = String::with_capacity(key.len());
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn usual_keys_look_as_they_are() {
+    fn ordinary_keys_are_unchanged() {
         let path = path(Some("bucket"), "nightly/AWSDynamoDB/01-ab/data/x.json.gz");
         assert_eq!(
             path.as_ref(),
@@ -87,27 +87,27 @@ mod tests {
 
     #[test]
     fn no_key_leaves_its_bucket() {
-        for wicked in ["../x", "..", "./x", "/x", "//", "a//b", "%2F", "%2E%2E/x"] {
-            let path = path(Some("bucket"), wicked);
-            assert!(path.as_ref().starts_with("bucket/"), "{wicked}: {path}");
-            assert!(!path.as_ref().contains("/../"), "{wicked}: {path}");
-            assert_eq!(key(Some("bucket"), &path).as_deref(), Some(wicked));
+        for unsafe_key in ["../x", "..", "./x", "/x", "//", "a//b", "%2F", "%2E%2E/x"] {
+            let path = path(Some("bucket"), unsafe_key);
+            assert!(path.as_ref().starts_with("bucket/"), "{unsafe_key}: {path}");
+            assert!(!path.as_ref().contains("/../"), "{unsafe_key}: {path}");
+            assert_eq!(key(Some("bucket"), &path).as_deref(), Some(unsafe_key));
         }
     }
 
     #[test]
-    fn an_address_has_letters_of_addresses_only() {
+    fn url_encoding_escapes_reserved_characters() {
         assert_eq!(percent_encoded("a-b/c d%é"), "a-b/c%20d%25%C3%A9");
     }
 
     #[test]
-    fn what_lies_elsewhere_has_no_key() {
+    fn a_path_outside_the_bucket_has_no_key() {
         assert_eq!(key(Some("a"), &path(Some("ab"), "c")), None);
     }
 
     proptest! {
         #[test]
-        fn every_key_comes_back(text in "[a-zé%/.#~ ]{1,12}") {
+        fn every_key_round_trips(text in "[a-zé%/.#~ ]{1,12}") {
             for folder in [None, Some("bucket")] {
                 prop_assert_eq!(key(folder, &path(folder, &text)), Some(text.clone()));
             }

@@ -1,13 +1,13 @@
-//! File names as segments of keys, and back.
+//! Converts between file names and key segments.
 //!
-//! A name stands for itself, unless it is exactly the escaped form of another segment. Earlier releases escaped every
-//! special character; now only segments that cannot be a name are written that way.
+//! A file name is taken literally unless it is exactly the escaped form of another segment. Earlier releases escaped every
+//! special character; this one escapes only segments that are not valid file names.
 
 use std::ffi::{OsStr, OsString};
 
 use object_store::path::{Path, PathPart};
 
-use crate::s3::keys;
+use crate::storage::keys;
 
 fn escaped(segment: &str) -> String {
     let name = String::from(keys::path(None, segment));

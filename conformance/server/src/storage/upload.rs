@@ -1,4 +1,4 @@
-//! An object on its way up: nothing is seen under its key before it is finished.
+//! Streaming uploads. An object becomes visible only when its upload finishes.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use object_store::path::Path;
 use tokio::io::AsyncWriteExt;
 use tokio::runtime::Handle;
 
-/// How much of an object is held in memory; what is longer goes up in parts of this size, in bytes.
+/// Buffer size. Larger objects are uploaded in parts of this size.
 const PART_BYTES: usize = 8 * 1024 * 1024;
 
 /// An object being written.
@@ -21,7 +21,7 @@ pub struct Upload {
 }
 
 impl Upload {
-    /// An object at this path of a store.
+    /// Starts an upload to `path`.
     pub(super) fn new(store: Arc<dyn ObjectStore>, path: Path) -> Self {
         Self {
             writer: BufWriter::with_capacity(store, path, PART_BYTES).with_max_concurrency(2),
@@ -32,29 +32,29 @@ impl Upload {
     /// Adds bytes.
     ///
     /// # Errors
-    /// The place has no room, or does not answer. The object is to be given up.
+    /// The store is full or unreachable. The caller should abort the upload.
     pub async fn write(&mut self, bytes: &[u8]) -> std::io::Result<()> {
         self.digest.write_all(bytes)?;
         self.writer.write_all(bytes).await
     }
 
-    /// Makes the object visible; the digest of its bytes.
+    /// Makes the object visible and returns its MD5.
     ///
     /// # Errors
-    /// As for writing.
+    /// The store is full or unreachable.
     pub async fn finish(mut self) -> std::io::Result<Md5> {
-        // What fails here leaves nothing by itself, and must not be asked to.
+        // A failed shutdown cleans up by itself, and `BufWriter` does not allow an abort afterwards.
         self.writer.shutdown().await?;
         Ok(self.digest.finish().1)
     }
 
-    /// Leaves nothing of the object.
-    pub async fn give_up(mut self) {
-        // What cannot be taken away now was never visible.
+    /// Discards the upload.
+    pub async fn abort(mut self) {
+        // If the cleanup fails, the leftovers are still invisible.
         let _ = self.writer.abort().await;
     }
 
-    /// The same from a thread that may block.
+    /// Wraps the upload in a blocking [`Write`].
     pub fn blocking(self, runtime: Handle) -> BlockingUpload {
         BlockingUpload {
             upload: self,
@@ -63,10 +63,10 @@ impl Upload {
     }
 }
 
-/// An object written from a thread that may block.
+/// A blocking adapter for [`Upload`].
 #[derive(Debug)]
 pub struct BlockingUpload {
-    /// The object.
+    /// The wrapped upload.
     pub upload: Upload,
     runtime: Handle,
 }

@@ -6,8 +6,8 @@ use object_store::ObjectStoreExt as _;
 use object_store::local::LocalFileSystem;
 use tempfile::{TempDir, tempdir};
 
-use crate::s3::etags::ETags;
-use crate::s3::{Place, Refusal, Store, keys};
+use crate::storage::etags::ETags;
+use crate::storage::{Location, Store, StoreError, keys};
 
 const ORDINARY: [&str; 7] = [
     "données.json",
@@ -26,15 +26,15 @@ fn with_bucket() -> TempDir {
 }
 
 fn open(folder: &TempDir) -> Store {
-    Store::open(&Place::Folder(folder.path().to_owned())).unwrap()
+    Store::open(&Location::Folder(folder.path().to_owned())).unwrap()
 }
 
 /// The bucket has exactly these objects, each with its key as content, and can be deleted only after all of them.
-async fn holds(folder: &TempDir, keys: &[&str]) {
+async fn assert_objects(folder: &TempDir, keys: &[&str]) {
     let store = open(folder);
     assert_eq!(store.list("files", "").await.unwrap().len(), keys.len());
     for key in keys {
-        let not_empty = Refusal::BucketNotEmpty("files".to_owned());
+        let not_empty = StoreError::BucketNotEmpty("files".to_owned());
         assert_eq!(store.delete_bucket("files").await, Err(not_empty));
         assert_eq!(store.list("files", key).await.unwrap()[0].key, *key);
         assert_eq!(store.read("files", key).await.unwrap(), key.as_bytes());
@@ -52,7 +52,7 @@ async fn files_that_are_copied_in_have_their_names_as_keys() {
     for name in ORDINARY {
         fs::write(folder.path().join("files").join(name), name).unwrap();
     }
-    holds(&folder, &ORDINARY).await;
+    assert_objects(&folder, &ORDINARY).await;
 }
 
 #[tokio::test]
@@ -81,7 +81,7 @@ async fn every_key_and_its_etag_survive_a_restart() {
         let mut upload = store.upload("files", key).unwrap();
         upload.write(key.as_bytes()).await.unwrap();
         store
-            .uploaded("files", key, upload, |_| "parts-2".to_owned())
+            .complete_upload("files", key, upload, |_| "parts-2".to_owned())
             .await
             .unwrap();
     }
@@ -91,7 +91,7 @@ async fn every_key_and_its_etag_survive_a_restart() {
     for object in open(&folder).list("files", "").await.unwrap() {
         assert_eq!(object.etag, "parts-2", "{}", object.key);
     }
-    holds(&folder, &keys).await;
+    assert_objects(&folder, &keys).await;
 }
 
 #[tokio::test]
@@ -101,14 +101,15 @@ async fn a_folder_of_an_earlier_release_is_read() {
     for key in ORDINARY {
         let path = keys::path(Some("files"), key);
         earlier.put(&path, key.into()).await.unwrap();
-        ETags::beside(folder.path()).set(&earlier.head(&path).await.unwrap(), "parts-2".to_owned());
+        ETags::persisted_in(folder.path())
+            .set(&earlier.head(&path).await.unwrap(), "parts-2".to_owned());
         assert_eq!(
             open(&folder).head("files", key).await.unwrap().etag,
             "parts-2"
         );
     }
     fs::write(folder.path().join("files/M%C3%A4rz/é"), "März/é").unwrap();
-    holds(&folder, &[&ORDINARY[..], &["März/é"]].concat()).await;
+    assert_objects(&folder, &[&ORDINARY[..], &["März/é"]].concat()).await;
 }
 
 #[tokio::test]
@@ -130,5 +131,5 @@ async fn a_name_that_is_not_utf8_is_percent_encoded() {
     let folder = with_bucket();
     let name = std::ffi::OsStr::from_bytes(b"files/caf\xe9");
     fs::write(folder.path().join(name), "caf%E9").unwrap();
-    holds(&folder, &["caf%E9"]).await;
+    assert_objects(&folder, &["caf%E9"]).await;
 }

@@ -1,20 +1,20 @@
-//! Pages of keys: what begins with a prefix, folded at a delimiter, after a marker.
+//! Pagination of object listings, with prefix, delimiter and marker.
 
-use crate::s3::ObjectInfo;
+use crate::storage::ObjectInfo;
 
-/// The most keys and prefixes of one page.
+/// The maximum number of keys and common prefixes per page.
 pub const PAGE_MAX: usize = 1000;
 
-/// What a page is asked for.
+/// Listing parameters.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Ask<'a> {
-    /// What keys begin with.
+pub struct ListQuery<'a> {
+    /// Only keys with this prefix are listed.
     pub prefix: &'a str,
-    /// Where keys are folded.
+    /// Keys that contain this after the prefix are grouped into common prefixes.
     pub delimiter: Option<&'a str>,
-    /// Keys and prefixes come after this.
+    /// The exclusive start key.
     pub after: Option<&'a str>,
-    /// How many at most; more than [`PAGE_MAX`] are never given.
+    /// The page size, capped at [`PAGE_MAX`].
     pub count: Option<i32>,
 }
 
@@ -23,32 +23,35 @@ pub struct Ask<'a> {
 pub struct Page {
     /// Objects, in the order of their keys.
     pub objects: Vec<ObjectInfo>,
-    /// What keys were folded into.
+    /// The common prefixes.
     pub prefixes: Vec<String>,
-    /// The last key or prefix, where more follow.
+    /// The last key or prefix, if the listing is truncated.
     pub next: Option<String>,
 }
 
-/// A page of objects, which come in the order of their keys.
-pub fn page(objects: Vec<ObjectInfo>, ask: &Ask<'_>) -> Page {
-    let count = ask.count.and_then(|count| usize::try_from(count).ok());
+/// Selects one page from `objects`, which must be sorted by key.
+pub fn page(objects: Vec<ObjectInfo>, query: &ListQuery<'_>) -> Page {
+    let count = query.count.and_then(|count| usize::try_from(count).ok());
     let count = count.unwrap_or(PAGE_MAX).min(PAGE_MAX);
     let mut page = Page::default();
     let mut last = None;
     for object in objects {
-        let Some(below) = object.key.strip_prefix(ask.prefix) else {
+        let Some(below) = object.key.strip_prefix(query.prefix) else {
             continue;
         };
-        let folded = ask
+        let common_prefix = query
             .delimiter
             .filter(|delimiter| !delimiter.is_empty())
             .and_then(|delimiter| {
                 let end = below.find(delimiter)? + delimiter.len();
-                object.key.get(..ask.prefix.len() + end).map(str::to_owned)
+                object
+                    .key
+                    .get(..query.prefix.len() + end)
+                    .map(str::to_owned)
             });
-        let name = folded.as_ref().unwrap_or(&object.key);
-        let known = folded.is_some() && page.prefixes.last() == folded.as_ref();
-        if known || ask.after.is_some_and(|after| name.as_str() <= after) {
+        let name = common_prefix.as_ref().unwrap_or(&object.key);
+        let known = common_prefix.is_some() && page.prefixes.last() == common_prefix.as_ref();
+        if known || query.after.is_some_and(|after| name.as_str() <= after) {
             continue;
         }
         if page.objects.len() + page.prefixes.len() == count {
@@ -56,7 +59,7 @@ pub fn page(objects: Vec<ObjectInfo>, ask: &Ask<'_>) -> Page {
             break;
         }
         last = Some(name.clone());
-        match folded {
+        match common_prefix {
             Some(prefix) => page.prefixes.push(prefix),
             None => page.objects.push(object),
         }
@@ -81,8 +84,8 @@ mod tests {
         keys.into_iter().map(object).collect()
     }
 
-    fn shown(ask: &Ask<'_>) -> String {
-        let page = page(objects(), ask);
+    fn render_page(query: &ListQuery<'_>) -> String {
+        let page = page(objects(), query);
         let keys: Vec<_> = page
             .objects
             .iter()
@@ -97,52 +100,58 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_folded_at_a_delimiter() {
-        let ask = Ask {
+    fn a_delimiter_groups_keys_into_common_prefixes() {
+        let query = ListQuery {
             delimiter: Some("/"),
-            ..Ask::default()
+            ..ListQuery::default()
         };
-        assert_eq!(shown(&ask), "a bb | b/ c/ | ");
+        assert_eq!(render_page(&query), "a bb | b/ c/ | ");
         assert_eq!(
-            shown(&Ask {
+            render_page(&ListQuery {
                 prefix: "b/",
-                ..ask
+                ..query
             }),
             "b/1 b/2 | b/c/ | "
         );
-        assert_eq!(shown(&Ask { prefix: "b", ..ask }), "bb | b/ | ");
+        assert_eq!(
+            render_page(&ListQuery {
+                prefix: "b",
+                ..query
+            }),
+            "bb | b/ | "
+        );
     }
 
     #[test]
     fn a_page_ends_where_the_next_begins() {
-        let ask = Ask {
+        let query = ListQuery {
             delimiter: Some("/"),
             count: Some(2),
-            ..Ask::default()
+            ..ListQuery::default()
         };
-        assert_eq!(shown(&ask), "a | b/ | b/");
+        assert_eq!(render_page(&query), "a | b/ | b/");
         assert_eq!(
-            shown(&Ask {
+            render_page(&ListQuery {
                 after: Some("b/"),
-                ..ask
+                ..query
             }),
             "bb | c/ | "
         );
         assert_eq!(
-            shown(&Ask {
+            render_page(&ListQuery {
                 after: Some("c/4"),
-                ..Ask::default()
+                ..ListQuery::default()
             }),
             " |  | "
         );
     }
 
     #[test]
-    fn a_page_of_nothing_is_empty() {
+    fn a_page_size_of_zero_returns_no_keys() {
         assert_eq!(
-            shown(&Ask {
+            render_page(&ListQuery {
                 count: Some(0),
-                ..Ask::default()
+                ..ListQuery::default()
             }),
             " |  | "
         );

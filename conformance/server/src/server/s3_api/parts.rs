@@ -1,4 +1,4 @@
-//! Uploads in parts: each part is an object of a store of its own until all of them are put together.
+//! Multipart uploads. Parts are kept in a scratch store until the upload is completed.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -9,50 +9,50 @@ use lookback_formats::Md5;
 use s3s::dto::{Checksum, CompletedPart};
 use s3s::{S3Result, s3_error};
 
-use super::answers::refused;
+use super::convert::to_s3_error;
 use super::digests::Digests;
-use crate::s3::{Refusal, Store, Upload};
+use crate::storage::{Store, StoreError, Upload};
 
-/// The least size of every part but the last, in bytes.
+/// The minimum size of every part except the last.
 const PART_BYTES_MIN: u64 = 5 * 1024 * 1024;
-/// The numbers that parts can have.
-const NUMBERS: std::ops::RangeInclusive<i32> = 1..=10_000;
+/// Valid part numbers.
+const PART_NUMBERS: std::ops::RangeInclusive<i32> = 1..=10_000;
 
-/// Uploads that were begun and are not over.
+/// The multipart uploads in progress.
 #[derive(Debug, Default)]
 pub struct Parts {
-    open: Mutex<Open>,
+    open: Mutex<OpenUploads>,
     scratch: OnceLock<Store>,
 }
 
 #[derive(Debug, Default)]
-struct Open {
+struct OpenUploads {
     begun: u64,
-    uploads: BTreeMap<String, OneUpload>,
+    uploads: BTreeMap<String, MultipartUpload>,
 }
 
-/// One upload: where it goes, and the digests and sizes of its parts.
+/// An upload's destination, and the MD5 and size of each part.
 #[derive(Clone, Debug)]
-struct OneUpload {
+struct MultipartUpload {
     bucket: String,
     key: String,
     parts: BTreeMap<i32, (Md5, u64)>,
 }
 
-/// The bucket of parts.
+/// The bucket in the scratch store.
 const PARTS: &str = "parts";
 
 impl Parts {
-    fn open<R>(&self, work: impl FnOnce(&mut Open) -> R) -> R {
+    fn open<R>(&self, work: impl FnOnce(&mut OpenUploads) -> R) -> R {
         work(&mut self.open.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Begins an upload; its id.
+    /// Starts an upload and returns its id.
     pub fn begin(&self, bucket: &str, key: &str) -> String {
         self.open(|open| {
             open.begun += 1;
             let id = format!("upload-{}", open.begun);
-            let upload = OneUpload {
+            let upload = MultipartUpload {
                 bucket: bucket.to_owned(),
                 key: key.to_owned(),
                 parts: BTreeMap::new(),
@@ -62,28 +62,28 @@ impl Parts {
         })
     }
 
-    /// Where parts are kept: in memory where objects are, else in a folder beside them.
+    /// The scratch store, created on first use.
     fn scratch(&self, store: &Store) -> &Store {
         self.scratch.get_or_init(|| {
             let scratch = store.scratch();
-            // A folder of an earlier run has it already.
+            // The bucket may exist from an earlier run.
             let _ = scratch.create_bucket(PARTS, None);
             scratch
         })
     }
 
-    /// The upload of this id, if that is where it goes.
-    fn find(&self, bucket: &str, key: &str, id: &str) -> S3Result<OneUpload> {
+    /// Finds an upload by id. Its bucket and key must match.
+    fn find(&self, bucket: &str, key: &str, id: &str) -> S3Result<MultipartUpload> {
         let found = self.open(|open| open.uploads.get(id).cloned());
         found
             .filter(|upload| upload.bucket == bucket && upload.key == key)
             .ok_or_else(|| s3_error!(NoSuchUpload))
     }
 
-    /// Stores a part; its digest and its checksums.
+    /// Stores a part and returns its MD5 and checksums.
     ///
     /// # Errors
-    /// There is no such upload, the number can be none, the bytes are not as promised, or they cannot be stored.
+    /// The upload is unknown, the part number is invalid, a checksum does not match, or storing fails.
     pub async fn put(
         &self,
         store: &Store,
@@ -93,7 +93,7 @@ impl Parts {
         digests: Digests,
     ) -> S3Result<(Md5, Checksum)> {
         self.find(bucket, key, id)?;
-        if !NUMBERS.contains(&number) {
+        if !PART_NUMBERS.contains(&number) {
             let text = "Part number must be an integer between 1 and 10000, inclusive";
             return Err(s3_error!(InvalidArgument, "{text}"));
         }
@@ -105,8 +105,10 @@ impl Parts {
             digest = md5;
             String::new()
         };
-        let stored = scratch.uploaded(PARTS, &name, received.upload, etag).await;
-        stored.map_err(refused)?;
+        let stored = scratch
+            .complete_upload(PARTS, &name, received.upload, etag)
+            .await;
+        stored.map_err(to_s3_error)?;
         self.open(|open| {
             if let Some(upload) = open.uploads.get_mut(id) {
                 upload.parts.insert(number, (digest, received.size_bytes));
@@ -115,46 +117,46 @@ impl Parts {
         Ok((digest, received.checksum))
     }
 
-    /// Puts the parts together as an object that is not visible yet, and gives its ETag.
+    /// Concatenates the parts into an unfinished upload. Returns it with its ETag.
     ///
     /// # Errors
     /// There is no such upload; the list of parts is empty, out of order, or names what was not uploaded; a part is too small;
     /// the object cannot be stored. The upload stays.
-    pub async fn together(
+    pub async fn assemble(
         &self,
         store: &Store,
         (bucket, key, id): (&str, &str, &str),
         parts: &[CompletedPart],
     ) -> S3Result<(Upload, String)> {
         let upload = self.find(bucket, key, id)?;
-        let numbers = judged(&upload, parts)?;
+        let numbers = validate_parts(&upload, parts)?;
         let digests: Vec<[u8; 16]> = numbers
             .iter()
             .filter_map(|number| upload.parts.get(number))
             .map(|(md5, _)| *md5.as_bytes())
             .collect();
-        let mut whole = store.upload(bucket, key).map_err(refused)?;
+        let mut whole = store.upload(bucket, key).map_err(to_s3_error)?;
         for number in numbers {
             let name = part_key(id, number);
             let got = self.scratch(store).get(PARTS, &name, None).await;
-            let (_, mut pieces) = got.map_err(refused)?;
-            while let Some(piece) = pieces.try_next().await.map_err(refused)? {
-                if let Err(error) = whole.write(&piece).await {
-                    whole.give_up().await;
-                    return Err(refused(Refusal::of_write(bucket, key, error)));
+            let (_, mut chunks) = got.map_err(to_s3_error)?;
+            while let Some(chunk) = chunks.try_next().await.map_err(to_s3_error)? {
+                if let Err(error) = whole.write(&chunk).await {
+                    whole.abort().await;
+                    return Err(to_s3_error(StoreError::of_write(bucket, key, error)));
                 }
             }
         }
-        Ok((whole, crate::s3::etag_of_parts(&digests)))
+        Ok((whole, crate::storage::etag_of_parts(&digests)))
     }
 
-    /// Leaves nothing of an upload; whether there was one.
-    pub async fn abandon(&self, store: &Store, id: &str) -> bool {
+    /// Deletes an upload and its parts. Returns whether it existed.
+    pub async fn discard(&self, store: &Store, id: &str) -> bool {
         let Some(upload) = self.open(|open| open.uploads.remove(id)) else {
             return false;
         };
         for number in upload.parts.keys() {
-            // A part that stays is of no use and of no harm.
+            // A leftover part is harmless.
             let _ = self
                 .scratch(store)
                 .delete(PARTS, &part_key(id, *number))
@@ -168,8 +170,8 @@ fn part_key(id: &str, number: i32) -> String {
     format!("{id}/{number:05}")
 }
 
-/// The numbers of the parts that make the object.
-fn judged(upload: &OneUpload, parts: &[CompletedPart]) -> S3Result<Vec<i32>> {
+/// Validates the part list of a completion request and returns the part numbers.
+fn validate_parts(upload: &MultipartUpload, parts: &[CompletedPart]) -> S3Result<Vec<i32>> {
     if parts.is_empty() {
         return Err(s3_error!(
             MalformedXML,
@@ -205,10 +207,10 @@ pub struct Received {
     pub size_bytes: u64,
 }
 
-/// Takes a body in.
+/// Streams a request body into an upload and verifies its checksums.
 ///
 /// # Errors
-/// The sender broke off, the bytes are not as promised, or the place has no room: nothing of the object stays.
+/// The client disconnected, a checksum does not match, or storing fails. The upload is discarded.
 pub async fn receive(
     store: &Store,
     bucket: &str,
@@ -216,20 +218,20 @@ pub async fn receive(
     body: &mut (impl Stream<Item = Result<Bytes, s3s::StdError>> + Unpin),
     mut digests: Digests,
 ) -> S3Result<Received> {
-    let mut upload = store.upload(bucket, key).map_err(refused)?;
+    let mut upload = store.upload(bucket, key).map_err(to_s3_error)?;
     let mut size_bytes = 0;
-    while let Some(piece) = body.next().await {
-        let written = match piece {
-            Ok(piece) => {
-                digests.update(&piece);
-                size_bytes += piece.len() as u64;
-                upload.write(&piece).await
+    while let Some(chunk) = body.next().await {
+        let written = match chunk {
+            Ok(chunk) => {
+                digests.update(&chunk);
+                size_bytes += chunk.len() as u64;
+                upload.write(&chunk).await
             }
             Err(error) => Err(std::io::Error::other(error.to_string())),
         };
         if let Err(error) = written {
-            upload.give_up().await;
-            return Err(refused(Refusal::of_write(bucket, key, error)));
+            upload.abort().await;
+            return Err(to_s3_error(StoreError::of_write(bucket, key, error)));
         }
     }
     match digests.finish() {
@@ -239,7 +241,7 @@ pub async fn receive(
             size_bytes,
         }),
         Err(error) => {
-            upload.give_up().await;
+            upload.abort().await;
             Err(error)
         }
     }

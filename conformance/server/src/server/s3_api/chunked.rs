@@ -1,5 +1,4 @@
-//! What signed uploads wrap around their bytes: `aws-chunked`, that is chunks with their lengths and signatures, which are not
-//! verified, and checksums behind them.
+//! Decodes `aws-chunked` bodies: length-prefixed chunks followed by checksum trailers. Chunk signatures are not verified.
 
 use axum::body::Bytes;
 use futures::{Stream, StreamExt};
@@ -11,10 +10,10 @@ use super::digests::Trailers;
 /// The longest line between two chunks, in bytes.
 const LINE_BYTES_MAX: usize = 16 * 1024;
 
-/// Why a body is not chunked as it says.
+/// An `aws-chunked` body could not be decoded.
 #[derive(Debug, thiserror::Error)]
 pub enum ChunkError {
-    /// A line that begins no chunk.
+    /// A chunk header is missing or invalid.
     #[error("the body is not aws-chunked: {0}")]
     Line(String),
     /// The connection broke.
@@ -22,7 +21,7 @@ pub enum ChunkError {
     Broken(#[from] axum::Error),
 }
 
-/// The bytes within the chunks, as a body; what stands behind them goes to `trailers`.
+/// Streams the payload, and stores the trailing headers in `trailers`.
 pub fn decoded(
     body: impl Stream<Item = Result<Bytes, axum::Error>> + Send + Unpin + 'static,
     trailers: Trailers,
@@ -32,11 +31,11 @@ pub fn decoded(
         state,
         |(mut body, mut decoder, trailers)| async move {
             loop {
-                if let Some(piece) = decoder.next()? {
-                    return Ok(Some((Frame::data(piece), (body, decoder, trailers))));
+                if let Some(chunk) = decoder.next()? {
+                    return Ok(Some((Frame::data(chunk), (body, decoder, trailers))));
                 }
                 match body.next().await {
-                    Some(bytes) => decoder.rest.extend_from_slice(&bytes?),
+                    Some(bytes) => decoder.buffer.extend_from_slice(&bytes?),
                     None => {
                         trailers.keep(decoder.end()?);
                         return Ok(None);
@@ -47,32 +46,32 @@ pub fn decoded(
     ))
 }
 
-/// Where the reading stands.
+/// Decoder state.
 #[derive(Debug, Default)]
 struct Decoder {
-    rest: Vec<u8>,
+    buffer: Vec<u8>,
     /// Bytes of the chunk that are still to come.
-    open: usize,
+    remaining_bytes: usize,
     begun: bool,
-    over: bool,
+    finished: bool,
 }
 
 impl Decoder {
-    /// The next bytes within a chunk; `None`: more is needed, or all is read.
+    /// The next payload bytes. Returns `None` if more input is needed or the payload has ended.
     fn next(&mut self) -> Result<Option<Bytes>, ChunkError> {
         loop {
-            if self.over {
-                // Checksums come behind the last chunk, and nothing long.
-                self.rest.truncate(LINE_BYTES_MAX);
+            if self.finished {
+                // Only short trailers follow the last chunk.
+                self.buffer.truncate(LINE_BYTES_MAX);
                 return Ok(None);
             }
-            if self.open > 0 {
-                let count = self.open.min(self.rest.len());
+            if self.remaining_bytes > 0 {
+                let count = self.remaining_bytes.min(self.buffer.len());
                 if count == 0 {
                     return Ok(None);
                 }
-                self.open -= count;
-                return Ok(Some(self.rest.drain(..count).collect()));
+                self.remaining_bytes -= count;
+                return Ok(Some(self.buffer.drain(..count).collect()));
             }
             let Some(line) = self.line()? else {
                 return Ok(None);
@@ -84,25 +83,25 @@ impl Decoder {
             let size = line.split(';').next().unwrap_or_default();
             let size =
                 usize::from_str_radix(size, 16).map_err(|_| ChunkError::Line(line.clone()))?;
-            (self.open, self.begun, self.over) = (size, true, size == 0);
+            (self.remaining_bytes, self.begun, self.finished) = (size, true, size == 0);
         }
     }
 
     fn line(&mut self) -> Result<Option<String>, ChunkError> {
-        let Some(end) = self.rest.windows(2).position(|pair| pair == b"\r\n") else {
-            return match self.rest.len() {
+        let Some(end) = self.buffer.windows(2).position(|pair| pair == b"\r\n") else {
+            return match self.buffer.len() {
                 0..=LINE_BYTES_MAX => Ok(None),
                 _ => Err(ChunkError::Line("a line has no end".to_owned())),
             };
         };
-        let line: Vec<u8> = self.rest.drain(..end + 2).take(end).collect();
+        let line: Vec<u8> = self.buffer.drain(..end + 2).take(end).collect();
         Ok(Some(String::from_utf8_lossy(&line).into_owned()))
     }
 
-    /// The lines behind the last chunk.
+    /// The trailers after the last chunk.
     fn end(&self) -> Result<String, ChunkError> {
-        match self.over {
-            true => Ok(String::from_utf8_lossy(&self.rest).into_owned()),
+        match self.finished {
+            true => Ok(String::from_utf8_lossy(&self.buffer).into_owned()),
             false => Err(ChunkError::Line("there is no last chunk".to_owned())),
         }
     }
@@ -112,14 +111,14 @@ impl Decoder {
 mod tests {
     use super::*;
 
-    async fn read(body: &str, piece: usize) -> Result<String, String> {
-        let pieces: Vec<_> = body
+    async fn read(body: &str, chunk: usize) -> Result<String, String> {
+        let chunks: Vec<_> = body
             .as_bytes()
-            .chunks(piece)
-            .map(|piece| Ok(Bytes::copy_from_slice(piece)))
+            .chunks(chunk)
+            .map(|chunk| Ok(Bytes::copy_from_slice(chunk)))
             .collect();
         let whole = http_body_util::BodyExt::collect(decoded(
-            futures::stream::iter(pieces),
+            futures::stream::iter(chunks),
             Trailers::default(),
         ))
         .await;
@@ -131,15 +130,15 @@ mod tests {
     async fn chunks_are_joined_however_they_arrive() {
         let signed = "3;chunk-signature=ab\r\nabc\r\n2;chunk-signature=cd\r\nde\r\n0;chunk-signature=ef\r\n\r\n";
         let trailed = "5\r\na\r\nbc\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n";
-        for piece in [1, 2, 7, 1000] {
-            assert_eq!(read(signed, piece).await, Ok("abcde".to_owned()));
-            assert_eq!(read(trailed, piece).await, Ok("a\r\nbc".to_owned()));
-            assert_eq!(read("0\r\n\r\n", piece).await, Ok(String::new()));
+        for chunk in [1, 2, 7, 1000] {
+            assert_eq!(read(signed, chunk).await, Ok("abcde".to_owned()));
+            assert_eq!(read(trailed, chunk).await, Ok("a\r\nbc".to_owned()));
+            assert_eq!(read("0\r\n\r\n", chunk).await, Ok(String::new()));
         }
     }
 
     #[tokio::test]
-    async fn what_is_no_chunk_is_an_error() {
+    async fn malformed_chunks_are_rejected() {
         for body in ["", "x\r\n", "3\r\nab", "3\r\nabc\r\n"] {
             assert!(read(body, 4).await.is_err(), "{body:?}");
         }

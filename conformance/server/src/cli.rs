@@ -1,21 +1,19 @@
-//! `lookback serve`: the reference server alone, for any AWS SDK or the AWS CLI.
+//! The `lookback serve` command: options, start-up and shutdown.
 
 use std::io::Write;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::process::ExitCode;
 
-use lookback_reference::{Buckets, Choices, Service, Settings, Throttling};
+use lookback_protocol::time::{HOUR_US, SECOND_US};
+use lookback_reference::{Choices, Service, Settings, Throttling};
 use serde::{Deserialize, Serialize};
 
-use crate::machine;
-use crate::s3::Place;
+use crate::resources;
 use crate::server::clock::ClockKind;
 use crate::server::threads::Threads;
-use crate::server::{Config, Running, Server};
-use lookback_command::Signals;
-
-/// The exit status of a run that could not be made.
-const NOT_MADE: u8 = 2;
+use crate::server::{Config, Running, Server, new_service};
+use crate::storage::Location;
+use lookback_command::{CommandError, Signals, report_error};
 
 /// How the model decides what the documentation leaves open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize)]
@@ -40,8 +38,8 @@ pub enum ThrottlingMode {
     Observed,
 }
 
-/// What the options cannot say.
-const MORE: &str = "\
+/// Help text after the options.
+const AFTER_HELP: &str = "\
 Everything is in memory, and gone when the server stops; only buckets under --s3 file:DIR stay. With point-in-time recovery \
 on, overwritten and deleted items are kept for the table's recovery period, 35 days of the server's clock: about 1.3 KB \
 for each overwritten item of 1 KB. --history-hours keeps less.
@@ -52,13 +50,13 @@ for each overwritten item of 1 KB. --history-hours keeps less.
 
 The server prints to standard error why an export or an import failed.";
 
-// What `-h` leaves to `--help`.
+// Options under these headings appear in `--help` but not in `-h`.
 const LIMITS: &str = "Delays and limits";
 const PROCESS: &str = "Start and stop";
 
 /// The options of `lookback serve`.
 #[derive(Clone, Debug, clap::Args)]
-#[command(after_help = MORE)]
+#[command(after_help = AFTER_HELP)]
 pub struct Args {
     /// Port on 127.0.0.1; 0 takes any free one
     #[arg(
@@ -83,7 +81,7 @@ pub struct Args {
     /// Where exports are written and imports are read: memory:, file:DIR (both served as S3 on the same port) or the URL
     /// of an S3 endpoint (keys and region from the environment)
     #[arg(long, default_value = "memory:", value_name = "PLACE")]
-    pub s3: Place,
+    pub s3: Location,
     /// How long a backup is CREATING under exact choices, in milliseconds
     #[arg(long, default_value_t = 50, value_name = "MS", help_heading = LIMITS)]
     pub backup_ms: u32,
@@ -110,7 +108,7 @@ fn listen_address(text: &str) -> Result<SocketAddr, String> {
 }
 
 impl Args {
-    /// What the server is started with.
+    /// The server configuration for these options.
     pub fn config(&self) -> Config {
         Config {
             listen: self
@@ -118,15 +116,15 @@ impl Args {
                 .unwrap_or_else(|| SocketAddr::from((Ipv4Addr::LOCALHOST, self.port))),
             clock: self.clock,
             settings: self.settings(),
-            start_us: self.start.map(|start_s| i64::from(start_s) * 1_000_000),
+            start_us: self.start.map(|start_s| i64::from(start_s) * SECOND_US),
             s3: self.s3.clone(),
         }
     }
 
     fn service(&self) -> Service {
-        let service = Service::new(self.settings()).with_buckets(Buckets::Served);
+        let service = new_service(self.settings());
         match self.history_hours {
-            Some(hours) => service.with_history_of_at_most(i64::from(hours) * 3_600_000_000),
+            Some(hours) => service.with_history_of_at_most(i64::from(hours) * HOUR_US),
             None => service,
         }
     }
@@ -155,73 +153,71 @@ impl Args {
     }
 }
 
-/// Serves until Ctrl-C or SIGTERM. Status 0 after a graceful stop; 2, and one line that says what to do, where
-/// the server could not be started.
+/// Serves until Ctrl-C or SIGTERM. Exits with 0 after a graceful stop, or with 2 if the server could not start.
 pub async fn run(args: &Args) -> ExitCode {
-    // Before the URL is printed: a program that reads it may stop the server at once.
+    // Install the handlers first: a program that reads the URL may stop the server immediately.
     let mut signals = match Signals::new() {
         Ok(signals) => signals,
-        Err(error) => return refuse(&format!("cannot listen for signals: {error}")),
+        Err(error) => return fail(&format!("cannot listen for signals: {error}")),
     };
-    machine::allow_many_files();
+    resources::raise_open_file_limit();
     let threads = match Threads::start() {
         Ok(threads) => threads,
-        Err(error) => return refuse(&format!("cannot start threads: {error}")),
+        Err(error) => return fail(&format!("cannot start threads: {error}")),
     };
     let started = Server::start_on(Some(threads), args.config(), Box::new(args.service()));
     let server = match started.await {
         Ok(server) => server,
-        Err(error) => return refuse(&error.to_string()),
+        Err(error) => return fail(&error.to_string()),
     };
-    // A closed standard output is no reason to stop serving.
+    // Keep serving even if standard output is closed.
     let mut out = std::io::stdout().lock();
-    let _ = write!(out, "{}", greeting(&server, &args.s3)).and_then(|()| out.flush());
+    let _ = write!(out, "{}", banner(&server, &args.s3)).and_then(|()| out.flush());
     drop(out);
-    if let Some(warning) = exposure(server.addr().ip()) {
+    if let Some(warning) = exposure_warning(server.addr().ip()) {
         eprintln!("warning: {warning}");
     }
-    let watching = tokio::spawn(machine::warn_of_memory());
+    let memory_monitor = tokio::spawn(resources::warn_on_high_memory());
     tokio::select! {
         () = signals.next() => {}
         () = end_of_input(), if args.until_eof => {}
     }
-    watching.abort();
+    memory_monitor.abort();
     server.shutdown().await;
     ExitCode::SUCCESS
 }
 
-/// Waits until standard input ends. A thread of its own reads it: a runtime that ends would wait for a blocking task.
+/// Waits until standard input ends. Uses a plain thread, because a blocking task would delay the runtime's shutdown.
 async fn end_of_input() {
     let (ended, end) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
         let _read = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
-        let _nobody_waits = ended.send(());
+        let _ = ended.send(());
     });
     let _ended = end.await;
 }
 
-fn refuse(text: &str) -> ExitCode {
-    eprintln!("error: {text}");
-    ExitCode::from(NOT_MADE)
+fn fail(text: &str) -> ExitCode {
+    report_error(&CommandError(text.to_owned()))
 }
 
-/// The URL in a line of its own, what is gone at the end, then something to copy.
-fn greeting(server: &Running, s3: &Place) -> String {
+/// The start-up message: the URL, a note on persistence and an example command.
+fn banner(server: &Running, s3: &Location) -> String {
     let url = server.url();
-    let but = match s3 {
-        Place::Memory => String::new(),
-        Place::Folder(folder) => format!(", but for the buckets in {}", folder.display()),
-        Place::Endpoint(url) => format!(", but for the buckets at {url}"),
+    let exception = match s3 {
+        Location::Memory => String::new(),
+        Location::Folder(folder) => format!(", but for the buckets in {}", folder.display()),
+        Location::Endpoint(url) => format!(", but for the buckets at {url}"),
     };
     format!(
         "Lookback reference server: {url}\n\
-         Everything is in memory, and gone when it stops{but}.\n\
+         Everything is in memory, and gone when it stops{exception}.\n\
          Try: AWS_ACCESS_KEY_ID=lookback AWS_SECRET_ACCESS_KEY=lookback aws dynamodb list-tables \
          --region us-east-1 --endpoint-url {url}\n"
     )
 }
 
-fn exposure(ip: IpAddr) -> Option<String> {
+fn exposure_warning(ip: IpAddr) -> Option<String> {
     (!ip.is_loopback()).then(|| {
         format!("{ip} is not a loopback address: every machine that reaches it can read and change everything, without a valid signature")
     })
@@ -239,9 +235,9 @@ mod tests {
         args: Args,
     }
 
-    fn parse(words: &[&str]) -> Result<Args, String> {
-        let words = std::iter::once(&"serve").chain(words);
-        Command::try_parse_from(words)
+    fn parse(arguments: &[&str]) -> Result<Args, String> {
+        let arguments = std::iter::once(&"serve").chain(arguments);
+        Command::try_parse_from(arguments)
             .map(|command| command.args)
             .map_err(|error| error.to_string())
     }
@@ -284,7 +280,7 @@ mod tests {
         ]);
         let config = args.unwrap().config();
         assert_eq!(config.listen, "[::1]:9000".parse().unwrap());
-        assert_eq!(config.s3, Place::Folder("exports".into()));
+        assert_eq!(config.s3, Location::Folder("exports".into()));
         assert_eq!(
             (config.clock, config.start_us),
             (ClockKind::Auto, Some(1_700_000_000_000_000))
@@ -312,8 +308,8 @@ mod tests {
     }
 
     #[test]
-    fn wrong_options_say_what_to_give() {
-        for (words, text) in [
+    fn invalid_options_show_the_valid_values() {
+        for (arguments, text) in [
             (&["--listen", "8000"][..], "such as 0.0.0.0:8000"),
             (&["--listen", "localhost:8000"], "such as 0.0.0.0:8000"),
             (
@@ -326,29 +322,29 @@ mod tests {
             (&["--backup-ms=-1"], "--backup-ms"),
             (&["--s3", "exports"], "file:DIR"),
         ] {
-            let error = parse(words).unwrap_err();
-            assert!(error.contains(text), "{words:?}: {error}");
+            let error = parse(arguments).unwrap_err();
+            assert!(error.contains(text), "{arguments:?}: {error}");
         }
     }
 
     #[test]
     fn only_loopback_addresses_go_without_a_warning() {
-        assert_eq!(exposure("127.0.0.1".parse().unwrap()), None);
-        assert_eq!(exposure("::1".parse().unwrap()), None);
+        assert_eq!(exposure_warning("127.0.0.1".parse().unwrap()), None);
+        assert_eq!(exposure_warning("::1".parse().unwrap()), None);
         assert!(
-            exposure("0.0.0.0".parse().unwrap())
+            exposure_warning("0.0.0.0".parse().unwrap())
                 .unwrap()
                 .contains("without a valid signature")
         );
     }
 
     #[tokio::test]
-    async fn the_greeting_can_be_copied() {
+    async fn the_banner_shows_the_url_and_an_example() {
         let server = Server::start(parse(&["--port", "0"]).unwrap().config())
             .await
             .unwrap();
         let text =
-            greeting(&server, &Place::Memory).replace(&server.addr().port().to_string(), "PORT");
+            banner(&server, &Location::Memory).replace(&server.addr().port().to_string(), "PORT");
         insta::assert_snapshot!(text, @r"
         Lookback reference server: http://127.0.0.1:PORT
         Everything is in memory, and gone when it stops.

@@ -1,9 +1,9 @@
-//! Whether an object is as the request supposes: If-Match, If-None-Match and the two about its age.
+//! HTTP preconditions: If-Match, If-None-Match, If-Modified-Since and If-Unmodified-Since.
 
 use s3s::dto::*;
 use s3s::{S3Error, S3Result, s3_error};
 
-use crate::s3::ObjectInfo;
+use crate::storage::ObjectInfo;
 
 fn failed() -> S3Error {
     s3_error!(
@@ -12,16 +12,16 @@ fn failed() -> S3Error {
     )
 }
 
-fn is(info: &ObjectInfo, condition: &ETagCondition) -> bool {
+fn etag_matches(info: &ObjectInfo, condition: &ETagCondition) -> bool {
     let named = condition.as_etag();
     named.is_none_or(|etag| etag.value() == info.etag)
 }
 
-/// Whether a write or a deletion may go on; `found`: what is under its key now.
+/// Checks the preconditions of a write or a deletion against `found`, the current object.
 ///
 /// # Errors
-/// 412, or 404 where an object that is not there is supposed to be one version.
-pub fn admit_write(
+/// 412, or 404 for If-Match on a missing object.
+pub fn check_write(
     found: Option<&ObjectInfo>,
     if_match: Option<&IfMatch>,
     if_none_match: Option<&IfNoneMatch>,
@@ -29,35 +29,31 @@ pub fn admit_write(
     if let Some(condition) = if_match {
         match found {
             None => return Err(s3_error!(NoSuchKey)),
-            Some(info) if !is(info, condition) => return Err(failed()),
+            Some(info) if !etag_matches(info, condition) => return Err(failed()),
             Some(_) => {}
         }
     }
     match (found, if_none_match) {
-        (Some(info), Some(condition)) if is(info, condition) => Err(failed()),
+        (Some(info), Some(condition)) if etag_matches(info, condition) => Err(failed()),
         _ => Ok(()),
     }
 }
 
-/// What a reader supposes.
+/// The preconditions of a read.
 #[derive(Debug, Default)]
-pub struct Supposed {
-    /// It is this version.
+pub struct ReadPreconditions {
     pub if_match: Option<IfMatch>,
-    /// It is another version than this one.
     pub if_none_match: Option<IfNoneMatch>,
-    /// It was written after this instant.
     pub if_modified_since: Option<IfModifiedSince>,
-    /// It was not written after this instant.
     pub if_unmodified_since: Option<IfUnmodifiedSince>,
 }
 
-impl Supposed {
-    /// Whether an object is to be sent. What is said of versions counts before what is said of times.
+impl ReadPreconditions {
+    /// Checks whether to return the object. ETag conditions take precedence over time conditions.
     ///
     /// # Errors
-    /// 412, or 304 where the reader has it already.
-    pub fn admit_read(&self, info: &ObjectInfo) -> S3Result<()> {
+    /// 412, or 304 if the client's copy is current.
+    pub fn check_read(&self, info: &ObjectInfo) -> S3Result<()> {
         // HTTP's times are whole seconds.
         let seconds = |time: std::time::SystemTime| {
             let since = time.duration_since(std::time::SystemTime::UNIX_EPOCH);
@@ -68,14 +64,14 @@ impl Supposed {
                 + std::time::Duration::from_secs(seconds(info.modified)),
         );
         match (&self.if_match, &self.if_unmodified_since) {
-            (Some(condition), _) if !is(info, condition) => {
+            (Some(condition), _) if !etag_matches(info, condition) => {
                 return Err(failed());
             }
             (None, Some(time)) if written > *time => return Err(failed()),
             _ => {}
         }
         match (&self.if_none_match, &self.if_modified_since) {
-            (Some(condition), _) if is(info, condition) => Err(s3_error!(NotModified)),
+            (Some(condition), _) if etag_matches(info, condition) => Err(s3_error!(NotModified)),
             (None, Some(time)) if written <= *time => Err(s3_error!(NotModified)),
             _ => Ok(()),
         }

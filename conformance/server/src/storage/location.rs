@@ -1,14 +1,14 @@
-//! Where buckets are, as `--s3` words it.
+//! The storage location that `--s3` selects.
 
 use std::path::PathBuf;
 use std::str::FromStr;
 
 use url::Url;
 
-/// Where buckets are. Default: in memory.
+/// Where buckets are stored. Default: in memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Place {
-    /// In memory, gone at the end: `memory:`.
+pub enum Location {
+    /// In memory, lost when the process exits: `memory:`.
     #[default]
     Memory,
     /// One folder for each bucket, below this one: `file:DIR`.
@@ -17,11 +17,11 @@ pub enum Place {
     Endpoint(Url),
 }
 
-impl FromStr for Place {
+impl FromStr for Location {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let how = || {
+        let usage = || {
             "give memory:, file:DIR or the URL of an S3 endpoint, such as http://127.0.0.1:9000"
                 .to_owned()
         };
@@ -31,10 +31,10 @@ impl FromStr for Place {
                 folder.strip_prefix("//").unwrap_or(folder),
             ))),
             Some(("http" | "https", _)) => {
-                let url = Url::parse(text).map_err(|error| format!("{error}: {}", how()))?;
+                let url = Url::parse(text).map_err(|error| format!("{error}: {}", usage()))?;
                 Ok(Self::Endpoint(url))
             }
-            _ => Err(how()),
+            _ => Err(usage()),
         }
     }
 }
@@ -44,18 +44,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_place_has_a_word() {
-        assert_eq!("memory:".parse(), Ok(Place::Memory));
-        assert_eq!("file:x/y".parse(), Ok(Place::Folder("x/y".into())));
-        assert_eq!("file:///x".parse(), Ok(Place::Folder("/x".into())));
+    fn parses_each_kind_of_location() {
+        assert_eq!("memory:".parse(), Ok(Location::Memory));
+        assert_eq!("file:x/y".parse(), Ok(Location::Folder("x/y".into())));
+        assert_eq!("file:///x".parse(), Ok(Location::Folder("/x".into())));
         let url = Url::parse("http://127.0.0.1:9000").unwrap();
-        assert_eq!("http://127.0.0.1:9000".parse(), Ok(Place::Endpoint(url)));
+        assert_eq!("http://127.0.0.1:9000".parse(), Ok(Location::Endpoint(url)));
     }
 
     #[test]
-    fn any_other_word_is_told_what_to_give() {
+    fn an_invalid_location_lists_the_valid_forms() {
         for text in ["", "memory", "memory:x", "file:", "s3://bucket", "http://"] {
-            let error = text.parse::<Place>().unwrap_err();
+            let error = text.parse::<Location>().unwrap_err();
             assert!(error.contains("give memory:, file:DIR"), "{text}: {error}");
         }
     }

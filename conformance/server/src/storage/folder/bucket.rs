@@ -1,7 +1,7 @@
-//! Which file holds which object of one bucket.
+//! Maps the objects of one bucket to files.
 //!
-//! An object lies at the path of its key. Where the file system cannot have that path (a name is too long, or `p` exists
-//! beside `p/q`), it lies at the top of the bucket under a digest of the key, beside a file that holds the key.
+//! An object is stored at the path of its key. If the file system cannot represent that path (a name is too long, or both `p`
+//! and `p/q` exist), it is stored in the bucket's root under a digest of the key, next to a file that holds the key.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -44,7 +44,7 @@ impl BucketFolder {
                 let paths = folders
                     .iter()
                     .flat_map(|folder| names.iter().map(|name| folder.join(name)));
-                // What cannot be examined is kept, so that it fails instead of looking empty.
+                // Keep unreadable paths, so that they cause an error instead of looking empty.
                 let exists = |path: &PathBuf| {
                     path.try_exists()
                         .unwrap_or_else(|error| error.kind() == ErrorKind::PermissionDenied)
@@ -160,7 +160,7 @@ impl BucketFolder {
     }
 }
 
-/// A file may be deleted at any time, and a link may lead nowhere.
+/// Maps `NotFound` to `None`: files can be deleted concurrently, and symbolic links can dangle.
 pub(super) fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

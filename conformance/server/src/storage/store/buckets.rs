@@ -1,4 +1,4 @@
-//! Which buckets there are, and where their objects lie.
+//! Tracks buckets and maps their keys to the underlying object store.
 
 use std::collections::BTreeMap;
 use std::path::{Path as Folder, PathBuf};
@@ -12,22 +12,22 @@ use object_store::path::Path;
 use object_store::{ObjectMeta, ObjectStore};
 
 use super::OpenError;
-use crate::s3::folder::{BucketFolder, FolderStore};
-use crate::s3::keys;
-use crate::s3::place::Place;
-use crate::s3::refusal::Refusal;
+use crate::storage::error::StoreError;
+use crate::storage::folder::{BucketFolder, FolderStore};
+use crate::storage::keys;
+use crate::storage::location::Location;
 
-/// What is known of a bucket.
+/// Bucket metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bucket {
-    /// The account that made it; `None`: nobody knows, and it is everybody's.
+    /// The account that created it. `None` means unknown, and every account is treated as the owner.
     pub owner: Option<String>,
-    /// When.
+    /// Creation time.
     pub created: SystemTime,
 }
 
 impl Bucket {
-    fn of_nobody(created: SystemTime) -> Self {
+    fn without_owner(created: SystemTime) -> Self {
         Self {
             owner: None,
             created,
@@ -35,17 +35,17 @@ impl Bucket {
     }
 }
 
-/// All buckets of a place.
+/// All buckets at one location.
 #[derive(Debug)]
 pub struct Buckets {
     root: Root,
-    /// The buckets that were made here, and by whom.
-    made: Mutex<BTreeMap<String, Bucket>>,
+    /// The buckets that this process created.
+    created_here: Mutex<BTreeMap<String, Bucket>>,
 }
 
 #[derive(Debug)]
 enum Root {
-    /// Only buckets that were made here.
+    /// Only the buckets that this process created exist.
     Objects(Arc<dyn ObjectStore>),
     /// A folder below this one for each bucket.
     Folder(Arc<dyn ObjectStore>, PathBuf),
@@ -53,24 +53,24 @@ enum Root {
 }
 
 impl Buckets {
-    /// The buckets at this place.
-    pub fn open(place: &Place) -> Result<Self, OpenError> {
-        let root = match place {
-            Place::Memory => Root::Objects(Arc::new(InMemory::new())),
-            Place::Folder(folder) => {
-                let refuse = |error: &dyn std::fmt::Display| {
+    /// Opens the buckets at a location.
+    pub fn open(location: &Location) -> Result<Self, OpenError> {
+        let root = match location {
+            Location::Memory => Root::Objects(Arc::new(InMemory::new())),
+            Location::Folder(folder) => {
+                let open_error = |error: &dyn std::fmt::Display| {
                     OpenError::Folder(folder.clone(), error.to_string())
                 };
-                std::fs::create_dir_all(folder).map_err(|error| refuse(&error))?;
-                let files = FolderStore(folder.canonicalize().map_err(|error| refuse(&error))?);
+                std::fs::create_dir_all(folder).map_err(|error| open_error(&error))?;
+                let files = FolderStore(folder.canonicalize().map_err(|error| open_error(&error))?);
                 Root::Folder(Arc::new(files), folder.clone())
             }
-            Place::Endpoint(url) => Root::Endpoint(S3Endpoint::new(url.clone())),
+            Location::Endpoint(url) => Root::Endpoint(S3Endpoint::new(url.clone())),
         };
         Ok(Self::of(root))
     }
 
-    /// Buckets that are folders of this store, as far as they are made here.
+    /// Keeps buckets as top-level folders of `objects`.
     pub fn within(objects: Arc<dyn ObjectStore>) -> Self {
         Self::of(Root::Objects(objects))
     }
@@ -78,11 +78,11 @@ impl Buckets {
     fn of(root: Root) -> Self {
         Self {
             root,
-            made: Mutex::default(),
+            created_here: Mutex::default(),
         }
     }
 
-    /// The folder that they are in.
+    /// The root folder, for folder storage.
     pub fn folder(&self) -> Option<&Folder> {
         match &self.root {
             Root::Folder(_, folder) => Some(folder),
@@ -90,39 +90,41 @@ impl Buckets {
         }
     }
 
-    /// Whether they are kept here, and not at an endpoint.
+    /// Whether the buckets are in memory or in a folder.
     pub fn are_local(&self) -> bool {
         !matches!(self.root, Root::Endpoint(_))
     }
 
-    fn made(&self) -> MutexGuard<'_, BTreeMap<String, Bucket>> {
-        self.made.lock().unwrap_or_else(PoisonError::into_inner)
+    fn created_here(&self) -> MutexGuard<'_, BTreeMap<String, Bucket>> {
+        self.created_here
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Makes a bucket.
-    pub fn create(&self, name: &str, owner: Option<&str>) -> Result<(), Refusal> {
+    /// Creates a bucket.
+    pub fn create(&self, name: &str, owner: Option<&str>) -> Result<(), StoreError> {
         if self.get(name).is_ok() {
-            return Err(Refusal::BucketExists(name.to_owned()));
+            return Err(StoreError::BucketExists(name.to_owned()));
         }
         if let Some(folder) = self.folder() {
-            let made = std::fs::create_dir(folder.join(name));
-            made.map_err(|error| {
-                Refusal::Broken(format!("cannot make the bucket {name}: {error}"))
+            let result = std::fs::create_dir(folder.join(name));
+            result.map_err(|error| {
+                StoreError::Broken(format!("cannot make the bucket {name}: {error}"))
             })?;
         }
         let bucket = Bucket {
             owner: owner.map(str::to_owned),
             created: SystemTime::now(),
         };
-        self.made().insert(name.to_owned(), bucket);
+        self.created_here().insert(name.to_owned(), bucket);
         Ok(())
     }
 
-    /// What is known of a bucket.
-    pub fn get(&self, name: &str) -> Result<Bucket, Refusal> {
-        let made = self.made().get(name).cloned();
-        let there = match &self.root {
-            Root::Objects(_) => made,
+    /// Returns a bucket's metadata.
+    pub fn get(&self, name: &str) -> Result<Bucket, StoreError> {
+        let created_here = self.created_here().get(name).cloned();
+        let bucket = match &self.root {
+            Root::Objects(_) => created_here,
             Root::Folder(_, folder) => {
                 let plain =
                     !name.is_empty() && !name.starts_with('.') && !name.contains(['/', '\\']);
@@ -131,14 +133,15 @@ impl Buckets {
                     .flatten();
                 let data = data.filter(std::fs::Metadata::is_dir);
                 let created = data.map(|data| data.created().unwrap_or(SystemTime::UNIX_EPOCH));
-                created.map(|created| made.unwrap_or_else(|| Bucket::of_nobody(created)))
+                created
+                    .map(|created| created_here.unwrap_or_else(|| Bucket::without_owner(created)))
             }
-            Root::Endpoint(_) => Some(Bucket::of_nobody(SystemTime::UNIX_EPOCH)),
+            Root::Endpoint(_) => Some(Bucket::without_owner(SystemTime::UNIX_EPOCH)),
         };
-        there.ok_or_else(|| Refusal::NoSuchBucket(name.to_owned()))
+        bucket.ok_or_else(|| StoreError::NoSuchBucket(name.to_owned()))
     }
 
-    /// Every bucket, by name.
+    /// All buckets, sorted by name.
     pub fn all(&self) -> Vec<(String, Bucket)> {
         let names: Vec<String> = match self.folder() {
             Some(folder) => {
@@ -146,7 +149,7 @@ impl Buckets {
                 let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
                 names.collect()
             }
-            None => self.made().keys().cloned().collect(),
+            None => self.created_here().keys().cloned().collect(),
         };
         let known = |name: String| Some((name.clone(), self.get(&name).ok()?));
         let mut buckets: Vec<_> = names.into_iter().filter_map(known).collect();
@@ -154,22 +157,28 @@ impl Buckets {
         buckets
     }
 
-    /// Takes away a bucket without objects.
-    pub fn remove(&self, name: &str) -> Result<(), Refusal> {
+    /// Deletes an empty bucket.
+    pub fn remove(&self, name: &str) -> Result<(), StoreError> {
         self.get(name)?;
         if let Some(folder) = self.folder() {
             let gone = BucketFolder(folder.join(name)).remove();
             gone.map_err(|error| match error.kind() {
-                std::io::ErrorKind::DirectoryNotEmpty => Refusal::BucketNotEmpty(name.to_owned()),
-                _ => Refusal::Broken(format!("cannot delete the bucket {name}: {error}")),
+                std::io::ErrorKind::DirectoryNotEmpty => {
+                    StoreError::BucketNotEmpty(name.to_owned())
+                }
+                _ => StoreError::Broken(format!("cannot delete the bucket {name}: {error}")),
             })?;
         }
-        self.made().remove(name);
+        self.created_here().remove(name);
         Ok(())
     }
 
-    /// Where an object lies, and under which path.
-    pub fn place(&self, bucket: &str, key: &str) -> Result<(Arc<dyn ObjectStore>, Path), Refusal> {
+    /// The object store and the path for a key.
+    pub fn locate(
+        &self,
+        bucket: &str,
+        key: &str,
+    ) -> Result<(Arc<dyn ObjectStore>, Path), StoreError> {
         self.get(bucket)?;
         match &self.root {
             Root::Objects(root) | Root::Folder(root, _) => {
@@ -177,25 +186,25 @@ impl Buckets {
             }
             Root::Endpoint(endpoint) => endpoint
                 .locate(bucket, key)
-                .map_err(|error| Refusal::of(bucket, key, &error)),
+                .map_err(|error| StoreError::of(bucket, key, &error)),
         }
     }
 
-    /// The objects whose keys begin with a text, in any order.
+    /// Lists the objects with a key prefix, in any order.
     pub async fn list(
         &self,
         bucket: &str,
         prefix: &str,
-    ) -> Result<Vec<(String, ObjectMeta)>, Refusal> {
+    ) -> Result<Vec<(String, ObjectMeta)>, StoreError> {
         self.get(bucket)?;
         let root = match &self.root {
             Root::Objects(root) | Root::Folder(root, _) => root,
             Root::Endpoint(endpoint) => {
                 let listed = endpoint.list(bucket, prefix).await;
-                return listed.map_err(|error| Refusal::of_bucket(bucket, prefix, &error));
+                return listed.map_err(|error| StoreError::of_bucket(bucket, prefix, &error));
             }
         };
-        // A store lists folders: what stands before the last slash is one.
+        // `object_store` lists whole folders, so list the prefix up to its last slash and filter the result.
         let folder = prefix
             .rsplit_once('/')
             .map(|(folder, _)| folder)
@@ -205,7 +214,7 @@ impl Buckets {
             None => Path::from_iter([bucket]),
         };
         let listed = root.list(Some(&within)).try_collect::<Vec<_>>().await;
-        let listed = listed.map_err(|error| Refusal::of_bucket(bucket, prefix, &error))?;
+        let listed = listed.map_err(|error| StoreError::of_bucket(bucket, prefix, &error))?;
         let of_key = |meta: ObjectMeta| {
             let key = keys::key(Some(bucket), &meta.location)?;
             key.starts_with(prefix).then_some((key, meta))

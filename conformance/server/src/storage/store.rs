@@ -1,6 +1,4 @@
-//! Buckets and their objects.
-//!
-//! - [`buckets`]: which there are, and where their objects lie.
+//! Bucket and object operations, independent of the storage location.
 
 mod buckets;
 
@@ -16,9 +14,9 @@ use lookback_formats::{Md5, Md5Writer};
 use object_store::memory::InMemory;
 use object_store::{GetOptions, GetRange, ObjectMeta, ObjectStore, ObjectStoreExt};
 
+use super::error::StoreError;
 use super::etags::ETags;
-use super::place::Place;
-use super::refusal::Refusal;
+use super::location::Location;
 use super::upload::Upload;
 
 pub use buckets::Bucket;
@@ -31,7 +29,7 @@ pub struct Store {
     etags: ETags,
 }
 
-/// What is known of an object.
+/// Object metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectInfo {
     /// Its key, from the root of the bucket.
@@ -44,28 +42,28 @@ pub struct ObjectInfo {
     pub modified: SystemTime,
 }
 
-/// Why there is no store. The text is one line that says what to do.
+/// A store could not be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// The folder cannot be made or entered: choose another one.
+    /// The folder cannot be created or accessed.
     #[error("cannot keep objects in {0}: {1}; choose a folder that can be written")]
     Folder(PathBuf, String),
 }
 
-/// An object being read.
-pub type Bytestream = BoxStream<'static, Result<Bytes, Refusal>>;
+/// The content of an object.
+pub type Bytestream = BoxStream<'static, Result<Bytes, StoreError>>;
 
 impl Store {
-    /// The buckets at this place.
+    /// Opens the buckets at a location.
     ///
     /// # Errors
-    /// The folder cannot be made.
-    pub fn open(place: &Place) -> Result<Self, OpenError> {
-        let etags = match place {
-            Place::Folder(folder) => ETags::beside(folder),
-            Place::Memory | Place::Endpoint(_) => ETags::default(),
+    /// The folder cannot be created.
+    pub fn open(location: &Location) -> Result<Self, OpenError> {
+        let etags = match location {
+            Location::Folder(folder) => ETags::persisted_in(folder),
+            Location::Memory | Location::Endpoint(_) => ETags::default(),
         };
-        let buckets = Buckets::open(place)?;
+        let buckets = Buckets::open(location)?;
         Ok(Self { buckets, etags })
     }
 
@@ -74,7 +72,7 @@ impl Store {
         Self::within(Arc::new(InMemory::new()))
     }
 
-    /// Buckets that are folders of this store, as far as they are made here.
+    /// Keeps buckets as top-level folders of `objects`. Only buckets created through this store exist.
     pub fn within(objects: Arc<dyn ObjectStore>) -> Self {
         Self {
             buckets: Buckets::within(objects),
@@ -82,10 +80,10 @@ impl Store {
         }
     }
 
-    /// A store of the same kind for what is not to be seen yet.
+    /// A separate store for unfinished uploads: a hidden subfolder for folder storage, otherwise memory.
     pub fn scratch(&self) -> Self {
         let hidden = self.buckets.folder().map(|folder| {
-            let hidden = Place::Folder(folder.join(".lookback-parts"));
+            let hidden = Location::Folder(folder.join(".lookback-parts"));
             Self::open(&hidden)
         });
         match hidden {
@@ -94,72 +92,72 @@ impl Store {
         }
     }
 
-    /// Whether buckets and objects are kept here, so that they can be served from here.
+    /// Whether the objects are in memory or in a folder, so that this process can serve them.
     pub fn is_local(&self) -> bool {
         self.buckets.are_local()
     }
 
-    /// Makes a bucket.
+    /// Creates a bucket.
     ///
     /// # Errors
-    /// There is one; the folder cannot be made.
-    pub fn create_bucket(&self, name: &str, owner: Option<&str>) -> Result<(), Refusal> {
+    /// The bucket exists, or its folder cannot be created.
+    pub fn create_bucket(&self, name: &str, owner: Option<&str>) -> Result<(), StoreError> {
         self.buckets.create(name, owner)
     }
 
-    /// What is known of a bucket. At an endpoint every bucket is taken to exist until it is used.
+    /// Returns a bucket's metadata. At an endpoint, every bucket is assumed to exist.
     ///
     /// # Errors
-    /// There is none.
-    pub fn bucket(&self, name: &str) -> Result<Bucket, Refusal> {
+    /// The bucket does not exist.
+    pub fn bucket(&self, name: &str) -> Result<Bucket, StoreError> {
         self.buckets.get(name)
     }
 
-    /// Every bucket, by name.
+    /// All buckets, sorted by name.
     pub fn buckets(&self) -> Vec<(String, Bucket)> {
         self.buckets.all()
     }
 
-    /// Takes away an empty bucket.
+    /// Deletes an empty bucket.
     ///
     /// # Errors
-    /// There is none, or it is not empty.
-    pub async fn delete_bucket(&self, name: &str) -> Result<(), Refusal> {
+    /// The bucket does not exist or is not empty.
+    pub async fn delete_bucket(&self, name: &str) -> Result<(), StoreError> {
         if !self.list(name, "").await?.is_empty() {
-            return Err(Refusal::BucketNotEmpty(name.to_owned()));
+            return Err(StoreError::BucketNotEmpty(name.to_owned()));
         }
         self.etags.forget_bucket(name);
         self.buckets.remove(name)
     }
 
-    /// Begins an object; nothing is seen of it before [`Store::uploaded`].
+    /// Starts an upload. The object is invisible until [`Store::complete_upload`].
     ///
     /// # Errors
     /// There is no such bucket.
-    pub fn upload(&self, bucket: &str, key: &str) -> Result<Upload, Refusal> {
-        let (store, path) = self.buckets.place(bucket, key)?;
+    pub fn upload(&self, bucket: &str, key: &str) -> Result<Upload, StoreError> {
+        let (store, path) = self.buckets.locate(bucket, key)?;
         Ok(Upload::new(store, path))
     }
 
-    /// Finishes an object that was begun. `etag` says what it is called, from the digest of its bytes.
+    /// Completes an upload and returns its ETag, which `etag` derives from the MD5 of the content.
     ///
     /// # Errors
-    /// It cannot be stored: nothing of it is seen.
-    pub async fn uploaded(
+    /// The object cannot be stored. No partial object is visible.
+    pub async fn complete_upload(
         &self,
         bucket: &str,
         key: &str,
         upload: Upload,
         etag: impl FnOnce(Md5) -> String,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, StoreError> {
         let md5 = upload
             .finish()
             .await
-            .map_err(|error| Refusal::of_write(bucket, key, error))?;
+            .map_err(|error| StoreError::of_write(bucket, key, error))?;
         let etag = etag(md5);
         if self.is_local() {
-            let (store, path) = self.buckets.place(bucket, key)?;
-            // It is there; where nobody can look at it, its ETag is found out later.
+            let (store, path) = self.buckets.locate(bucket, key)?;
+            // The upload has succeeded. If this lookup fails, the ETag is computed on first use.
             if let Ok(meta) = store.head(&path).await {
                 self.etags.set(&meta, etag.clone());
             }
@@ -171,23 +169,23 @@ impl Store {
     ///
     /// # Errors
     /// There is no such bucket, or it cannot be stored.
-    pub async fn put(&self, bucket: &str, key: &str, bytes: &[u8]) -> Result<String, Refusal> {
+    pub async fn put(&self, bucket: &str, key: &str, bytes: &[u8]) -> Result<String, StoreError> {
         let mut upload = self.upload(bucket, key)?;
         if let Err(error) = upload.write(bytes).await {
-            upload.give_up().await;
-            return Err(Refusal::of_write(bucket, key, error));
+            upload.abort().await;
+            return Err(StoreError::of_write(bucket, key, error));
         }
-        self.uploaded(bucket, key, upload, Md5::to_hex).await
+        self.complete_upload(bucket, key, upload, Md5::to_hex).await
     }
 
-    /// What is known of an object.
+    /// Returns an object's metadata.
     ///
     /// # Errors
     /// There is no such bucket or object.
-    pub async fn head(&self, bucket: &str, key: &str) -> Result<ObjectInfo, Refusal> {
-        let (store, path) = self.buckets.place(bucket, key)?;
+    pub async fn head(&self, bucket: &str, key: &str) -> Result<ObjectInfo, StoreError> {
+        let (store, path) = self.buckets.locate(bucket, key)?;
         let meta = store.head(&path).await;
-        let meta = meta.map_err(|error| Refusal::of(bucket, key, &error))?;
+        let meta = meta.map_err(|error| StoreError::of(bucket, key, &error))?;
         self.info(bucket, key.to_owned(), meta).await
     }
 
@@ -196,7 +194,7 @@ impl Store {
         bucket: &str,
         key: String,
         meta: ObjectMeta,
-    ) -> Result<ObjectInfo, Refusal> {
+    ) -> Result<ObjectInfo, StoreError> {
         let etag = match self.etags.get(&meta) {
             Some(etag) => etag,
             None if !self.is_local() => {
@@ -204,10 +202,10 @@ impl Store {
                 etag.trim_matches('"').to_owned()
             }
             None => {
-                let (_, mut pieces) = self.get(bucket, &key, None).await?;
+                let (_, mut chunks) = self.get(bucket, &key, None).await?;
                 let mut digest = Md5Writer::new(io::sink());
-                while let Some(piece) = pieces.try_next().await? {
-                    let _ = digest.write_all(&piece);
+                while let Some(chunk) = chunks.try_next().await? {
+                    let _ = digest.write_all(&chunk);
                 }
                 let etag = digest.finish().1.to_hex();
                 self.etags.set(&meta, etag.clone());
@@ -222,49 +220,49 @@ impl Store {
         })
     }
 
-    /// Reads an object, or a part of it; gives the part that it is.
+    /// Reads an object or a range of it. Returns the actual range and the content.
     ///
     /// # Errors
-    /// There is no such bucket or object, or nothing of it lies in the range.
+    /// There is no such bucket or object, or the range is outside the object.
     pub async fn get(
         &self,
         bucket: &str,
         key: &str,
         range: Option<GetRange>,
-    ) -> Result<(std::ops::Range<u64>, Bytestream), Refusal> {
-        let (store, path) = self.buckets.place(bucket, key)?;
+    ) -> Result<(std::ops::Range<u64>, Bytestream), StoreError> {
+        let (store, path) = self.buckets.locate(bucket, key)?;
         let options = GetOptions {
             range,
             ..GetOptions::default()
         };
         let got = store.get_opts(&path, options).await;
-        let got = got.map_err(|error| Refusal::of(bucket, key, &error))?;
+        let got = got.map_err(|error| StoreError::of(bucket, key, &error))?;
         let range = got.range.clone();
         let name = (bucket.to_owned(), key.to_owned());
         let bytes = got
             .into_stream()
-            .map_err(move |error| Refusal::of(&name.0, &name.1, &error));
+            .map_err(move |error| StoreError::of(&name.0, &name.1, &error));
         Ok((range, Box::pin(bytes)))
     }
 
-    /// A whole object.
+    /// Reads a whole object into memory.
     ///
     /// # Errors
     /// As for [`Store::get`].
-    pub async fn read(&self, bucket: &str, key: &str) -> Result<Vec<u8>, Refusal> {
-        let (_, mut pieces) = self.get(bucket, key, None).await?;
+    pub async fn read(&self, bucket: &str, key: &str) -> Result<Vec<u8>, StoreError> {
+        let (_, mut chunks) = self.get(bucket, key, None).await?;
         let mut bytes = Vec::new();
-        while let Some(piece) = pieces.try_next().await? {
-            bytes.extend_from_slice(&piece);
+        while let Some(chunk) = chunks.try_next().await? {
+            bytes.extend_from_slice(&chunk);
         }
         Ok(bytes)
     }
 
-    /// Every object whose key begins with a text, in the order of the keys (IMPORT-024).
+    /// Lists the objects with a key prefix, in key order (IMPORT-024).
     ///
     /// # Errors
     /// There is no such bucket.
-    pub async fn list(&self, bucket: &str, prefix: &str) -> Result<Vec<ObjectInfo>, Refusal> {
+    pub async fn list(&self, bucket: &str, prefix: &str) -> Result<Vec<ObjectInfo>, StoreError> {
         let listed = self.buckets.list(bucket, prefix).await?;
         let mut objects = Vec::new();
         for (key, meta) in listed {
@@ -274,16 +272,16 @@ impl Store {
         Ok(objects)
     }
 
-    /// Takes an object away; one that is not there is gone already.
+    /// Deletes an object. A missing object is not an error.
     ///
     /// # Errors
     /// There is no such bucket.
-    pub async fn delete(&self, bucket: &str, key: &str) -> Result<(), Refusal> {
-        let (store, path) = self.buckets.place(bucket, key)?;
+    pub async fn delete(&self, bucket: &str, key: &str) -> Result<(), StoreError> {
+        let (store, path) = self.buckets.locate(bucket, key)?;
         self.etags.forget(&path);
         match store.delete(&path).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
-            Err(error) => Err(Refusal::of(bucket, key, &error)),
+            Err(error) => Err(StoreError::of(bucket, key, &error)),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The operations: buckets, objects, pages, uploads in parts.
+//! S3 operations: buckets, objects, listings and multipart uploads.
 
 use std::sync::Arc;
 
@@ -9,30 +9,30 @@ use object_store::GetRange;
 use s3s::dto::*;
 use s3s::{S3, S3Request, S3Response, S3Result, s3_error};
 
-use super::answers::{self, etag, refused, signed};
-use super::conditions::{Supposed, admit_write};
+use super::conditions::{ReadPreconditions, check_write};
+use super::convert::{self, etag, signed_size, to_s3_error};
 use super::digests::{Digests, Trailers};
-use super::listing::{Ask, Page, page};
+use super::listing::{ListQuery, Page, page};
 use super::parts::{Parts, receive};
 use super::request::{SignedRegion, Signer};
 use super::tags::BucketTags;
-use crate::s3::{ObjectInfo, Refusal, Store, Upload};
+use crate::storage::{ObjectInfo, Store, StoreError, Upload};
 
-/// The region in which creating a bucket again that one has is no error.
-const FORGIVING_REGION: &str = "us-east-1";
+/// The one region in which S3 lets an owner create an existing bucket again.
+const LEGACY_REGION: &str = "us-east-1";
 
-/// What answers.
+/// Implements the [`S3`] trait on a [`Store`].
 #[derive(Debug)]
 pub struct Operations {
     store: Arc<Store>,
     parts: Parts,
     tags: BucketTags,
-    /// Held while an object is looked at and replaced: of two writers that want none to be there, one succeeds.
+    /// Makes the precondition check and the write atomic.
     replacing: tokio::sync::Mutex<()>,
 }
 
 impl Operations {
-    /// On these buckets.
+    /// Serves the buckets of `store`.
     pub fn new(store: Arc<Store>) -> Self {
         Self {
             store,
@@ -42,16 +42,16 @@ impl Operations {
         }
     }
 
-    /// What is under a key, if anything.
+    /// The object's metadata, or `None` if it does not exist.
     async fn found(&self, bucket: &str, key: &str) -> S3Result<Option<ObjectInfo>> {
         match self.store.head(bucket, key).await {
             Ok(info) => Ok(Some(info)),
-            Err(Refusal::NoSuchKey(_)) => Ok(None),
-            Err(refusal) => Err(refused(refusal)),
+            Err(StoreError::NoSuchKey(_)) => Ok(None),
+            Err(error) => Err(to_s3_error(error)),
         }
     }
 
-    /// Makes an object visible, where what is under its key is as supposed; its ETag.
+    /// Completes an upload if its preconditions hold. Returns the ETag.
     async fn replace(
         &self,
         (bucket, key): (&str, &str),
@@ -59,37 +59,37 @@ impl Operations {
         name: impl FnOnce(Md5) -> String,
         (if_match, if_none_match): (Option<IfMatch>, Option<IfNoneMatch>),
     ) -> S3Result<String> {
-        let _alone = self.replacing.lock().await;
+        let _guard = self.replacing.lock().await;
         if if_match.is_some() || if_none_match.is_some() {
             let found = self.found(bucket, key).await?;
-            let admitted = admit_write(found.as_ref(), if_match.as_ref(), if_none_match.as_ref());
-            if let Err(error) = admitted {
-                upload.give_up().await;
+            let checked = check_write(found.as_ref(), if_match.as_ref(), if_none_match.as_ref());
+            if let Err(error) = checked {
+                upload.abort().await;
                 return Err(error);
             }
         }
-        let replaced = self.store.uploaded(bucket, key, upload, name).await;
-        replaced.map_err(refused)
+        let replaced = self.store.complete_upload(bucket, key, upload, name).await;
+        replaced.map_err(to_s3_error)
     }
 
-    async fn page(&self, bucket: &str, ask: &Ask<'_>) -> S3Result<Page> {
-        let objects = self.store.list(bucket, ask.prefix).await;
-        Ok(page(objects.map_err(refused)?, ask))
+    async fn page(&self, bucket: &str, query: &ListQuery<'_>) -> S3Result<Page> {
+        let objects = self.store.list(bucket, query.prefix).await;
+        Ok(page(objects.map_err(to_s3_error)?, query))
     }
 }
 
-/// The bytes of a request; one without a body has none.
+/// The request body as a stream, which is empty if there is no body.
 fn bytes(
     body: Option<StreamingBlob>,
 ) -> impl Stream<Item = Result<axum::body::Bytes, s3s::StdError>> + Unpin {
-    let pieces = futures::stream::iter(body).map(Ok::<_, s3s::StdError>);
-    pieces.try_flatten()
+    let chunks = futures::stream::iter(body).map(Ok::<_, s3s::StdError>);
+    chunks.try_flatten()
 }
 
-/// What a PutObject or an UploadPart says of its bytes.
+/// Extracts the expected checksums of a PutObject or UploadPart request.
 macro_rules! digests {
     ($input:ident, $trailers:ident) => {{
-        let promised = Checksum {
+        let expected = Checksum {
             checksum_crc32: $input.checksum_crc32,
             checksum_crc32c: $input.checksum_crc32c,
             checksum_crc64nvme: $input.checksum_crc64nvme,
@@ -98,14 +98,14 @@ macro_rules! digests {
             ..Checksum::default()
         };
         let algorithm = $input.checksum_algorithm.as_ref();
-        Digests::new($input.content_md5, algorithm, promised, $trailers)
+        Digests::new($input.content_md5, algorithm, expected, $trailers)
     }};
 }
 
-/// What a GetObject or a HeadObject supposes.
-macro_rules! supposed {
+/// Extracts the preconditions of a GetObject or HeadObject request.
+macro_rules! preconditions {
     ($input:ident) => {
-        Supposed {
+        ReadPreconditions {
             if_match: $input.if_match,
             if_none_match: $input.if_none_match,
             if_modified_since: $input.if_modified_since,
@@ -120,8 +120,8 @@ fn signer<T>(request: &S3Request<T>) -> Option<&str> {
     signer.map(|Signer(account)| account.as_str())
 }
 
-/// Whether a bucket is this account's, or everybody's.
-fn is_of(bucket: &crate::s3::store::Bucket, account: Option<&str>) -> bool {
+/// Whether the account owns the bucket. A bucket without a known owner belongs to every account.
+fn is_owned_by(bucket: &crate::storage::store::Bucket, account: Option<&str>) -> bool {
     bucket.owner.is_none() || bucket.owner.as_deref() == account
 }
 
@@ -131,14 +131,14 @@ impl S3 for Operations {
         &self,
         request: S3Request<ListBucketsInput>,
     ) -> S3Result<S3Response<ListBucketsOutput>> {
-        let bucket = |(name, known): (String, crate::s3::store::Bucket)| Bucket {
+        let bucket = |(name, known): (String, crate::storage::store::Bucket)| Bucket {
             name: Some(name),
             creation_date: Some(known.created.into()),
             ..Bucket::default()
         };
         let signer = signer(&request);
         let mut buckets = self.store.buckets();
-        buckets.retain(|(_, known)| is_of(known, signer));
+        buckets.retain(|(_, known)| is_owned_by(known, signer));
         let buckets = buckets.into_iter().map(bucket).collect();
         Ok(S3Response::new(ListBucketsOutput {
             buckets: Some(buckets),
@@ -153,18 +153,18 @@ impl S3 for Operations {
         let name = &request.input.bucket;
         let signer = signer(&request);
         let region = request.extensions.get::<SignedRegion>();
-        let forgiving = region.is_none_or(|SignedRegion(region)| region == FORGIVING_REGION);
+        let allows_recreation = region.is_none_or(|SignedRegion(region)| region == LEGACY_REGION);
         match self.store.create_bucket(name, signer) {
-            Err(Refusal::BucketExists(_)) => {
-                let bucket = self.store.bucket(name).map_err(refused)?;
-                if !is_of(&bucket, signer) {
+            Err(StoreError::BucketExists(_)) => {
+                let bucket = self.store.bucket(name).map_err(to_s3_error)?;
+                if !is_owned_by(&bucket, signer) {
                     return Err(s3_error!(BucketAlreadyExists));
                 }
-                if !forgiving {
+                if !allows_recreation {
                     return Err(s3_error!(BucketAlreadyOwnedByYou));
                 }
             }
-            created => created.map_err(refused)?,
+            created => created.map_err(to_s3_error)?,
         }
         let location = Some(format!("/{name}"));
         Ok(S3Response::new(CreateBucketOutput { location }))
@@ -174,7 +174,9 @@ impl S3 for Operations {
         &self,
         request: S3Request<HeadBucketInput>,
     ) -> S3Result<S3Response<HeadBucketOutput>> {
-        self.store.bucket(&request.input.bucket).map_err(refused)?;
+        self.store
+            .bucket(&request.input.bucket)
+            .map_err(to_s3_error)?;
         Ok(S3Response::new(HeadBucketOutput::default()))
     }
 
@@ -182,7 +184,9 @@ impl S3 for Operations {
         &self,
         request: S3Request<GetBucketLocationInput>,
     ) -> S3Result<S3Response<GetBucketLocationOutput>> {
-        self.store.bucket(&request.input.bucket).map_err(refused)?;
+        self.store
+            .bucket(&request.input.bucket)
+            .map_err(to_s3_error)?;
         Ok(S3Response::new(GetBucketLocationOutput::default()))
     }
 
@@ -193,7 +197,7 @@ impl S3 for Operations {
         self.store
             .delete_bucket(&request.input.bucket)
             .await
-            .map_err(refused)?;
+            .map_err(to_s3_error)?;
         self.tags.remove(&request.input.bucket).await;
         Ok(S3Response::new(DeleteBucketOutput::default()))
     }
@@ -203,7 +207,7 @@ impl S3 for Operations {
         request: S3Request<PutBucketTaggingInput>,
     ) -> S3Result<S3Response<PutBucketTaggingOutput>> {
         let input = request.input;
-        self.store.bucket(&input.bucket).map_err(refused)?;
+        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
         self.tags
             .replace(input.bucket, input.tagging.tag_set)
             .await?;
@@ -215,7 +219,7 @@ impl S3 for Operations {
         request: S3Request<GetBucketTaggingInput>,
     ) -> S3Result<S3Response<GetBucketTaggingOutput>> {
         let input = request.input;
-        self.store.bucket(&input.bucket).map_err(refused)?;
+        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
         let tag_set = self.tags.get(&input.bucket).await?;
         Ok(S3Response::new(GetBucketTaggingOutput { tag_set }))
     }
@@ -225,7 +229,7 @@ impl S3 for Operations {
         request: S3Request<DeleteBucketTaggingInput>,
     ) -> S3Result<S3Response<DeleteBucketTaggingOutput>> {
         let input = request.input;
-        self.store.bucket(&input.bucket).map_err(refused)?;
+        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
         self.tags.remove(&input.bucket).await;
         Ok(S3Response::new(DeleteBucketTaggingOutput::default()))
     }
@@ -240,9 +244,9 @@ impl S3 for Operations {
         let digests = digests!(input, trailers)?;
         let mut body = bytes(input.body);
         let received = receive(&self.store, &bucket, &key, &mut body, digests).await?;
-        let supposed = (input.if_match, input.if_none_match);
+        let preconditions = (input.if_match, input.if_none_match);
         let etag = self
-            .replace((&bucket, &key), received.upload, Md5::to_hex, supposed)
+            .replace((&bucket, &key), received.upload, Md5::to_hex, preconditions)
             .await?;
         let checksum = received.checksum;
         Ok(S3Response::new(PutObjectOutput {
@@ -262,11 +266,11 @@ impl S3 for Operations {
     ) -> S3Result<S3Response<HeadObjectOutput>> {
         let input = request.input;
         let info = self.store.head(&input.bucket, &input.key).await;
-        let info = info.map_err(refused)?;
-        supposed!(input).admit_read(&info)?;
+        let info = info.map_err(to_s3_error)?;
+        preconditions!(input).check_read(&info)?;
         Ok(S3Response::new(HeadObjectOutput {
             accept_ranges: Some("bytes".to_owned()),
-            content_length: signed(info.size),
+            content_length: signed_size(info.size),
             e_tag: etag(&info),
             last_modified: Some(info.modified.into()),
             ..Default::default()
@@ -279,15 +283,15 @@ impl S3 for Operations {
     ) -> S3Result<S3Response<GetObjectOutput>> {
         let input = request.input;
         let (bucket, key, range) = (input.bucket, input.key, input.range);
-        let info = self.store.head(&bucket, &key).await.map_err(refused)?;
-        supposed!(input).admit_read(&info)?;
+        let info = self.store.head(&bucket, &key).await.map_err(to_s3_error)?;
+        preconditions!(input).check_read(&info)?;
         let part = range.map(|range| range.check(info.size)).transpose()?;
-        let asked = part.clone().map(GetRange::Bounded);
+        let range = part.clone().map(GetRange::Bounded);
         let (_, bytes) = self
             .store
-            .get(&bucket, &key, asked)
+            .get(&bucket, &key, range)
             .await
-            .map_err(refused)?;
+            .map_err(to_s3_error)?;
         let length = part
             .as_ref()
             .map_or(info.size, |part| part.end - part.start);
@@ -308,7 +312,7 @@ impl S3 for Operations {
         let mut answer = S3Response::new(GetObjectOutput {
             accept_ranges: Some("bytes".to_owned()),
             body: Some(StreamingBlob::from(body)),
-            content_length: signed(length),
+            content_length: signed_size(length),
             content_range,
             e_tag: etag(&info),
             last_modified: Some(info.modified.into()),
@@ -328,12 +332,15 @@ impl S3 for Operations {
             if_match,
             ..
         } = request.input;
-        let _alone = self.replacing.lock().await;
+        let _guard = self.replacing.lock().await;
         if if_match.is_some() {
             let found = self.found(&bucket, &key).await?;
-            admit_write(found.as_ref(), if_match.as_ref(), None)?;
+            check_write(found.as_ref(), if_match.as_ref(), None)?;
         }
-        self.store.delete(&bucket, &key).await.map_err(refused)?;
+        self.store
+            .delete(&bucket, &key)
+            .await
+            .map_err(to_s3_error)?;
         Ok(S3Response::new(DeleteObjectOutput::default()))
     }
 
@@ -347,7 +354,7 @@ impl S3 for Operations {
             self.store
                 .delete(&bucket, &object.key)
                 .await
-                .map_err(refused)?;
+                .map_err(to_s3_error)?;
             deleted.push(DeletedObject {
                 key: Some(object.key),
                 ..Default::default()
@@ -365,9 +372,9 @@ impl S3 for Operations {
         request: S3Request<ListObjectsInput>,
     ) -> S3Result<S3Response<ListObjectsOutput>> {
         let page = self
-            .page(&request.input.bucket, &answers::ask(&request.input))
+            .page(&request.input.bucket, &convert::list_query(&request.input))
             .await?;
-        Ok(S3Response::new(answers::listed(request.input, page)))
+        Ok(S3Response::new(convert::list_output(request.input, page)))
     }
 
     async fn list_objects_v2(
@@ -375,9 +382,15 @@ impl S3 for Operations {
         request: S3Request<ListObjectsV2Input>,
     ) -> S3Result<S3Response<ListObjectsV2Output>> {
         let page = self
-            .page(&request.input.bucket, &answers::ask_v2(&request.input))
+            .page(
+                &request.input.bucket,
+                &convert::list_query_v2(&request.input),
+            )
             .await?;
-        Ok(S3Response::new(answers::listed_v2(request.input, page)))
+        Ok(S3Response::new(convert::list_output_v2(
+            request.input,
+            page,
+        )))
     }
 
     async fn create_multipart_upload(
@@ -385,7 +398,7 @@ impl S3 for Operations {
         request: S3Request<CreateMultipartUploadInput>,
     ) -> S3Result<S3Response<CreateMultipartUploadOutput>> {
         let CreateMultipartUploadInput { bucket, key, .. } = request.input;
-        self.store.bucket(&bucket).map_err(refused)?;
+        self.store.bucket(&bucket).map_err(to_s3_error)?;
         let upload_id = Some(self.parts.begin(&bucket, &key));
         let (bucket, key) = (Some(bucket), Some(key));
         Ok(S3Response::new(CreateMultipartUploadOutput {
@@ -428,15 +441,15 @@ impl S3 for Operations {
         let (bucket, key, id) = (input.bucket, input.key, input.upload_id);
         let parts = input.multipart_upload.and_then(|upload| upload.parts);
         let parts = parts.unwrap_or_default();
-        let together = self
+        let assemble = self
             .parts
-            .together(&self.store, (&bucket, &key, &id), &parts);
-        let (whole, etag) = together.await?;
-        let supposed = (input.if_match, input.if_none_match);
+            .assemble(&self.store, (&bucket, &key, &id), &parts);
+        let (whole, etag) = assemble.await?;
+        let preconditions = (input.if_match, input.if_none_match);
         let etag = self
-            .replace((&bucket, &key), whole, |_| etag, supposed)
+            .replace((&bucket, &key), whole, |_| etag, preconditions)
             .await?;
-        self.parts.abandon(&self.store, &id).await;
+        self.parts.discard(&self.store, &id).await;
         Ok(S3Response::new(CompleteMultipartUploadOutput {
             bucket: Some(bucket),
             key: Some(key),
@@ -451,7 +464,7 @@ impl S3 for Operations {
     ) -> S3Result<S3Response<AbortMultipartUploadOutput>> {
         match self
             .parts
-            .abandon(&self.store, &request.input.upload_id)
+            .discard(&self.store, &request.input.upload_id)
             .await
         {
             true => Ok(S3Response::new(AbortMultipartUploadOutput::default())),

@@ -1,4 +1,4 @@
-//! Requests of S3 told from DynamoDB's, without the signature around them.
+//! Recognises S3 requests and strips their signatures.
 
 use axum::extract::Request;
 use axum::http::request::Parts;
@@ -19,22 +19,22 @@ const CONTENT_SHA256: HeaderName = HeaderName::from_static("x-amz-content-sha256
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signer(pub String);
 
-/// The region that a request was signed for; older signatures name none.
+/// The region that a request was signed for. Signature Version 2 has none.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedRegion(pub String);
 
-/// Whether a request is one of S3.
+/// Whether this is an S3 request.
 pub fn is_s3(parts: &Parts) -> bool {
     let path = parts.uri.path();
     if parts.headers.contains_key(TARGET) || path.starts_with(control::PREFIX) {
         return false;
     }
     credential(parts).is_some_and(|credential| credential.ends_with("/s3/aws4_request"))
-        || older_key(parts).is_some()
+        || sigv2_access_key(parts).is_some()
 }
 
-/// The access key of a signature of version 2, which only S3 still takes: what boto3 signs addresses with by default.
-fn older_key(parts: &Parts) -> Option<String> {
+/// The access key of a Signature Version 2 request. Only S3 accepts these, and boto3 uses them for presigned URLs.
+fn sigv2_access_key(parts: &Parts) -> Option<String> {
     let header = parts.headers.get(header::AUTHORIZATION);
     let header = header.and_then(|value| value.to_str().ok()?.strip_prefix("AWS "));
     if let Some((key, _)) = header.and_then(|text| text.split_once(':')) {
@@ -52,8 +52,8 @@ pub fn credential(parts: &Parts) -> Option<String> {
         .get(header::AUTHORIZATION)
         .and_then(|value| value.to_str().ok());
     let in_header = header.and_then(|text| {
-        let words = text.split([',', ' ']);
-        words
+        let fields = text.split([',', ' ']);
+        fields
             .map(str::trim)
             .find_map(|word| word.strip_prefix("Credential="))
     });
@@ -66,23 +66,23 @@ pub fn credential(parts: &Parts) -> Option<String> {
         .map(|text| text.replace("%2F", "/").replace("%2f", "/"))
 }
 
-/// The request without its signature, which is not verified; its bytes as they are meant.
+/// Removes the signature, without verifying it, and decodes an `aws-chunked` body.
 ///
 /// # Errors
-/// Its address is none.
-pub fn plain(request: Request) -> Result<axum::http::Request<Body>, String> {
+/// The resulting URL is invalid.
+pub fn strip_signature(request: Request) -> Result<axum::http::Request<Body>, String> {
     let (mut parts, body) = request.into_parts();
     let credential = credential(&parts);
-    // <access key>/<date>/<region>/<service>/aws4_request, from the end: what is before the date is the key.
-    let words: Vec<&str> = credential
+    // Split <access key>/<date>/<region>/<service>/aws4_request from the right: the key may contain slashes.
+    let fields: Vec<&str> = credential
         .iter()
         .flat_map(|text| text.rsplitn(5, '/'))
         .collect();
-    if let Some(region) = words.get(2) {
+    if let Some(region) = fields.get(2) {
         parts.extensions.insert(SignedRegion((*region).to_owned()));
     }
-    let key = words.get(4).map(|key| (*key).to_owned());
-    if let Some(key) = key.or_else(|| older_key(&parts)) {
+    let key = fields.get(4).map(|key| (*key).to_owned());
+    if let Some(key) = key.or_else(|| sigv2_access_key(&parts)) {
         parts.extensions.insert(Signer(Caller::account_of(&key)));
     }
     parts.headers.remove(header::AUTHORIZATION);
@@ -106,7 +106,7 @@ pub fn plain(request: Request) -> Result<axum::http::Request<Body>, String> {
     Ok(axum::http::Request::from_parts(parts, body))
 }
 
-/// `aws-chunked` is taken off with the chunks.
+/// Removes `aws-chunked` from Content-Encoding.
 fn unwrap_encoding(parts: &mut Parts) {
     let text = parts
         .headers
@@ -126,7 +126,7 @@ fn unwrap_encoding(parts: &mut Parts) {
     }
 }
 
-/// The address without the parameters of a presigned URL.
+/// The URL without its presigning parameters.
 fn unsigned(uri: &Uri) -> Result<Uri, String> {
     let Some(query) = uri.query() else {
         return Ok(uri.clone());
@@ -140,24 +140,25 @@ fn unsigned(uri: &Uri) -> Result<Uri, String> {
         "Signature",
         "Security-Token",
     ];
-    let older = [
+    let sigv2_parameters = [
         "AWSAccessKeyId",
         "Signature",
         "Expires",
         "x-amz-security-token",
     ];
-    let of_signature = |pair: &&str| {
+    let is_kept = |pair: &&str| {
         let name = pair.split('=').next().unwrap_or_default();
-        let newer = name.strip_prefix("X-Amz-");
-        !older.contains(&name) && newer.is_none_or(|name| !signature.contains(&name))
+        let sigv4_name = name.strip_prefix("X-Amz-");
+        !sigv2_parameters.contains(&name)
+            && sigv4_name.is_none_or(|name| !signature.contains(&name))
     };
-    let rest: Vec<&str> = query.split('&').filter(of_signature).collect();
+    let rest: Vec<&str> = query.split('&').filter(is_kept).collect();
     let text = match rest.as_slice() {
         [] => uri.path().to_owned(),
         rest => format!("{}?{}", uri.path(), rest.join("&")),
     };
     text.parse()
-        .map_err(|error| format!("no address of S3: {error}"))
+        .map_err(|error| format!("invalid S3 URL: {error}"))
 }
 
 #[cfg(test)]
@@ -179,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_signed_for_s3_is_of_s3() {
+    fn requests_signed_for_s3_are_recognised() {
         let s3 = signed_for("s3");
         for path in ["/", "/bucket", "/bucket/a/b?x-id=GetObject"] {
             assert!(is_s3(&parts(path, &[("authorization", &s3)])), "{path}");
@@ -194,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_dynamodbs_stays_dynamodbs() {
+    fn other_requests_are_not_routed_to_s3() {
         let (dynamodb, s3) = (signed_for("dynamodb"), signed_for("s3"));
         for (path, headers) in [
             ("/", &[][..]),
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signature_is_taken_off_an_address_and_nothing_else() {
+    fn only_signature_parameters_are_removed_from_a_url() {
         let uri = "/b?list-type=2&X-Amz-Date=1&prefix=a%2Fb&X-Amz-Signature=00";
         assert_eq!(
             unsigned(&uri.parse().unwrap()).unwrap(),

@@ -1,55 +1,55 @@
-//! Why an object or a bucket cannot be had.
+//! Storage errors and their DynamoDB failure codes.
 
 use lookback_reference::Failure;
 
-/// Why an object or a bucket cannot be had.
+/// An operation on a bucket or an object failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum StoreError {
     /// There is no such bucket: create it.
     #[error("there is no bucket {0}")]
     NoSuchBucket(String),
     /// There is no such object.
     #[error("there is no object {0}")]
     NoSuchKey(String),
-    /// Somebody has a bucket of this name already.
+    /// The bucket name is taken.
     #[error("there is a bucket {0} already")]
     BucketExists(String),
     /// The bucket has objects: delete them first.
     #[error("the bucket {0} is not empty")]
     BucketNotEmpty(String),
-    /// Whoever asks may not.
+    /// The caller lacks permission.
     #[error("access to {0} is denied")]
     Denied(String),
-    /// The place has no room, does not answer, or cannot do this.
+    /// Any other failure, such as a full disk or an unreachable endpoint.
     #[error("{0}")]
     Broken(String),
 }
 
-impl Refusal {
-    /// What a store says of an object; at an endpoint the bucket itself may be what is missing.
+impl StoreError {
+    /// Classifies the error of an object operation. `object_store` exposes S3's error code only in its message.
     pub fn of(bucket: &str, key: &str, error: &object_store::Error) -> Self {
         use object_store::Error;
-        let words = lookback_command::chain(error);
+        let message = lookback_command::chain(error);
         match error {
             Error::PermissionDenied { .. } | Error::Unauthenticated { .. } => {
                 Self::Denied(format!("{bucket}/{key}"))
             }
-            _ if words.contains("NoSuchBucket") => Self::NoSuchBucket(bucket.to_owned()),
+            _ if message.contains("NoSuchBucket") => Self::NoSuchBucket(bucket.to_owned()),
             Error::NotFound { .. } => Self::NoSuchKey(format!("{bucket}/{key}")),
-            _ if words.contains("AccessDenied") => Self::Denied(bucket.to_owned()),
-            _ => Self::Broken(words),
+            _ if message.contains("AccessDenied") => Self::Denied(bucket.to_owned()),
+            _ => Self::Broken(message),
         }
     }
 
-    /// The same of a listing, or of something that is written: only the bucket can be missing.
+    /// Classifies the error of a listing or a write, where "not found" can only refer to the bucket.
     pub fn of_bucket(bucket: &str, key: &str, error: &object_store::Error) -> Self {
         match Self::of(bucket, key, error) {
             Self::NoSuchKey(_) => Self::NoSuchBucket(bucket.to_owned()),
-            refusal => refusal,
+            error => error,
         }
     }
 
-    /// What writing an object failed with.
+    /// Classifies the I/O error of an upload.
     pub fn of_write(bucket: &str, key: &str, error: std::io::Error) -> Self {
         let inner = error
             .get_ref()
@@ -60,8 +60,8 @@ impl Refusal {
         }
     }
 
-    /// How an export or an import ends that meets this: the codes that were recorded for a missing bucket and a denied
-    /// one, `UNKNOWN` for what nobody recorded (EXPORT-FULL-013, IMPORT-023).
+    /// The FailureCode and FailureMessage of an export or import that hits this error. The codes for a missing or denied
+    /// bucket were recorded from AWS; all other errors are `UNKNOWN` (EXPORT-FULL-013, IMPORT-023).
     pub fn failure(&self) -> Failure {
         match self {
             Self::NoSuchBucket(_) => Failure::new(

@@ -1,0 +1,62 @@
+//! The subset of the S3 API that exports and imports need, served on the same port as DynamoDB.
+//!
+//! A request is routed here if it has no X-Amz-Target and is signed for `s3`, in a header or in its URL. Buckets are
+//! addressed by path (`/bucket/key`). Signatures are **not verified**. A new bucket belongs to the account of the request's
+//! access key (see [`lookback_reference::Caller::account_of`]).
+
+mod chunked;
+mod conditions;
+mod convert;
+mod digests;
+mod listing;
+mod operations;
+mod parts;
+pub mod request;
+mod tags;
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::Response;
+use s3s::service::{S3Service, S3ServiceBuilder};
+
+use crate::storage::Store;
+
+/// Handles S3 requests.
+#[derive(Clone)]
+pub struct S3Api {
+    service: S3Service,
+}
+
+impl S3Api {
+    /// Serves the buckets of `store`.
+    pub fn new(store: Arc<Store>) -> Self {
+        let operations = operations::Operations::new(store);
+        Self {
+            service: S3ServiceBuilder::new(operations).build(),
+        }
+    }
+
+    /// Answers one request.
+    pub async fn answer(&self, request: Request) -> Response {
+        let request = match request::strip_signature(request) {
+            Ok(request) => request,
+            Err(text) => return bad_request(&text),
+        };
+        match self.service.call(request).await {
+            Ok(answer) => answer.map(Body::new),
+            Err(error) => {
+                tracing::warn!(?error, "a request to S3 could not be answered");
+                bad_request("the request could not be answered")
+            }
+        }
+    }
+}
+
+/// An HTTP 400 response with a plain-text body.
+fn bad_request(text: &str) -> Response {
+    let mut response = Response::new(Body::from(format!("{text}\n")));
+    *response.status_mut() = axum::http::StatusCode::BAD_REQUEST;
+    response
+}

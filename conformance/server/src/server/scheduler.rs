@@ -1,0 +1,186 @@
+//! Shares the model between requests and long-running work.
+//!
+//! Transfers (exports and imports) run one at a time on a worker thread. Restores and index backfills are copied by a
+//! background task, or by a request that needs the table. All of them lock the model for one batch at a time. The lock is fair,
+//! so other requests run between batches.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use lookback_reference::{PendingTransfer, Service};
+use tokio::runtime::Handle;
+use tokio::sync::{Mutex, Notify, OwnedMutexGuard};
+use tokio::task::{spawn_blocking, yield_now};
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
+
+use super::backend::Backend;
+use super::clock::Clock;
+use super::dependencies::Dependencies;
+use crate::storage::{ModelHandle, Store, run_due_transfers};
+
+/// Interval between checks for background work.
+const TICK: Duration = Duration::from_millis(100);
+/// The longest wait for a transfer, below the usual client timeout of a minute. The transfer continues afterwards.
+const TRANSFER_WAIT_MAX: Duration = Duration::from_secs(50);
+/// Attempts to take the lock before sleeping. It is usually held for less time than sleeping and waking up take.
+const LOCK_SPINS: usize = 200;
+
+/// The state behind the lock.
+pub(super) struct Model {
+    pub clock: Clock,
+    pub backend: Box<dyn Backend>,
+    is_worker_running: bool,
+}
+
+/// Owns the model's lock and the transfer worker.
+pub(super) struct Scheduler {
+    model: Arc<Mutex<Model>>,
+    store: Arc<Store>,
+    /// Signalled after each step of the worker.
+    progress: Notify,
+}
+
+impl ModelHandle for Scheduler {
+    fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R> {
+        let mut model = self.model.blocking_lock();
+        let now_us = model.clock.now_us();
+        let result = model.backend.files().map(|service| work(service, now_us));
+        drop(model);
+        self.progress.notify_waiters();
+        result
+    }
+}
+
+impl Scheduler {
+    pub fn new(clock: Clock, backend: Box<dyn Backend>, store: Arc<Store>) -> Arc<Self> {
+        let model = Model {
+            clock,
+            backend,
+            is_worker_running: false,
+        };
+        Arc::new(Self {
+            model: Arc::new(Mutex::new(model)),
+            store,
+            progress: Notify::new(),
+        })
+    }
+
+    /// Locks the model without waiting for unfinished work.
+    pub async fn lock(&self) -> OwnedMutexGuard<Model> {
+        for _ in 0..LOCK_SPINS {
+            if let Ok(model) = Arc::clone(&self.model).try_lock_owned() {
+                return model;
+            }
+            std::hint::spin_loop();
+        }
+        Arc::clone(&self.model).lock_owned().await
+    }
+
+    /// Locks the model once the work that a request depends on is complete.
+    ///
+    /// The request must be answered at the returned time: at any later time, another restore may be due.
+    pub async fn lock_for(
+        self: &Arc<Self>,
+        request: &Dependencies<'_>,
+        waits_for_transfers: bool,
+    ) -> (OwnedMutexGuard<Model>, i64) {
+        loop {
+            let (mut model, now_us) = self
+                .lock_after(|service, now_us| {
+                    let blocks =
+                        |it: PendingTransfer<'_>| it.due_us <= now_us && request.observes(&it);
+                    waits_for_transfers && service.pending_transfers().any(blocks)
+                })
+                .await;
+            let service = model.backend.files();
+            if !service.is_some_and(|service| request.prepare_tables(service, now_us)) {
+                return (model, now_us);
+            }
+            drop(model);
+            yield_now().await;
+        }
+    }
+
+    /// Waits until all due transfers are complete.
+    pub async fn wait_for_all_transfers(self: &Arc<Self>) {
+        self.lock_after(|_, _| true).await;
+    }
+
+    /// Waits until the worker has nothing left to do in a bucket.
+    pub async fn wait_for_bucket(self: &Arc<Self>, bucket: &str) {
+        // An export that is not due yet counts too, because its start marker may be unwritten.
+        self.lock_after(|service, _| service.pending_transfers().any(|it| it.bucket == bucket))
+            .await;
+    }
+
+    /// Locks the model and reads the clock once the worker is idle or `must_wait` returns false.
+    async fn lock_after(
+        self: &Arc<Self>,
+        must_wait: impl Fn(&Service, i64) -> bool,
+    ) -> (OwnedMutexGuard<Model>, i64) {
+        let mut deadline = None;
+        loop {
+            let mut model = self.lock().await;
+            let now_us = model.clock.now_us();
+            self.start_worker(&mut model, now_us);
+            let waits = model.is_worker_running
+                && deadline.is_none_or(|deadline| Instant::now() < deadline)
+                && model
+                    .backend
+                    .files()
+                    .is_some_and(|service| must_wait(service, now_us));
+            if !waits {
+                return (model, now_us);
+            }
+            // Subscribe before unlocking, so that no signal is missed.
+            let progress = self.progress.notified();
+            drop(model);
+            let deadline = deadline.get_or_insert_with(|| Instant::now() + TRANSFER_WAIT_MAX);
+            let _ = timeout_at(*deadline, progress).await;
+        }
+    }
+
+    /// Starts the worker if it is idle and has work. Returns whether it was started.
+    pub fn start_worker(self: &Arc<Self>, model: &mut Model, now_us: i64) -> bool {
+        let service = model.backend.files();
+        if model.is_worker_running || !service.is_some_and(|service| service.files_due(now_us)) {
+            return false;
+        }
+        model.is_worker_running = true;
+        let (scheduler, worker) = (Arc::clone(self), Arc::clone(self));
+        tokio::spawn(async move {
+            let work = spawn_blocking(move || {
+                run_due_transfers(&*worker, &worker.store, &Handle::current())
+            });
+            if let Err(error) = work.await
+                && error.is_panic()
+            {
+                tracing::error!(%error, "an export or an import panicked; this is a defect of Lookback");
+            }
+            scheduler.lock().await.is_worker_running = false;
+            scheduler.progress.notify_waiters();
+        });
+        true
+    }
+
+    /// Starts due transfers and does one batch of the model's background work. Returns whether more remains.
+    async fn background_step(self: &Arc<Self>) -> bool {
+        let (mut model, _) = self.lock_after(|_, _| false).await;
+        model.backend.files().is_some_and(Service::work_ahead)
+    }
+}
+
+/// Does background work until the scheduler is dropped.
+pub(super) async fn run_background_work(scheduler: Weak<Scheduler>) {
+    let mut ticks = interval(TICK);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let Some(scheduler) = scheduler.upgrade() else {
+            return;
+        };
+        while scheduler.background_step().await {
+            yield_now().await;
+        }
+    }
+}

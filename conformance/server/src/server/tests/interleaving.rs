@@ -1,0 +1,206 @@
+//! Requests for other tables are answered during a restore, an export or an import, and no request sees partial work.
+//!
+//! Nothing is timed. These tests call the handler without the background task, so a restore advances only when a request
+//! drives it. Transfers are paused by holding the object store's only permit.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use axum::body::{Body, to_bytes};
+use axum::http::Request;
+use futures::poll;
+use lookback_reference::Settings;
+use object_store::limit::LimitStore;
+use object_store::memory::InMemory;
+use serde_json::{Value, json};
+
+use super::START_US;
+use super::client::authorization;
+use crate::server::clock::{Clock, ClockKind};
+use crate::server::http::{State, respond};
+use crate::server::new_service;
+use crate::storage::Store;
+
+/// Enough for several batches of a restore.
+const ITEMS: usize = 3_100;
+const ACCOUNT: &str = "111122223333";
+const LARGE_ARN: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/large";
+
+struct Fixture {
+    state: State,
+    store: Arc<Store>,
+}
+
+fn definition(table: &str) -> Value {
+    json!({
+        "TableName": table,
+        "BillingMode": "PAY_PER_REQUEST",
+        "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
+        "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
+    })
+}
+
+impl Fixture {
+    /// An automatic clock, an empty table `other` and a table `large` with point-in-time recovery.
+    async fn new() -> Self {
+        let store = Arc::new(Store::within(Arc::new(LimitStore::new(InMemory::new(), 1))));
+        let lines: String = (0..ITEMS)
+            .map(|key| format!("{{\"Item\":{{\"pk\":{{\"S\":\"{key}\"}}}}}}\n"))
+            .collect();
+        store.create_bucket("files", None).unwrap();
+        store
+            .put("files", "source", lines.as_bytes())
+            .await
+            .unwrap();
+        let clock = Clock::new(ClockKind::Auto, Some(START_US));
+        let service = Box::new(new_service(Settings::default()));
+        let state = State::new(clock, service, Arc::clone(&store));
+        let fixture = Self { state, store };
+        fixture.call("CreateTable", definition("other")).await;
+        fixture
+            .call("DescribeImport", fixture.import("large").await)
+            .await;
+        let enable = json!({"TableName": "large", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
+        fixture.call("UpdateContinuousBackups", enable).await;
+        fixture
+    }
+
+    async fn send(&self, request: Request<Body>) -> String {
+        let (head, body) = respond(&self.state, request).await.unwrap().into_parts();
+        let body = String::from_utf8(to_bytes(body, usize::MAX).await.unwrap().into()).unwrap();
+        assert_eq!(head.status, 200, "{body}");
+        body
+    }
+
+    async fn call(&self, operation: &str, body: impl ToString) -> Value {
+        let request = Request::post("/")
+            .header("x-amz-target", format!("DynamoDB_20120810.{operation}"))
+            .header("authorization", authorization(ACCOUNT, "us-east-1"))
+            .body(body.to_string().into());
+        self.send(request.unwrap()).await.parse().unwrap()
+    }
+
+    /// Starts an import and returns the body of its DescribeImport request.
+    async fn import(&self, table: &str) -> Value {
+        let request = json!({
+            "S3BucketSource": {"S3Bucket": "files", "S3KeyPrefix": "source"},
+            "InputFormat": "DYNAMODB_JSON",
+            "ClientToken": table,
+            "TableCreationParameters": definition(table),
+        });
+        json!({"ImportArn": self.call("ImportTable", request).await["ImportTableDescription"]["ImportArn"]})
+    }
+
+    /// Writes and reads an item. The reads advance the automatic clock, which makes pending work due.
+    async fn use_table(&self, table: &str) {
+        let key = json!({"pk": {"S": "new"}});
+        for _ in 0..4 {
+            self.call("PutItem", json!({"TableName": table, "Item": key}))
+                .await;
+            let read = self
+                .call("GetItem", json!({"TableName": table, "Key": key}))
+                .await;
+            assert_eq!(read["Item"], key);
+        }
+    }
+
+    async fn has_due_restores(&self) -> bool {
+        let mut model = self.state.scheduler.lock().await;
+        let now_us = model.clock.now_us();
+        model.backend.files().unwrap().has_due_restores(now_us)
+    }
+}
+
+#[tokio::test]
+async fn a_restore_delays_only_requests_that_name_its_table() {
+    for spelling in [
+        "copy",
+        r"c\u006Fpy",
+        r"arn:aws:dynamodb:us-east-1:111122223333:table\/copy",
+    ] {
+        let server = Fixture::new().await;
+        let restore = json!({"SourceTableName": "large", "TargetTableName": "copy", "UseLatestRestorableTime": true});
+        server.call("RestoreTableToPointInTime", restore).await;
+        server.use_table("large").await;
+        let scan = format!(r#"{{"TableName": "{spelling}", "Select": "COUNT"}}"#);
+        let mut scan = pin!(server.call("Scan", scan));
+        assert!(poll!(&mut scan).is_pending(), "{spelling}");
+        server.use_table("other").await;
+        server.call("ListTables", "{}").await;
+        assert!(server.has_due_restores().await);
+        assert_eq!(scan.await["Count"], ITEMS, "{spelling}");
+    }
+}
+
+#[tokio::test]
+async fn the_first_read_of_a_new_index_lets_other_requests_run() {
+    let server = Fixture::new().await;
+    let table = definition("large");
+    let update = json!({
+        "TableName": "large",
+        "AttributeDefinitions": table["AttributeDefinitions"],
+        "GlobalSecondaryIndexUpdates": [{"Create": {
+            "IndexName": "index", "KeySchema": table["KeySchema"], "Projection": {"ProjectionType": "ALL"},
+        }}],
+    });
+    server.call("UpdateTable", update).await;
+    server
+        .call("DescribeTable", json!({"TableName": "large"}))
+        .await;
+    let scan = json!({"TableName": "large", "IndexName": "index", "Select": "COUNT"});
+    let mut scan = pin!(server.call("Scan", scan));
+    assert!(poll!(&mut scan).is_pending());
+    server.use_table("other").await;
+    assert_eq!(scan.await["Count"], ITEMS);
+}
+
+#[tokio::test]
+async fn an_import_delays_only_requests_that_can_observe_it() {
+    let server = Fixture::new().await;
+    let permit = server.store.get("files", "source", None).await.unwrap();
+    let import = server.import("copy").await;
+    server.use_table("other").await;
+    // `biased` starts the dependent requests before the import is released.
+    let (description, imports, tables, scan, ()) = tokio::join!(
+        biased;
+        server.call("DescribeImport", import),
+        server.call("ListImports", "{}"),
+        server.call("ListTables", "{}"),
+        server.call("Scan", json!({"TableName": "copy", "Select": "COUNT"})),
+        async {
+            server.use_table("other").await;
+            drop(permit);
+        }
+    );
+    assert_eq!(
+        description["ImportTableDescription"]["ImportStatus"],
+        "COMPLETED"
+    );
+    assert_eq!(imports["ImportSummaryList"][0]["ImportStatus"], "COMPLETED");
+    assert_eq!(tables["TableNames"], json!(["copy", "large", "other"]));
+    assert_eq!(scan["Count"], ITEMS);
+}
+
+#[tokio::test]
+async fn an_export_delays_only_requests_that_can_observe_it() {
+    let server = Fixture::new().await;
+    let export = json!({"TableArn": LARGE_ARN, "ClientToken": "export", "S3Bucket": "files"});
+    let export = server.call("ExportTableToPointInTime", export).await;
+    let permit = server.store.get("files", "source", None).await.unwrap();
+    server.use_table("other").await;
+    let list_objects = Request::get("/files?AWSAccessKeyId=k").body(Body::empty());
+    let (description, exports, objects, ()) = tokio::join!(
+        biased;
+        server.call("DescribeExport", json!({"ExportArn": export["ExportDescription"]["ExportArn"]})),
+        server.call("ListExports", "{}"),
+        server.send(list_objects.unwrap()),
+        async {
+            server.use_table("large").await;
+            server.call("ListTables", "{}").await;
+            drop(permit);
+        }
+    );
+    assert_eq!(description["ExportDescription"]["ItemCount"], ITEMS);
+    assert_eq!(exports["ExportSummaries"][0]["ExportStatus"], "COMPLETED");
+    assert!(objects.contains("manifest-summary.json"), "{objects}");
+}

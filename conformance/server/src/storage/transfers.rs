@@ -1,0 +1,89 @@
+//! Runs the model's due transfers, that is, its exports and imports.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use lookback_reference::{DueExport, Failure, Gathered, GatheredExport, Service};
+use tokio::runtime::Handle;
+
+use super::store::Store;
+use super::{export, import};
+
+/// Keys collected for an export each time the model is locked. This bounds other requests' wait.
+const KEYS_PER_BATCH: usize = 4_000;
+
+/// Short-lived access to the model, so that file I/O does not hold its lock.
+pub trait ModelHandle: Send + Sync {
+    /// Calls `work` with the model and the current time in microseconds since the Unix epoch.
+    /// Returns `None` if the backend has no model.
+    fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R>;
+}
+
+/// Whether [`run_due_transfers`] has anything to do.
+pub fn has_due_transfers(model: &impl ModelHandle) -> bool {
+    model
+        .enter(|service, now_us| service.files_due(now_us))
+        .unwrap_or(false)
+}
+
+/// Writes the start markers of new exports and runs all due exports and imports, one at a time. Blocks the thread.
+pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Handle) {
+    loop {
+        let begun = model.enter(|service, _| service.next_begun_export());
+        if let Some(begun) = begun.flatten() {
+            let written = catch_panic(|| export::begin(store, &begun, runtime));
+            log_failure("an export cannot begin", &begun.arn, &written);
+            model.enter(|service, _| service.export_begun(&begun.arn, written));
+            continue;
+        }
+        let begun = model.enter(|service, now_us| service.begin_due_export(now_us));
+        if let Some(begun) = begun.flatten() {
+            let Some(due) = collect_records(model, begun) else {
+                continue;
+            };
+            let written = catch_panic(|| export::write(store, &due, runtime));
+            let arn = due.description.export_arn.clone().unwrap_or_default();
+            // Free the records before a client can see that the export has finished.
+            drop(due);
+            log_failure("an export failed", &arn, &written);
+            model.enter(|service, _| service.export_written(&arn, written));
+            continue;
+        }
+        let due = model
+            .enter(|service, now_us| service.next_due_import(now_us))
+            .flatten();
+        let Some(due) = due else { return };
+        let arn = due.description.import_arn.clone().unwrap_or_default();
+        let read = catch_panic(|| {
+            import::read(store, &due, model, runtime);
+            Ok(())
+        });
+        if let Err(failure) = read {
+            model.enter(|service, _| service.import_ended(&arn, Err(failure)));
+        }
+    }
+}
+
+/// Collects the records of an export in batches, releasing the model between them.
+fn collect_records(model: &impl ModelHandle, mut begun: GatheredExport) -> Option<DueExport> {
+    loop {
+        match model.enter(|service, _| service.gather_export(begun, KEYS_PER_BATCH))? {
+            Gathered::Part(part) => begun = part,
+            Gathered::Whole(due) => return Some(*due),
+            Gathered::Gone => return None,
+        }
+    }
+}
+
+fn log_failure(what: &str, arn: &str, written: &Result<(), Failure>) {
+    if let Err(failure) = written {
+        tracing::info!(%arn, code = %failure.code, reason = %failure.message, "{what}");
+    }
+}
+
+/// Turns a panic into a failed transfer, so that clients do not poll forever. The panic hook prints the details.
+fn catch_panic(work: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
+        tracing::error!("an export or an import panicked; this is a defect of Lookback");
+        Err(Failure::new("UNKNOWN", "Internal failure"))
+    })
+}
