@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 /// One second in microseconds.
-pub const SECOND_US: i64 = 1_000_000;
+pub const SECOND_US: i64 = lookback_protocol::time::SECOND_US;
 
 /// The version of the format that contracts have as files.
 pub const VERSION: u32 = 1;

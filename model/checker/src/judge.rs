@@ -7,6 +7,7 @@
 
 mod bands;
 mod blame;
+mod duplicates;
 mod echo;
 mod indexes;
 mod items;
@@ -131,6 +132,7 @@ impl Findings {
         self.violations
             .retain(|violation| !trace.may_explain(violation));
         self.violations.extend(vanished::judge(trace, contract));
+        self.violations.extend(duplicates::judge(trace));
         self.violations.sort_by_key(|violation| violation.grade);
         self.unknowns.extend(trace.unjudged());
         for (reason, times) in &trace.unread {

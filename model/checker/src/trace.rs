@@ -9,6 +9,7 @@ mod batches;
 mod builder;
 mod changes;
 mod clock;
+mod duplicates;
 mod expressions;
 mod finish;
 mod index;
@@ -16,6 +17,7 @@ mod legacy;
 mod pages;
 mod reads;
 mod restores;
+mod system_backups;
 mod tables;
 mod texts;
 mod transactions;
@@ -30,12 +32,14 @@ pub use builder::Builder;
 pub use changes::ItemChanges;
 pub(crate) use changes::{Act, Change, Leaves, Observed};
 pub use clock::Clock;
+pub(crate) use duplicates::DuplicateSource;
 pub(crate) use expressions::{Expressions, Pool};
 pub use index::IndexTaken;
 pub(crate) use legacy::Legacy;
 use lookback_protocol::key::Key;
 use lookback_protocol::wire::Operation;
 pub(crate) use restores::{Backup, Made};
+pub(crate) use system_backups::MissingSystemBackup;
 pub use tables::TableSpan;
 pub(crate) use unjudged::Unjudged;
 pub use values::Values;
@@ -76,6 +80,9 @@ pub struct Trace {
     pub end_us: i64,
     /// What could not be taken in, by reason, with how often.
     pub unread: BTreeMap<String, u64>,
+    /// The items that were returned twice, by item index.
+    pub(crate) duplicate_items: BTreeMap<u32, DuplicateSource>,
+    pub(crate) missing_system_backups: Vec<MissingSystemBackup>,
     /// Backups that were acknowledged and not deleted, and that a restore did not find.
     pub(crate) vanished: Vec<Backup>,
     /// Writes of which the history does not say what they wrote.

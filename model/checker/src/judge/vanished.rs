@@ -1,48 +1,95 @@
-//! A backup that was acknowledged and not deleted can be restored (SURVIVAL-001).
+//! Backups must be available: one that was acknowledged and not deleted can be restored (SURVIVAL-001), and deleting a
+//! table with point-in-time recovery leaves one (SYSTEM-BACKUP-001).
 
 use crate::contract::{Contract, Grade};
-use crate::trace::{Backup, Made, Trace};
+use crate::trace::{Backup, Made, MissingSystemBackup, Trace};
 use crate::verdict::{Fact, Role, Rule, Source, Violation, Witness};
-use crate::witness::{context, time};
+use crate::witness::{context, seconds, time};
 
-/// A violation for each backup that a restore did not find. Like an item, a backup is written, read and deleted in one order.
+/// A violation for each unavailable backup of a kind that the contract covers.
 pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
+    let is_promised = |kind| contract.promise(kind).is_some();
     let promised = trace
         .vanished
         .iter()
-        .filter(|backup| contract.promise(backup.origin.kind).is_some());
-    promised
-        .filter_map(|backup| violation(trace, backup))
-        .collect()
+        .filter(|backup| is_promised(backup.origin.kind));
+    let mut violations: Vec<_> = promised
+        .filter_map(|backup| not_restorable(trace, backup))
+        .collect();
+    if is_promised("system-backup") {
+        violations.extend(
+            trace
+                .missing_system_backups
+                .iter()
+                .map(|missing| not_listed(trace, missing)),
+        );
+    }
+    violations
 }
 
-fn violation(trace: &Trace, backup: &Backup) -> Option<Violation> {
-    let (restore, error) = backup.not_found.as_ref()?;
+fn not_restorable(trace: &Trace, backup: &Backup) -> Option<Violation> {
+    let (restore, error) = backup.failed_restore()?;
     let facts = vec![
-        fact(Role::Write, &backup.origin.call, "was acknowledged"),
-        fact(Role::Read, restore, &format!("returned {error}")),
+        call_fact(Role::Write, &backup.origin.call, "was acknowledged"),
+        call_fact(Role::Read, restore, &format!("returned {error}")),
     ];
     let clause = match backup.origin.kind {
         "system-backup" => "SYSTEM-BACKUP-004",
         _ => "SURVIVAL-001",
     };
-    Some(Violation {
+    let summary = format!(
+        "An acknowledged backup cannot be restored. No call deleted {}, and its restore returned {error}.",
+        backup.arn
+    );
+    Some(violation(trace, clause, summary, facts))
+}
+
+fn not_listed(trace: &Trace, missing: &MissingSystemBackup) -> Violation {
+    let facts = vec![
+        call_fact(Role::Read, &missing.enabled, "reported recovery as enabled"),
+        call_fact(Role::Write, &missing.deletion, "was acknowledged"),
+        call_fact(Role::Read, &missing.listing, "did not list the backup"),
+    ];
+    let summary = format!(
+        "A SYSTEM backup is missing. {} was deleted with point-in-time recovery enabled, and a complete listing {} later \
+         does not show its backup.",
+        missing.table,
+        seconds(
+            missing
+                .listing
+                .interval_us
+                .0
+                .saturating_sub(missing.deletion.interval_us.1)
+        )
+    );
+    // The backup is documented, but the deadline for listing it rests on observation.
+    Violation {
+        grade: Grade::Inference,
+        ..violation(trace, "SYSTEM-BACKUP-001", summary, facts)
+    }
+}
+
+/// A violation of a documented clause that needs no search: the facts contradict it directly.
+pub(super) fn violation(
+    trace: &Trace,
+    clause: &str,
+    summary: String,
+    facts: Vec<Fact>,
+) -> Violation {
+    Violation {
         rule: Rule::ItemOrder,
         grade: Grade::Documented,
         clauses: vec![clause.to_owned()],
         also: 0,
         witness: Witness {
-            summary: format!(
-                "An acknowledged backup cannot be restored. No call deleted {}, and its restore returned {error}.",
-                backup.arn
-            ),
+            summary,
             context: context(trace, &facts),
             facts,
         },
-    })
+    }
 }
 
-fn fact(role: Role, call: &Made, outcome: &str) -> Fact {
+pub(super) fn call_fact(role: Role, call: &Made, outcome: &str) -> Fact {
     let lane = format!("client {}", call.client);
     let what = format!("{} {outcome}", call.operation);
     Fact {

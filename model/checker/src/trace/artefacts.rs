@@ -12,6 +12,7 @@ use lookback_protocol::wire::ttl::{
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
 use super::builder::{Builder, Ended, Outcome};
+use super::duplicates::{DuplicateSource, repeated_key};
 use super::index::IndexTaken;
 use super::tables::rules;
 use crate::history::Artefact;
@@ -98,6 +99,9 @@ impl Builder {
             }
         }
         items.sort_unstable();
+        if let Some(key) = repeated_key(&items, false) {
+            self.record_duplicate(name, key, DuplicateSource::Artefact(self.artefacts.len()));
+        }
         if self.in_place_kinds.contains(&artefact.kind) {
             self.in_place.push(self.artefacts.len());
         }
@@ -129,6 +133,7 @@ impl Builder {
 
     /// A call that is about tables or artefacts rather than items.
     pub(super) fn table_call(&mut self, ended: &Ended<'_>) {
+        self.track_system_backups(ended);
         let restored_rules = self.follow_backups(ended);
         if matches!(ended.outcome, Outcome::Refused(..)) {
             return;

@@ -12,8 +12,10 @@ use rustc_hash::FxBuildHasher;
 use serde::Deserialize;
 
 use super::artefacts::{Asked, Unplaced};
+use super::duplicates::DuplicateItem;
 use super::pages::Chain;
 use super::restores::Restores;
+use super::system_backups::SystemBackups;
 use super::tables::{Tables, rules};
 use super::transactions::Attempt;
 use super::{
@@ -59,6 +61,8 @@ pub struct Builder {
     pub(super) unjudged: Unjudged,
     /// The calls that artefacts name.
     pub(super) makers: BTreeSet<u64>,
+    pub(super) system_backups: SystemBackups,
+    pub(super) duplicate_items: Vec<DuplicateItem>,
     pub(super) restores: Restores,
     pub(super) end_us: i64,
     last_us: i64,
@@ -129,6 +133,8 @@ pub(super) struct Ended<'a> {
     pub call: &'a Call,
     pub at_us: i64,
     pub outcome: Outcome<'a>,
+    /// The error name, including one that leaves the outcome uncertain.
+    pub error: Option<&'a str>,
     /// The position of the write in the target's log.
     pub position: Option<u64>,
 }
@@ -207,6 +213,7 @@ impl Builder {
                 call: &call,
                 at_us: OPEN,
                 outcome: Outcome::Uncertain,
+                error: None,
                 position: None,
             });
         }
@@ -216,6 +223,7 @@ impl Builder {
                 call: &call,
                 at_us: OPEN,
                 outcome: Outcome::Uncertain,
+                error: None,
                 position: None,
             });
         }
@@ -274,6 +282,7 @@ impl Builder {
             call: &call,
             at_us: returned.at_us,
             outcome,
+            error,
             position: returned.position,
         });
         if matches!(outcome, Outcome::Refused(..)) {

@@ -1,5 +1,6 @@
 //! Sorts what was gathered by item, once it is known which tables there were.
 
+mod duplicates;
 mod restored;
 
 use std::collections::BTreeMap;
@@ -46,11 +47,18 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     for raw in raws {
         sorting.place(&builder, raw);
     }
-    if builder.restores.has_unrestored_backup() {
-        builder.unread("every restore of a backup was rejected, so its items were not compared");
+    let has_faults = builder
+        .faults
+        .iter()
+        .any(|fault| fault.kind != "clock-moved");
+    builder.restores.finish(&builder.makers, has_faults);
+    let missing_system_backups = builder.missing_system_backups();
+    if builder.restores.has_unrestored_backup(has_faults) {
+        builder.unread("every restore of a backup failed, so its items were not compared");
     }
     let unknown = sorting.derive_artefacts(&mut builder);
     let artefacts = sorting.artefacts(&mut builder);
+    let duplicate_items = sorting.confirm_duplicates(&mut builder, &artefacts);
     for seen in std::mem::take(&mut builder.seen_sets) {
         sorting.absences(&builder, &seen);
     }
@@ -78,6 +86,8 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         faults: builder.faults,
         end_us: builder.end_us,
         unread: builder.unread,
+        duplicate_items,
+        missing_system_backups,
         vanished: builder.restores.vanished(),
         unjudged,
         changes,

@@ -1,5 +1,7 @@
 //! Scan and Query: each page shows the items on it; all pages together show which items were not there.
 
+use std::collections::BTreeSet;
+
 use lookback_protocol::expression::legacy::KeyConditions;
 use lookback_protocol::expression::{KeyCondition, Placeholders};
 use lookback_protocol::key::KeyRange;
@@ -7,6 +9,8 @@ use lookback_protocol::wire::query::{QueryInput, QueryOutput, ScanInput, ScanOut
 use lookback_protocol::wire::{AnswerItem, WireItem};
 
 use super::builder::{Builder, Ended, Outcome, SeenSet};
+use super::duplicates::{DuplicateSource, repeated_key};
+use super::restores::made;
 use super::{Act, Expressions, Observed, SourceOf};
 use crate::register::Effect;
 
@@ -17,12 +21,17 @@ pub(super) struct Chain {
     /// What the next page must begin after.
     cursor: WireItem,
     seen: SeenSet,
+    keys: BTreeSet<u32>,
+    ascending: bool,
+    /// How many tables had been created under this name at the previous page.
+    incarnation: usize,
 }
 
 /// What is told of one page of either operation.
 struct Page {
     table: String,
     index: bool,
+    ascending: bool,
     consistent: bool,
     /// Whether the page shows whole items, and all of them.
     whole: bool,
@@ -60,6 +69,7 @@ impl Builder {
             items: output.items.unwrap_or_default(),
             next: output.last_evaluated_key,
             range: None,
+            ascending: true,
         };
         let segmented = input.total_segments.is_some_and(|segments| segments > 1);
         self.page(ended, page, !segmented);
@@ -94,6 +104,7 @@ impl Builder {
             items: output.items.unwrap_or_default(),
             next: output.last_evaluated_key,
             range,
+            ascending: input.scan_index_forward.unwrap_or(true),
         };
         self.page(ended, page, complete);
     }
@@ -144,27 +155,28 @@ impl Builder {
                 self.unread("an item without its key");
                 continue;
             };
-            present.push(key);
+            let value = self.values.intern(item);
+            present.push((key, value));
             let effect = if page.index {
-                self.index_entry(item)
+                // An index entry holds a subset of the attributes of its item.
+                self.change(Act::Look, Expressions::default(), Observed::Holds(value))
             } else {
-                Effect::Sees(self.values.intern(item))
+                Effect::Sees(value)
             };
             // Nobody promises when an index shows a write.
             let eventual = page.index || !page.consistent;
             self.read(ended, key, effect, eventual, 0, source);
         }
+        present.sort_unstable();
+        if let Some(key) = repeated_key(&present, page.index) {
+            self.record_duplicate(name, key, DuplicateSource::Page(made(ended)));
+        }
         if page.index || !complete {
             self.chains.remove(&ended.call.client);
             return;
         }
+        let present = present.into_iter().map(|(key, _)| key).collect();
         self.chain(ended, name, page, present, source);
-    }
-
-    /// An entry of an index holds at least some attributes of its item.
-    fn index_entry(&mut self, item: &AnswerItem) -> Effect {
-        let part = self.values.intern(item);
-        self.change(Act::Look, Expressions::default(), Observed::Holds(part))
     }
 
     /// Joins a page to those before it; after the last one it is known what was not there.
@@ -177,35 +189,62 @@ impl Builder {
         source: SourceOf,
     ) {
         let begun = self.chains.remove(&ended.call.client);
-        let mut seen = match (page.start, begun) {
-            (None, _) => SeenSet {
-                name,
-                lo_us: ended.call.at_us,
-                hi_us: ended.at_us,
-                eventual: !page.consistent,
-                source,
-                present: Vec::new(),
-                range: page.range,
-            },
-            (Some(start), Some(begun)) if begun.name == name && begun.cursor == start => begun.seen,
+        let incarnation = self.tables.incarnations(name);
+        // A client may reuse a cursor for another range or to page backwards.
+        let begun = begun.filter(|begun| {
+            begun.seen.range == page.range
+                && begun.ascending == page.ascending
+                && begun.incarnation == incarnation
+        });
+        let (mut seen, mut keys) = match (page.start, begun) {
+            (None, _) => (
+                SeenSet {
+                    name,
+                    lo_us: ended.call.at_us,
+                    hi_us: ended.at_us,
+                    eventual: !page.consistent,
+                    source,
+                    present: Vec::new(),
+                    range: page.range,
+                },
+                BTreeSet::new(),
+            ),
+            (Some(start), Some(begun)) if begun.name == name && begun.cursor == start => {
+                (begun.seen, begun.keys)
+            }
             // Nobody saw where it began.
             (Some(_), _) => return,
         };
         seen.hi_us = ended.at_us;
         seen.eventual |= !page.consistent;
-        seen.present.extend(present);
+        if let Some(key) = present.iter().find(|key| keys.contains(key)) {
+            let from_us = if seen.eventual { i64::MIN } else { seen.lo_us };
+            self.record_duplicate(
+                name,
+                *key,
+                DuplicateSource::Pages {
+                    last: made(ended),
+                    from_us,
+                },
+            );
+        }
+        keys.extend(present);
         match page.next {
             None => {
-                seen.present.sort_unstable();
-                if !seen.present.is_sorted_by(|one, next| one < next) {
-                    self.unread("a Scan or Query returned one key twice");
-                }
+                seen.present = keys.into_iter().collect();
                 self.seen_sets.push(seen);
             }
             Some(next) => {
                 let text = serde_json::to_string(&next).unwrap_or_default();
                 if let Ok(cursor) = serde_json::from_str::<WireItem>(&text) {
-                    let chain = Chain { name, cursor, seen };
+                    let chain = Chain {
+                        name,
+                        cursor,
+                        seen,
+                        keys,
+                        ascending: page.ascending,
+                        incarnation,
+                    };
                     self.chains.insert(ended.call.client, chain);
                 }
             }

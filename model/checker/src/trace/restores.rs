@@ -1,25 +1,19 @@
 //! Backups and restores as a plain log of calls shows them: which table was restored from what, and which backup vanished.
 
-use std::collections::BTreeMap;
+mod attempts;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_protocol::item_op::ItemRules;
+use lookback_protocol::time::DAY_US;
 use serde_json::Value;
 
+use self::attempts::RestoreAttempts;
 use super::builder::{Builder, Ended, Outcome};
 use crate::register::OPEN;
 
 /// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004), less a day for clocks that differ.
-const SYSTEM_BACKUP_US: i64 = 34 * 86_400 * 1_000_000;
-
-/// Parts of the errors that a restore of a sound backup can get. A backup that is not found is judged separately.
-const EXPLAINED_ERRORS: [&str; 6] = [
-    "InUse",
-    "AlreadyExists",
-    "LimitExceeded",
-    "Throttling",
-    "Unavailable",
-    "NotFound",
-];
+pub(super) const SYSTEM_BACKUP_US: i64 = 34 * DAY_US;
 
 /// The call that fixed what a restore has to bring back.
 #[derive(Clone, Debug)]
@@ -59,11 +53,18 @@ pub(crate) struct Backup {
     /// From when on it may be gone: its deletion or its expiry.
     kept_until_us: i64,
     /// The first restore since the last accepted one that did not find it, and the error.
-    pub not_found: Option<(Made, String)>,
+    not_found: Option<(Made, String)>,
     acknowledged_us: i64,
-    /// Whether a restore was rejected for a reason that waiting or another name does not remove.
-    was_rejected: bool,
-    was_restored: bool,
+    attempts: RestoreAttempts,
+    first_failure_us: Option<i64>,
+}
+
+impl Backup {
+    /// The restore that failed through the service's fault while the backup had to exist, and its error.
+    pub fn failed_restore(&self) -> Option<&(Made, String)> {
+        let mut failures = self.not_found.iter().chain(self.attempts.failure());
+        failures.find(|(call, _)| call.interval_us.1 < self.kept_until_us)
+    }
 }
 
 /// What the calls so far say.
@@ -76,20 +77,37 @@ pub(super) struct Restores {
 }
 
 impl Restores {
-    /// Whether some backup never came back. The request may have been at fault, so this is no violation.
-    pub fn has_unrestored_backup(&self) -> bool {
-        self.backups
-            .values()
-            .any(|backup| backup.was_rejected && !backup.was_restored)
+    /// Takes into account what is known only at the end: the backups that have an artefact line, and injected faults.
+    pub fn finish(&mut self, artefact_calls: &BTreeSet<u64>, has_faults: bool) {
+        for backup in self.backups.values_mut() {
+            backup.attempts.was_accepted |= artefact_calls.contains(&backup.origin.call.id);
+            if has_faults {
+                backup.attempts.excuse_internal_errors();
+            }
+        }
     }
 
-    /// The backups that a restore did not find although nothing had deleted them.
+    /// Whether some backup was never restored, although the requests or the caller may be at fault. Under injected faults,
+    /// attempts that only timed out or hit a conflict are expected.
+    pub fn has_unrestored_backup(&self, has_faults: bool) -> bool {
+        self.backups.values().any(|backup| {
+            let attempts = &backup.attempts;
+            let gave_up = !has_faults
+                && backup
+                    .first_failure_us
+                    .is_some_and(|at_us| at_us < backup.kept_until_us);
+            (attempts.was_rejected || gave_up)
+                && !attempts.was_accepted
+                && backup.failed_restore().is_none()
+        })
+    }
+
+    /// The backups that the service failed to restore although nothing had deleted them.
     pub fn vanished(self) -> Vec<Backup> {
-        let vanished = |backup: &Backup| {
-            let failed = backup.not_found.as_ref();
-            failed.is_some_and(|(call, _)| call.interval_us.1 < backup.kept_until_us)
-        };
-        self.backups.into_values().filter(vanished).collect()
+        self.backups
+            .into_values()
+            .filter(|backup| backup.failed_restore().is_some())
+            .collect()
     }
 
     fn add(&mut self, arn: &str, origin: Origin, acknowledged_us: i64, kept_until_us: i64) {
@@ -100,8 +118,8 @@ impl Restores {
                 origin,
                 kept_until_us,
                 not_found: None,
-                was_rejected: false,
-                was_restored: false,
+                attempts: RestoreAttempts::default(),
+                first_failure_us: None,
                 acknowledged_us,
             });
     }
@@ -147,12 +165,24 @@ impl Builder {
                 let backup = backup?;
                 backup.kept_until_us = backup.kept_until_us.min(ended.call.at_us);
             }
-            ("RestoreTableFromBackup", Outcome::Refused(error, _)) => {
+            ("RestoreTableFromBackup", Outcome::Refused(..) | Outcome::Uncertain) => {
                 // The ARN of another region or account names no backup here.
                 let backup = backup.filter(|backup| Some(&*backup.arn) == arn)?;
-                backup.was_rejected |= !EXPLAINED_ERRORS.iter().any(|part| error.contains(part));
-                if error.ends_with("NotFoundException")
-                    && ended.call.at_us >= backup.acknowledged_us
+                let target = self
+                    .tables
+                    .name(text(&input, "/TargetTableName").unwrap_or_default());
+                let exists = ended.call.at_us >= backup.acknowledged_us;
+                // A service may report an existing target with an error of its own.
+                let is_free = self.tables.incarnations(target) == 0;
+                backup
+                    .attempts
+                    .record_failure(ended, &input, exists && is_free);
+                backup
+                    .first_failure_us
+                    .get_or_insert(ended.at_us.min(OPEN - 1));
+                if let Outcome::Refused(error, _) = ended.outcome
+                    && error.ends_with("NotFoundException")
+                    && exists
                 {
                     backup
                         .not_found
@@ -162,7 +192,7 @@ impl Builder {
             ("RestoreTableFromBackup", Outcome::Answered(_)) => {
                 let origin = backup.map(|backup| {
                     backup.not_found = None;
-                    backup.was_restored = true;
+                    backup.attempts.was_accepted = true;
                     backup.origin.clone()
                 });
                 return self.restored(&input, origin);
@@ -223,7 +253,7 @@ impl Builder {
     }
 }
 
-fn made(ended: &Ended<'_>) -> Made {
+pub(super) fn made(ended: &Ended<'_>) -> Made {
     Made {
         id: ended.call.id,
         client: ended.call.client,
@@ -237,7 +267,7 @@ fn resource(arn: &str) -> &str {
     arn.splitn(5, ':').last().unwrap_or(arn)
 }
 
-fn text<'v>(body: &'v Value, pointer: &str) -> Option<&'v str> {
+pub(super) fn text<'v>(body: &'v Value, pointer: &str) -> Option<&'v str> {
     body.pointer(pointer)?.as_str()
 }
 

@@ -1,5 +1,7 @@
 //! Plain logs of calls, without artefact lines.
 
+mod system_backups;
+
 use lookback_checker::Outcome::{self, Pass, Unknown, Violation};
 use serde_json::{Value, json};
 
@@ -55,8 +57,11 @@ impl Log {
     }
 
     fn rejected_restore(&mut self, arn: &str, error: &str) -> &mut Self {
+        self.rejected_request(json!({"BackupArn": arn, "TargetTableName": "other"}), error)
+    }
+
+    fn rejected_request(&mut self, input: Value, error: &str) -> &mut Self {
         self.1 += 600_000;
-        let input = json!({"BackupArn": arn, "TargetTableName": "other"});
         self.0.refused(
             self.1,
             self.1 + 1,
@@ -64,6 +69,34 @@ impl Log {
             input,
             error,
             json!({}),
+        );
+        self
+    }
+
+    /// One backup was restored correctly; a second one, with the ARN `copy`, has not been restored yet.
+    fn with_second_backup() -> Self {
+        let mut log = Self::restored();
+        log.scan("copy", RIGHT).backup("copy");
+        log
+    }
+
+    /// One page of a read by client 0, which starts after `start`.
+    fn page(
+        &mut self,
+        operation: &str,
+        mut input: Value,
+        start: Option<&str>,
+        output: Value,
+    ) -> &mut Self {
+        self.1 += 600_000;
+        let (id, at_us) = (self.1, self.1 * 1_000);
+        if let Some(start) = start {
+            input["ExclusiveStartKey"] = key(start);
+        }
+        let call = json!({"id": id, "at_us": at_us, "op": operation, "in": input});
+        self.0.line(self.1, json!({"call": call})).line(
+            self.1,
+            json!({"return": {"id": id, "at_us": at_us, "out": output}}),
         );
         self
     }
@@ -184,20 +217,152 @@ fn a_backup_that_was_not_deleted_has_to_be_found() {
 }
 
 #[test]
-fn one_good_restore_does_not_excuse_a_backup_that_never_came_back() {
-    let mut log = Log::restored();
-    log.scan("copy", RIGHT)
-        .backup("copy")
-        .rejected_restore("copy", "ValidationException")
-        .is(Unknown);
-    log.restore("copy", "third").scan("third", RIGHT).is(Pass);
+fn a_backup_whose_valid_restores_are_all_rejected_is_a_violation() {
+    for error in ["ValidationException", "CorruptBackupException"] {
+        let mut log = Log::with_second_backup();
+        log.rejected_restore("copy", "BackupInUseException")
+            .rejected_restore("copy", error)
+            .is(Violation);
+        log.restore("copy", "third").scan("third", RIGHT).is(Pass);
+    }
 }
 
 #[test]
-fn a_page_with_one_item_twice_does_not_pass() {
-    Log::restored()
-        .scan("copy", &[("a", 1), ("b", 1), ("a", 1)])
+fn a_rejection_that_the_request_or_the_caller_may_explain_is_unknown() {
+    for error in [
+        "AccessDeniedException",
+        "ExpiredTokenException",
+        "ThrottlingException",
+        "BackupInUseException",
+        "403",
+    ] {
+        Log::with_second_backup()
+            .rejected_restore("copy", error)
+            .is(Unknown);
+    }
+    for input in [
+        json!({"BackupArn": "copy", "TargetTableName": "no spaces"}),
+        json!({"BackupArn": "copy", "TargetTableName": "copy"}),
+        json!({"BackupArn": "copy", "TargetTableName": "other", "BillingModeOverride": "PROVISIONED"}),
+    ] {
+        Log::with_second_backup()
+            .rejected_request(input, "ValidationException")
+            .is(Unknown);
+    }
+    let deleted = |error, outcome| {
+        Log::with_second_backup()
+            .call("DeleteBackup", json!({"BackupArn": "copy"}), json!({}))
+            .rejected_restore("copy", error)
+            .is(outcome)
+    };
+    deleted("ValidationException", Unknown);
+    deleted("BackupNotFoundException", Pass);
+}
+
+#[test]
+fn an_internal_error_of_a_restore_is_a_violation_only_when_it_repeats() {
+    let failing = |times| {
+        let mut log = Log::with_second_backup();
+        for _ in 0..times {
+            log.rejected_restore("copy", "InternalServerError");
+        }
+        log
+    };
+    failing(2).is(Unknown);
+    failing(3).is(Violation);
+    failing(3)
+        .rejected_restore("copy", "TableInUseException")
         .is(Unknown);
+    failing(3)
+        .restore("copy", "third")
+        .scan("third", RIGHT)
+        .is(Pass);
+    let mut log = failing(3);
+    log.0
+        .line(1, json!({"fault": {"at_us": 1_000, "kind": "restarted"}}));
+    assert_eq!(log.0.judge("dynamodb").violations, []);
+}
+
+#[test]
+fn a_duplicate_item_in_a_page_or_an_artefact_is_a_violation() {
+    let mut log = Log::restored();
+    log.scan("copy", &[("a", 1), ("b", 1), ("a", 1)]);
+    let summary = &log.0.breaks("dynamodb")[0];
+    assert!(
+        summary.contains(r#"twice. copy {"pk":{"S":"a"}}"#),
+        "{summary}"
+    );
+    let mut log = Log::new();
+    log.0
+        .backup(2_000_000, &[item("a", 1), item("b", 1), item("b", 1)]);
+    log.is(Violation);
+    Log::restored()
+        .scan("copy", RIGHT)
+        .scan("copy", RIGHT)
+        .is(Pass);
+}
+
+#[test]
+fn a_duplicate_item_across_pages_is_a_violation_unless_it_was_rewritten() {
+    let scan = || json!({"TableName": "copy"});
+    let first = || json!({"Items": [item("a", 1)], "LastEvaluatedKey": key("a")});
+    let last =
+        |keys: &[&str]| json!({"Items": keys.iter().map(|key| item(key, 1)).collect::<Vec<_>>()});
+    let begun = || {
+        let mut log = Log::restored();
+        log.page("Scan", scan(), None, first());
+        log
+    };
+    begun()
+        .page("Scan", scan(), Some("a"), last(&["a", "b"]))
+        .is(Violation);
+    begun()
+        .put("copy", "a", 1)
+        .page("Scan", scan(), Some("a"), last(&["b", "a"]))
+        .is(Unknown);
+    // Every page is requested twice, as by a client that retries.
+    begun()
+        .page("Scan", scan(), None, first())
+        .page("Scan", scan(), Some("a"), last(&["b"]))
+        .page("Scan", scan(), Some("a"), last(&["b"]))
+        .is(Pass);
+}
+
+#[test]
+fn a_query_that_pages_backwards_may_return_an_item_again() {
+    let row = |sort: &str| json!({"pk": {"S": "a"}, "sk": {"S": sort}});
+    let mut log = Log::new();
+    log.0.line(0, json!({"table": {
+            "name": "sorted", "at_us": 0, "items": [row("1"), row("2"), row("3")],
+            "key_schema": [{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}],
+            "attribute_definitions": [{"AttributeName": "pk", "AttributeType": "S"}, {"AttributeName": "sk", "AttributeType": "S"}],
+        }}));
+    let mut query = json!({"TableName": "sorted", "KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}});
+    log.page(
+        "Query",
+        query.clone(),
+        None,
+        json!({"Items": [row("1"), row("2")], "LastEvaluatedKey": row("2")}),
+    );
+    query["ExclusiveStartKey"] = row("2");
+    query["ScanIndexForward"] = json!(false);
+    log.page("Query", query, None, json!({"Items": [row("1")]}))
+        .is(Pass);
+}
+
+#[test]
+fn an_index_may_hold_two_versions_of_an_item_but_no_entry_twice() {
+    for (second, outcome) in [(2, Pass), (1, Violation)] {
+        let input = json!({"TableName": "t", "IndexName": "by-value"});
+        Log::new()
+            .put("t", "a", 2)
+            .call(
+                "Scan",
+                input,
+                json!({"Items": [item("a", 1), item("a", second)]}),
+            )
+            .is(outcome);
+    }
 }
 
 #[test]

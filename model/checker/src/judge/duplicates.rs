@@ -1,0 +1,31 @@
+//! A table holds each key once, so an artefact or a read that returns one twice is wrong.
+
+use super::vanished::{call_fact, violation};
+use crate::trace::{DuplicateSource, Trace};
+use crate::verdict::{Role, Violation};
+use crate::witness::{artefact_fact, item_name};
+
+/// One violation for the first duplicate item; the others are counted.
+pub(super) fn judge(trace: &Trace) -> Option<Violation> {
+    let (item, source) = trace.duplicate_items.first_key_value()?;
+    let name = item_name(trace, trace.items.get(*item as usize)?);
+    let what = "returned an item twice";
+    let mut fact = match source {
+        DuplicateSource::Page(call) | DuplicateSource::Pages { last: call, .. } => {
+            call_fact(Role::Read, call, what)
+        }
+        DuplicateSource::Artefact(index) => {
+            let artefact = trace.artefacts.get(*index)?;
+            let mut fact = artefact_fact(artefact, artefact.call_us.unwrap_or_default(), None);
+            fact.what = what.to_owned();
+            fact.words = format!("{} {what}.", fact.lane);
+            fact
+        }
+    };
+    let summary = format!("An item came back twice. {name}: {}", fact.words);
+    fact.item = Some(name);
+    Some(Violation {
+        also: trace.duplicate_items.len() as u64 - 1,
+        ..violation(trace, "ITEM-021", summary, vec![fact])
+    })
+}

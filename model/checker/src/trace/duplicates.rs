@@ -1,0 +1,45 @@
+//! Finds items that an artefact, or one pass of a Scan or Query, returned twice.
+
+use super::builder::Builder;
+use super::restores::Made;
+use crate::register::ValueId;
+
+/// One key that occurs twice.
+#[derive(Debug)]
+pub(crate) struct DuplicateItem {
+    /// The id of the table name.
+    pub name: u32,
+    pub key: u32,
+    pub found_in: DuplicateSource,
+}
+
+/// Where both copies were returned.
+#[derive(Debug)]
+pub(crate) enum DuplicateSource {
+    /// The artefact with this index.
+    Artefact(usize),
+    Page(Made),
+    /// Two pages of one pass, which may reflect the table at any time from `from_us` on.
+    Pages {
+        last: Made,
+        from_us: i64,
+    },
+}
+
+/// The first key that occurs twice in `sorted`. An eventually consistent index may hold two versions of an item, so there
+/// only identical entries count.
+pub(super) fn repeated_key(sorted: &[(u32, ValueId)], is_index: bool) -> Option<u32> {
+    let mut pairs = sorted.iter().zip(sorted.iter().skip(1));
+    let (first, _) = pairs.find(|(a, b)| a.0 == b.0 && (!is_index || a.1 == b.1))?;
+    Some(first.0)
+}
+
+impl Builder {
+    pub(super) fn record_duplicate(&mut self, name: u32, key: u32, found_in: DuplicateSource) {
+        self.duplicate_items.push(DuplicateItem {
+            name,
+            key,
+            found_in,
+        });
+    }
+}

@@ -1,0 +1,72 @@
+//! Separates the duplicate items that are certainly wrong from those that a concurrent change may explain.
+
+use std::collections::BTreeMap;
+
+use super::{Sorting, is_read};
+use crate::trace::Taken;
+use crate::trace::builder::{Builder, number};
+use crate::trace::duplicates::{DuplicateItem, DuplicateSource};
+
+impl Sorting {
+    /// The duplicates that are violations, by item index. The others make the verdict unknown.
+    pub(super) fn confirm_duplicates(
+        &mut self,
+        builder: &mut Builder,
+        artefacts: &[Taken],
+    ) -> BTreeMap<u32, DuplicateSource> {
+        let mut confirmed = BTreeMap::new();
+        for duplicate in std::mem::take(&mut builder.duplicate_items) {
+            match self.duplicated_item(builder, artefacts, &duplicate) {
+                Some(item) => {
+                    confirmed.entry(item).or_insert(duplicate.found_in);
+                }
+                None => self.unread(
+                    "one key was returned twice, but its item or table may have changed meanwhile",
+                ),
+            }
+        }
+        confirmed
+    }
+
+    fn duplicated_item(
+        &self,
+        builder: &Builder,
+        artefacts: &[Taken],
+        duplicate: &DuplicateItem,
+    ) -> Option<u32> {
+        let table = match &duplicate.found_in {
+            DuplicateSource::Artefact(index) => artefacts.get(*index)?.table?,
+            DuplicateSource::Page(call) | DuplicateSource::Pages { last: call, .. } => {
+                self.only_table(duplicate.name, call.interval_us.0, call.interval_us.1)?
+            }
+        };
+        // If the name was reused with another key schema, the keys may have been extracted with the wrong one.
+        let schema = |table: &u32| Some(&self.tables.get(*table as usize)?.rules.as_ref()?.key);
+        let own = schema(&table)?;
+        let mut schemas = self
+            .of_name
+            .get(duplicate.name as usize)?
+            .iter()
+            .filter_map(schema);
+        if schemas.any(|other| other != own) {
+            return None;
+        }
+        let item = number(self.items.get_index_of(&(table, duplicate.key))?);
+        let DuplicateSource::Pages { last, from_us } = &duplicate.found_in else {
+            return Some(item);
+        };
+        // Scan promises no order (ITEM-021), so a write may move an item past the cursor.
+        let mut ops = self
+            .ops
+            .iter()
+            .filter(|it| it.item == item)
+            .map(|it| it.placed.op);
+        let may_have_moved = !builder.unjudged.is_empty()
+            || ops.any(|op| {
+                !is_read(builder, op.effect)
+                    && op.lo_us <= last.interval_us.1
+                    && op.hi_us >= *from_us
+            });
+        (!may_have_moved).then_some(item)
+    }
+}

@@ -1,0 +1,129 @@
+//! Decides whether the failed attempts to restore one backup are the service's fault.
+
+use serde_json::Value;
+
+use super::{Made, made, text};
+use crate::trace::builder::{Ended, Outcome};
+
+/// Parts of the names of errors that waiting or another target name resolves.
+const TRANSIENT_ERRORS: [&str; 6] = [
+    "InUse",
+    "AlreadyExists",
+    "Exceeded",
+    "Throttl",
+    "TooMany",
+    "Unavailable",
+];
+
+/// Parts of the names of errors about the caller's credentials, permissions or encryption keys, or about an operation that
+/// the service does not offer. They say nothing about the backup.
+const ACCESS_ERRORS: [&str; 17] = [
+    "access",
+    "auth",
+    "credential",
+    "denied",
+    "endpoint",
+    "expired",
+    "forbidden",
+    "kms",
+    "notimplemented",
+    "optin",
+    "signature",
+    "skew",
+    "subscription",
+    "supported",
+    "token",
+    "unknownoperation",
+    "unrecognizedclient",
+];
+
+/// An occasional internal error is documented and retryable; this many for one request are a failure.
+const INTERNAL_ERRORS_MIN: usize = 3;
+
+/// The outcomes of all attempts to restore one backup.
+#[derive(Debug, Default)]
+pub(super) struct RestoreAttempts {
+    pub was_accepted: bool,
+    /// Whether an attempt was rejected with an error that is not transient.
+    pub was_rejected: bool,
+    /// Whether an attempt may have started a restore without reporting it.
+    may_have_started: bool,
+    /// The first rejection that neither the request nor the caller explains, and its error.
+    rejection: Option<(Made, String)>,
+    /// The target of the latest internal errors, and how many there were in a row.
+    internal_errors: (String, usize),
+    repeated_internal_error: Option<(Made, String)>,
+}
+
+impl RestoreAttempts {
+    /// Records an attempt that failed or went unanswered. `should_succeed`: the backup existed and the target did not.
+    pub fn record_failure(&mut self, ended: &Ended<'_>, input: &Value, should_succeed: bool) {
+        let should_succeed = should_succeed && is_valid_without_overrides(input);
+        match (ended.outcome, ended.error) {
+            (Outcome::Refused(error, body), _) => {
+                // After an internal error, a conflict may mean that the restore did start.
+                if TRANSIENT_ERRORS.iter().any(|part| error.contains(part)) {
+                    self.may_have_started |= self.internal_errors.1 > 0;
+                } else if !error.ends_with("NotFoundException") {
+                    self.was_rejected = true;
+                    if should_succeed && !is_about_the_caller(error, body.unwrap_or_default()) {
+                        self.rejection
+                            .get_or_insert((made(ended), error.to_owned()));
+                    }
+                }
+            }
+            (_, Some(error)) if error.starts_with("Internal") || error == "500" => {
+                let target = text(input, "/TargetTableName").unwrap_or_default();
+                if self.internal_errors.0 != target {
+                    self.may_have_started |= self.internal_errors.1 > 0 || !should_succeed;
+                    self.internal_errors = (target.to_owned(), 0);
+                }
+                self.internal_errors.1 += 1;
+                if self.internal_errors.1 == INTERNAL_ERRORS_MIN
+                    && is_valid_without_overrides(input)
+                {
+                    self.repeated_internal_error = Some((made(ended), error.to_owned()));
+                }
+            }
+            _ => self.may_have_started = true,
+        }
+    }
+
+    /// Injected faults can cause any number of internal errors.
+    pub fn excuse_internal_errors(&mut self) {
+        self.may_have_started |= self.internal_errors.1 > 0;
+    }
+
+    /// The attempt that shows that the service cannot restore the backup, and its error.
+    pub fn failure(&self) -> Option<&(Made, String)> {
+        let failure = self
+            .rejection
+            .as_ref()
+            .or(self.repeated_internal_error.as_ref());
+        failure.filter(|_| !self.was_accepted && !self.may_have_started)
+    }
+}
+
+/// Overrides can be invalid for a backup in many ways, which the checker does not model.
+fn is_valid_without_overrides(input: &Value) -> bool {
+    let mut members = input.as_object().into_iter().flatten();
+    members.all(|(name, value)| value.is_null() || name == "BackupArn" || name == "TargetTableName")
+        && text(input, "/TargetTableName").is_some_and(is_table_name)
+}
+
+fn is_table_name(name: &str) -> bool {
+    (3..=255).contains(&name.len())
+        && name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte))
+}
+
+fn is_about_the_caller(error: &str, body: &str) -> bool {
+    let (error, body) = (error.to_lowercase(), body.to_lowercase());
+    let is_bare_status = error.parse::<u16>().is_ok();
+    // A history does not record the caller's region; another one needs an override (RESTORE-027).
+    is_bare_status
+        || ACCESS_ERRORS.iter().any(|part| error.contains(part))
+        || body.contains("cross-region")
+        || body.contains("kms")
+}

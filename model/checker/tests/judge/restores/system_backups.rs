@@ -1,0 +1,130 @@
+//! Deleting a table with point-in-time recovery (PITR) must leave a SYSTEM backup that ListBackups shows.
+
+use lookback_checker::Outcome::{Pass, Violation};
+use serde_json::{Value, json};
+
+use super::Log;
+
+fn pitr_request(enabled: bool) -> Value {
+    json!({"TableName": "t", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": enabled}})
+}
+
+fn backup(kind: &str, table_id: &str) -> Value {
+    json!({"BackupArn": table_id, "BackupType": kind, "TableName": "t", "TableId": table_id})
+}
+
+fn deleted_with_pitr() -> Log {
+    let mut log = Log::new();
+    log.set_pitr(true).delete_table();
+    log
+}
+
+impl Log {
+    fn set_pitr(&mut self, enabled: bool) -> &mut Self {
+        self.call("UpdateContinuousBackups", pitr_request(enabled), json!({}))
+    }
+
+    fn delete_table(&mut self) -> &mut Self {
+        self.call(
+            "DeleteTable",
+            json!({"TableName": "t"}),
+            json!({"TableDescription": {"TableId": "1"}}),
+        )
+    }
+
+    fn list(&mut self, backups: &[Value]) -> &mut Self {
+        self.call(
+            "ListBackups",
+            json!({"BackupType": "ALL"}),
+            json!({"BackupSummaries": backups}),
+        )
+    }
+}
+
+#[test]
+fn a_system_backup_that_is_never_listed_is_a_violation() {
+    deleted_with_pitr().list(&[]).is(Violation);
+    deleted_with_pitr()
+        .list(&[backup("USER", "1"), backup("SYSTEM", "earlier")])
+        .is(Violation);
+    let status =
+        json!({"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "ENABLED"}});
+    Log::new()
+        .call(
+            "DescribeContinuousBackups",
+            json!({"TableName": "t"}),
+            json!({"ContinuousBackupsDescription": status}),
+        )
+        .delete_table()
+        .list(&[])
+        .is(Violation);
+}
+
+#[test]
+fn a_system_backup_may_be_listed_late_or_without_a_table_id() {
+    deleted_with_pitr()
+        .list(&[])
+        .list(&[backup("SYSTEM", "1")])
+        .is(Pass);
+    deleted_with_pitr()
+        .list(&[json!({"BackupArn": "1", "TableName": "t"})])
+        .is(Pass);
+    deleted_with_pitr()
+        .list(&[])
+        .call(
+            "DescribeTable",
+            json!({"TableName": "t"}),
+            json!({"Table": {"TableStatus": "DELETING"}}),
+        )
+        .is(Pass);
+}
+
+#[test]
+fn only_a_complete_listing_within_the_retention_period_counts() {
+    let second_page = json!({"BackupType": "SYSTEM", "ExclusiveStartBackupArn": "x"});
+    for input in [
+        json!({}),
+        json!({"BackupType": "SYSTEM", "TableName": "other"}),
+        json!({"BackupType": "SYSTEM", "TimeRangeUpperBound": 1}),
+        second_page.clone(),
+    ] {
+        deleted_with_pitr()
+            .call("ListBackups", input, json!({}))
+            .is(Pass);
+    }
+    let mut log = deleted_with_pitr();
+    log.call(
+        "ListBackups",
+        json!({"BackupType": "SYSTEM"}),
+        json!({"LastEvaluatedBackupArn": "x"}),
+    )
+    .is(Pass);
+    log.call("ListBackups", second_page, json!({}))
+        .is(Violation);
+    for (after_s, outcome) in [(59, Pass), (61, Violation), (36 * 86_400, Pass)] {
+        let mut log = deleted_with_pitr();
+        log.1 += (after_s - 600) * 1_000;
+        log.list(&[]).is(outcome);
+    }
+}
+
+#[test]
+fn no_system_backup_is_due_if_pitr_may_have_been_off() {
+    Log::new().delete_table().list(&[]).is(Pass);
+    Log::new()
+        .set_pitr(true)
+        .set_pitr(false)
+        .delete_table()
+        .list(&[])
+        .is(Pass);
+    deleted_with_pitr().set_pitr(false).list(&[]).is(Pass);
+    let mut unanswered = deleted_with_pitr();
+    unanswered
+        .0
+        .lost(1, 2, "UpdateContinuousBackups", pitr_request(false));
+    unanswered.list(&[]).is(Pass);
+    let mut recreated = Log::new();
+    recreated.set_pitr(true);
+    recreated.0.table("t", recreated.1 + 2, &[]);
+    recreated.delete_table().list(&[]).is(Pass);
+}
