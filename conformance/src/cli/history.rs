@@ -5,7 +5,6 @@ pub mod args;
 pub mod check;
 pub mod conclusion;
 mod file;
-mod filter;
 pub mod schema;
 mod show;
 mod stats;

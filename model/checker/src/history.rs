@@ -16,6 +16,7 @@
 //! the target. Times of the target's own clock (anchors) are microseconds since the Unix epoch; [`Estimate`]s tell
 //! how the two are related.
 
+mod filter;
 mod parse;
 mod stats;
 mod tables;
@@ -24,6 +25,7 @@ mod write;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
+pub use filter::Filter;
 pub use parse::{HistoryError, Place, Problem, Reader, Truncation, read};
 pub use stats::{Latency, OperationStats, Stats, Tally};
 pub use write::{append_line, to_lines};

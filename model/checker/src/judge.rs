@@ -65,6 +65,7 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
     };
     let judged = items::judge(&court);
     blame::blame(&court, &judged.impossible, &mut findings);
+    findings.exhausted_searches = judged.unknown.len();
     findings.unknowns.extend(judged.unknown);
     findings.apply(Rule::ItemOrder, trace.items.len() as u64);
     findings.not_sure(&court, &judged.not_sure);
@@ -94,6 +95,7 @@ impl Court<'_> {
 #[derive(Default)]
 struct Findings {
     violations: Vec<Violation>,
+    exhausted_searches: usize,
     unknowns: Vec<Unknown>,
     remarks: Vec<Remark>,
     applied: BTreeMap<Rule, u64>,
@@ -149,6 +151,7 @@ impl Findings {
         }
         Verdict {
             violations: self.violations,
+            exhausted_searches: self.exhausted_searches,
             unknowns: self.unknowns,
             remarks: self.remarks,
             rules: self

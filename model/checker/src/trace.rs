@@ -80,6 +80,8 @@ pub struct Trace {
     pub end_us: i64,
     /// What could not be taken in, by reason, with how often.
     pub unread: BTreeMap<String, u64>,
+    /// Whether any call requested a restore or an export.
+    requests_data: bool,
     /// The items that were returned twice, by item index.
     pub(crate) duplicate_items: BTreeMap<u32, DuplicateSource>,
     pub(crate) missing_system_backups: Vec<MissingSystemBackup>,
@@ -168,6 +170,11 @@ impl Trace {
             builder.push(entry);
         }
         builder.finish()
+    }
+
+    /// Whether the history requests restores or exports but shows the content of none. Such a history must not pass.
+    pub fn has_only_unread_artefacts(&self) -> bool {
+        self.requests_data && self.artefacts.is_empty()
     }
 
     /// The operations of an item.

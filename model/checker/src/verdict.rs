@@ -11,6 +11,8 @@ pub struct Verdict {
     pub violations: Vec<Violation>,
     /// What could not be judged, and why.
     pub unknowns: Vec<Unknown>,
+    /// How many of the unknowns are items whose search reached [`crate::Options::steps_max`].
+    pub exhausted_searches: usize,
     /// What nobody can blame and somebody may want to know.
     pub remarks: Vec<Remark>,
     /// The rules that were applied, and to how much, in the order of their names.

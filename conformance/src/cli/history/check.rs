@@ -55,7 +55,6 @@ pub struct Judged {
 }
 
 fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
-    let mut asks_for_data = false;
     let mut begun: Option<Result<(Contract, Builder), NotMade>> = None;
     let truncated = file::each(&args.file, |entry| match (&mut begun, entry) {
         // The header is the first that is given, and tells the contract.
@@ -66,13 +65,7 @@ fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
                 (contract, builder)
             }));
         }
-        (Some(Ok((_, builder))), entry) => {
-            if let Entry::Call(call) = &entry {
-                asks_for_data |=
-                    call.op.starts_with("RestoreTable") || call.op.starts_with("ExportTable");
-            }
-            builder.push(&entry);
-        }
+        (Some(Ok((_, builder))), entry) => builder.push(&entry),
         _ => {}
     })?;
     let Some(begun) = begun else {
@@ -88,7 +81,7 @@ fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
     };
     let verdict = judge_trace(&trace, &contract, &options);
     let mut conclusion = Conclusion::of(&verdict);
-    if asks_for_data && trace.artefacts.is_empty() {
+    if trace.has_only_unread_artefacts() {
         conclusion
             .unjudged
             .push("none of its restores and exports was read".to_owned());

@@ -4,10 +4,9 @@ use std::fmt::Write as _;
 use std::io::{self, Write as _};
 
 use lookback_checker::History;
-use lookback_checker::history::{Artefact, Call, Entry, Return};
+use lookback_checker::history::{Artefact, Call, Entry, Filter, Return};
 
 use super::args::ShowHistoryArgs;
-use super::filter::Filter;
 use super::{answer, file};
 use crate::cli::NotMade;
 
@@ -36,10 +35,10 @@ fn lines(
     mut give: impl FnMut(&str) -> io::Result<()>,
 ) -> io::Result<()> {
     let returns = answer::returns(&history.entries);
-    let filter = Filter::new(args, &history.entries);
+    let filter = Filter::new(args.table.as_deref(), args.key.as_ref(), &history.entries);
     let columns = Columns { wide: args.wide };
     give(&columns.line("time", "client", "took", "call", "answer"))?;
-    for entry in history.entries.iter().filter(|entry| filter.wants(entry)) {
+    for entry in history.entries.iter().filter(|entry| filter.selects(entry)) {
         let line = match entry {
             Entry::Call(call) => columns.call(call, returns.get(&call.id).copied()),
             Entry::History(_) | Entry::Return(_) => continue,
@@ -109,7 +108,7 @@ impl Columns {
             let _ = write!(what, ", position {position}");
         }
         let items = filter.items(&artefact.items);
-        if filter.by_key() {
+        if filter.has_attributes() {
             let texts: Vec<&str> = items.iter().map(|item| item.get()).collect();
             let shows = if texts.is_empty() {
                 "no item".to_owned()

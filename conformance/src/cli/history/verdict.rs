@@ -46,11 +46,7 @@ pub fn text(judged: &Judged, conclusion: &Conclusion, violations: usize, ascii: 
     let mut line = |name: &str, words: &str| {
         let _ = writeln!(text, "{name:<9} {words}");
     };
-    if verdict
-        .unknowns
-        .iter()
-        .any(|it| it.reason.contains("search was given up"))
-    {
+    if verdict.exhausted_searches > 0 {
         line("hint", "a larger --search-steps may decide these items");
     }
     if let Some(truncated) = judged.truncated {

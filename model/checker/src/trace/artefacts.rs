@@ -133,6 +133,8 @@ impl Builder {
 
     /// A call that is about tables or artefacts rather than items.
     pub(super) fn table_call(&mut self, ended: &Ended<'_>) {
+        self.requests_data |=
+            ended.call.op.starts_with("RestoreTable") || ended.call.op.starts_with("ExportTable");
         self.track_system_backups(ended);
         let restored_rules = self.follow_backups(ended);
         if matches!(ended.outcome, Outcome::Refused(..)) {

@@ -61,6 +61,7 @@ pub struct Builder {
     pub(super) unjudged: Unjudged,
     /// The calls that artefacts name.
     pub(super) makers: BTreeSet<u64>,
+    pub(super) requests_data: bool,
     pub(super) system_backups: SystemBackups,
     pub(super) duplicate_items: Vec<DuplicateItem>,
     pub(super) restores: Restores,

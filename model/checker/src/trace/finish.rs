@@ -86,6 +86,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         faults: builder.faults,
         end_us: builder.end_us,
         unread: builder.unread,
+        requests_data: builder.requests_data,
         duplicate_items,
         missing_system_backups,
         vanished: builder.restores.vanished(),

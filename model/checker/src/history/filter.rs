@@ -1,14 +1,13 @@
-//! Which entries are wanted.
+//! Selects the entries of a history by table and by attributes.
 
 use std::collections::BTreeSet;
 
-use lookback_checker::history::{Artefact, Call, Entry, Return};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
-use super::args::ShowHistoryArgs;
+use super::{Artefact, Call, Entry, Return};
 
-/// Which entries are wanted: those that name a table and hold some attributes, and what befell them.
+/// Selects the entries that name a table and contain given attributes, and the faults of those calls.
 #[derive(Debug)]
 pub struct Filter<'a> {
     table: Option<&'a str>,
@@ -17,14 +16,18 @@ pub struct Filter<'a> {
 }
 
 impl<'a> Filter<'a> {
-    /// As the options say; the calls are chosen by what they ask and what they are answered.
-    pub fn new(args: &'a ShowHistoryArgs, entries: &[Entry]) -> Self {
+    /// Selects calls by their request or response. `None` matches everything.
+    pub fn new(
+        table: Option<&'a str>,
+        key: Option<&'a Map<String, Value>>,
+        entries: &[Entry],
+    ) -> Self {
         let mut filter = Self {
-            table: args.table.as_deref(),
-            key: args.key.as_ref(),
+            table,
+            key,
             calls: BTreeSet::new(),
         };
-        if filter.wants_all() {
+        if filter.selects_all() {
             return filter;
         }
         let mut of_table = BTreeSet::new();
@@ -32,7 +35,7 @@ impl<'a> Filter<'a> {
             match entry {
                 Entry::Call(call) if filter.names_table(call) => {
                     of_table.insert(call.id);
-                    if filter.holds(&call.input) {
+                    if filter.contains_attributes(&call.input) {
                         filter.calls.insert(call.id);
                     }
                 }
@@ -40,7 +43,7 @@ impl<'a> Filter<'a> {
                     id,
                     output: Some(output),
                     ..
-                }) if of_table.contains(id) && filter.holds(output) => {
+                }) if of_table.contains(id) && filter.contains_attributes(output) => {
                     filter.calls.insert(*id);
                 }
                 _ => {}
@@ -49,35 +52,39 @@ impl<'a> Filter<'a> {
         filter
     }
 
-    /// Whether an entry is wanted. Moves of the clock and the end always are: they give the others their place.
-    pub fn wants(&self, entry: &Entry) -> bool {
+    /// Whether an entry is selected. Clock moves and the end always are, as context.
+    pub fn selects(&self, entry: &Entry) -> bool {
         match entry {
-            _ if self.wants_all() => true,
+            _ if self.selects_all() => true,
             Entry::Call(Call { id, .. }) => self.calls.contains(id),
             Entry::Fault(fault) => fault.call.is_none_or(|id| self.calls.contains(&id)),
             Entry::Table(table) => {
                 self.is_table(&table.name)
-                    && (self.key.is_none() || table.items.iter().any(|item| self.holds(item)))
+                    && (self.key.is_none()
+                        || table
+                            .items
+                            .iter()
+                            .any(|item| self.contains_attributes(item)))
             }
-            // An artefact that does not hold the item tells something of it, too.
+            // The absence of the item from an artefact is relevant too.
             Entry::Artefact(Artefact { table, .. }) => self.is_table(table),
             Entry::Estimate(_) => false,
             Entry::History(_) | Entry::Return(_) | Entry::Clock(_) | Entry::End(_) => true,
         }
     }
 
-    /// The items of an artefact that are wanted.
+    /// The selected items of an artefact.
     pub fn items<'i>(&self, items: &'i [Box<RawValue>]) -> Vec<&'i RawValue> {
-        let wanted = items.iter().filter(|item| self.holds(item));
+        let wanted = items.iter().filter(|item| self.contains_attributes(item));
         wanted.map(|item| &**item).collect()
     }
 
-    /// Whether a part of an item is asked for.
-    pub fn by_key(&self) -> bool {
+    /// Whether the filter has attributes.
+    pub fn has_attributes(&self) -> bool {
         self.key.is_some()
     }
 
-    fn wants_all(&self) -> bool {
+    fn selects_all(&self) -> bool {
         self.table.is_none() && self.key.is_none()
     }
 
@@ -89,27 +96,31 @@ impl<'a> Filter<'a> {
         self.table.is_none_or(|table| table == name)
     }
 
-    fn holds(&self, body: &RawValue) -> bool {
+    fn contains_attributes(&self, body: &RawValue) -> bool {
         let Some(key) = self.key else {
             return true;
         };
-        // Most bodies have nothing to do with it: a look at the text spares their parsing.
+        // A substring test avoids parsing most bodies.
         let named = key
             .keys()
             .all(|name| name.contains('\\') || body.get().contains(name.as_str()));
-        named && serde_json::from_str(body.get()).is_ok_and(|body: Value| holds(&body, key))
+        named
+            && serde_json::from_str(body.get())
+                .is_ok_and(|body: Value| contains_attributes(&body, key))
     }
 }
 
 /// Whether a value, or anything in it, is an object with these members.
-fn holds(value: &Value, key: &Map<String, Value>) -> bool {
+fn contains_attributes(value: &Value, key: &Map<String, Value>) -> bool {
     match value {
         Value::Object(members) => {
             key.iter()
                 .all(|(name, value)| members.get(name) == Some(value))
-                || members.values().any(|value| holds(value, key))
+                || members
+                    .values()
+                    .any(|value| contains_attributes(value, key))
         }
-        Value::Array(values) => values.iter().any(|value| holds(value, key)),
+        Value::Array(values) => values.iter().any(|value| contains_attributes(value, key)),
         _ => false,
     }
 }
@@ -124,15 +135,15 @@ mod tests {
     fn a_key_is_found_at_any_depth_and_must_be_there_in_full() {
         let key = json!({ "pk": { "S": "a" } });
         let key = key.as_object().unwrap();
-        assert!(holds(
+        assert!(contains_attributes(
             &json!({ "pk": { "S": "a" }, "n": { "N": "1" } }),
             key
         ));
-        assert!(holds(
+        assert!(contains_attributes(
             &json!({ "Responses": { "music": [{ "pk": { "S": "a" } }] } }),
             key
         ));
-        assert!(!holds(&json!({ "pk": { "S": "ab" } }), key));
-        assert!(!holds(&json!({ "pk": { "B": "a" } }), key));
+        assert!(!contains_attributes(&json!({ "pk": { "S": "ab" } }), key));
+        assert!(!contains_attributes(&json!({ "pk": { "B": "a" } }), key));
     }
 }
