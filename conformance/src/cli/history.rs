@@ -1,4 +1,4 @@
-//! `lookback history`: judges, shows and counts what was recorded.
+//! `lookback history`: checks, prints and summarises recorded histories.
 
 mod answer;
 pub mod args;
@@ -13,8 +13,7 @@ pub mod verdict;
 use super::NotMade;
 use args::{HistoryArgs, HistoryCommand};
 
-/// Runs the command; gives the exit status, which says something of `check` alone: 0 no violation, 1 a violation, 3 none,
-/// but something could not be judged.
+/// Runs the subcommand and returns the exit status. For `check`, 1 is a violation and 3 is an unknown verdict.
 ///
 /// # Errors
 /// The history or the contract cannot be read.

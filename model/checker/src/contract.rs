@@ -1,8 +1,8 @@
-//! What is promised for each kind of artefact: data, not code.
+//! Contracts: the guarantees of a service for each kind of artefact (a backup, restore or export), as data.
 //!
-//! A [`Contract`] says for each kind of artefact where its anchor lies, how far from it each item may have been read,
-//! and what ties the items together. DynamoDB as documented is one value, a store with consistent snapshots is
-//! another; a contract of one's own is a JSON file in the same form (`lookback schema contract`).
+//! For each kind, a [`Contract`] defines the *anchor* (the time that the artefact represents), the *band* (the interval
+//! around the anchor in which each item may have been read), and which items must be read at the same instant. Several
+//! contracts are built in; a custom one is a JSON file (`lookback schema contract`).
 
 mod builtin;
 
@@ -10,10 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+#[allow(deprecated)]
+pub use crate::compat::Around;
+
 /// One second in microseconds.
 pub const SECOND_US: i64 = lookback_protocol::time::SECOND_US;
 
-/// The version of the format that contracts have as files.
+/// The version of the contract file format.
 pub const VERSION: u32 = 1;
 
 /// What a service promises.
@@ -21,15 +24,15 @@ pub const VERSION: u32 = 1;
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Contract {
-    /// What it is called.
+    /// The name of the contract.
     pub name: String,
-    /// In words: whose promise it is, and where it is written.
+    /// A description: which service gives these guarantees, and where they are documented.
     #[serde(default)]
     pub about: String,
-    /// How far the clocks of the service may be from each other, in microseconds: widens every band on both sides.
+    /// The maximum skew between the service's clocks, in microseconds. It widens every permitted interval on both sides.
     #[serde(default)]
     pub skew_us: i64,
-    /// The most that clock uncertainty may add to a band before nothing can be said any more, in microseconds.
+    /// The maximum clock uncertainty, in microseconds. Beyond it the verdict is unknown.
     #[serde(default = "uncertainty_us_max")]
     pub uncertainty_us_max: i64,
     /// The promise for each kind of artefact.
@@ -45,38 +48,37 @@ fn uncertainty_us_max() -> i64 {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Promise {
-    /// What the band is laid around.
+    /// The reference point of the artefact: a time, a log position or its call.
     #[serde(default)]
     pub anchor: Anchor,
-    /// How far outside the interval of its call a time that the service names for the call may lie, in microseconds.
-    /// None: the anchor may lie anywhere, as a time that the caller asked for.
+    /// How far a time that the service reports may lie outside the call, in microseconds. None: anywhere, because the
+    /// caller chose the time.
     #[serde(default)]
-    pub margin_us: Option<Around>,
-    /// How far an anchor may lie from the time that its call asked for, in microseconds. None: the contract does not say,
-    /// or calls of this kind ask for no time.
+    pub margin_us: Option<TimeMargins>,
+    /// How far the reported time may differ from the requested one, in microseconds. None: not checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub echo_us_max: Option<i64>,
-    /// Where each item is read: outside is a violation.
+    /// The interval around the anchor in which each item must have been read.
     #[serde(default)]
-    pub band_us: Around,
-    /// Where each item is surely read by the document's words. Between it and the band nobody knows: such a reading
-    /// is *unspecified*, told and never failed. None: the whole band is promised.
+    pub band_us: TimeMargins,
+    /// The narrower interval that the documentation states. An item that was read outside it but inside `band_us` is
+    /// reported as a remark, not as a violation. None: the same as `band_us`.
     #[serde(default)]
-    pub sure_us: Option<Around>,
-    /// The unit in which the service tells its anchors, in microseconds: the real one may lie up to that much later.
+    pub sure_us: Option<TimeMargins>,
+    /// The resolution of reported anchors, in microseconds: the true time may be up to that much later.
     #[serde(default = "one")]
     pub resolution_us: i64,
-    /// What shares one cut.
+    /// Which items must be read at the same instant.
     #[serde(default)]
     pub tied: Scope,
-    /// What it means when the items that are tied share no cut.
+    /// The grade of the finding when those items cannot have been read at the same instant.
     #[serde(default)]
     pub untied_is: Grade,
-    /// Whether the artefact is judged together with ordinary reads, and what a contradiction that shows only then is.
+    /// Whether the artefact must also be consistent with ordinary reads, and the grade of the finding if it is not.
     #[serde(default)]
     pub joint: Joint,
-    /// Whether the content replaces the table's: what was written after the anchor is void, calls in flight at the
-    /// restore are open.
+    /// Whether the content replaces the table's. Writes after the anchor are then discarded, and calls in flight during the
+    /// restore may or may not take effect.
     #[serde(default)]
     pub in_place: bool,
     /// The clauses that the promise rests on.
@@ -88,7 +90,7 @@ fn one() -> i64 {
     1
 }
 
-/// What the band is laid around.
+/// The kind of reference point that an artefact represents.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
@@ -96,25 +98,27 @@ pub enum Anchor {
     /// A time of the service's clock.
     #[default]
     Time,
-    /// A position in the service's log: what has a position up to it is in, the rest is out.
+    /// A position in the service's log: the artefact holds exactly the writes up to it.
     Position,
-    /// The interval of the call that asked for it.
+    /// The interval of the call that requested the artefact.
     Call,
 }
 
-/// Lengths of time on both sides of an instant, in microseconds.
+/// Durations before and after an instant, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub struct Around {
-    /// Before it.
+// The published schema refers to the type by this name.
+#[serde(rename = "Around")]
+pub struct TimeMargins {
+    /// The duration before the instant.
     pub before: i64,
-    /// After it.
+    /// The duration after the instant.
     pub after: i64,
 }
 
-impl Around {
-    /// The same length on both sides.
+impl TimeMargins {
+    /// The same duration on both sides.
     pub const fn both(us: i64) -> Self {
         Self {
             before: us,
@@ -123,12 +127,12 @@ impl Around {
     }
 }
 
-/// What shares one cut.
+/// The items that must be read at the same instant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Scope {
-    /// Each item has its own.
+    /// Each item may be read at a different instant.
     #[default]
     Item,
     /// All items of one table that one statement read.
@@ -139,11 +143,11 @@ pub enum Scope {
     Tables,
     /// All items of the artefacts of one group, and the log's order between all tables.
     Database,
-    /// The same over all databases of a server: their log is one.
+    /// Like `Database`, across all databases of a server, which share one log.
     Cluster,
 }
 
-/// How bad a contradiction is.
+/// How strong the evidence for a broken rule is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
@@ -151,9 +155,9 @@ pub enum Grade {
     /// A documented bound is broken.
     #[default]
     Documented,
-    /// Something that follows from the documents only by inference is broken.
+    /// The broken rule is inferred, not stated in the documentation.
     Inference,
-    /// Nobody knows: told, never failed.
+    /// The behaviour is unspecified: it is reported, but never fails a check.
     Unspecified,
 }
 
@@ -162,19 +166,19 @@ pub enum Grade {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Joint {
-    /// Against the writes alone: a commit's time may precede its visibility. Each by itself, but for those that are tied by the
-    /// log of a database or a server: they have one order.
+    /// Checked against the writes only, because a commit's timestamp may precede its visibility. Artefacts of one log (of a
+    /// database or server) must agree on the order of the writes; others are checked separately.
     No,
-    /// Together; a contradiction that shows only then breaks an inference.
+    /// Also checked against reads; a contradiction with them breaks an inferred rule.
     #[default]
     Inference,
-    /// Together; a contradiction that shows only then breaks a documented bound.
+    /// Also checked against reads; a contradiction with them breaks a documented rule.
     Documented,
 }
 
 impl Promise {
-    /// The first and the last instant at which an item may have been read, for an anchor on the same clock, in
-    /// microseconds. The anchor may have been cut down to its resolution.
+    /// The first and the last instant at which an item may have been read, in microseconds on the anchor's clock. Allows
+    /// for an anchor that was truncated to its resolution.
     pub fn interval_us(&self, anchor_us: i64) -> (i64, i64) {
         let last = anchor_us.saturating_add(self.resolution_us - 1);
         (
@@ -190,7 +194,7 @@ impl Contract {
         self.artefacts.get(kind)
     }
 
-    /// The kinds of artefacts that replace the table that they were taken of.
+    /// The kinds of artefacts that replace their source table.
     pub fn in_place_kinds(&self) -> BTreeSet<String> {
         let in_place = self
             .artefacts
@@ -199,10 +203,10 @@ impl Contract {
         in_place.map(|(kind, _)| kind.clone()).collect()
     }
 
-    /// Reads a contract of one's own.
+    /// Parses a custom contract.
     ///
     /// # Errors
-    /// Not JSON in this form, or a length of time below zero; with line and column.
+    /// The JSON is malformed (with line and column), or a duration is negative.
     pub fn from_json(text: &str) -> Result<Self, ContractError> {
         let contract: Self = lookback_files::read(text, VERSION)?;
         for (kind, promise) in &contract.artefacts {
@@ -222,21 +226,21 @@ impl Contract {
     }
 }
 
-/// Why a text is no contract.
+/// Why a contract is invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum ContractError {
-    /// Not JSON, or not in this form.
+    /// The text is not JSON, or does not match the schema.
     #[error("not a contract: {0}")]
     Form(#[from] serde_json::Error),
-    /// A length of time below zero.
+    /// A duration is out of range.
     #[error(
         "artefacts.{kind}: lengths of time are 0 or more microseconds, resolution_us is 1 or more"
     )]
     Length {
-        /// The kind of artefact whose promise it is.
+        /// The kind of artefact with the invalid duration.
         kind: String,
     },
-    /// A clock that is off by less than nothing.
+    /// The clock skew or uncertainty is negative.
     #[error("skew_us and uncertainty_us_max are 0 or more microseconds")]
     Clock,
 }

@@ -1,4 +1,4 @@
-//! What happened: the calls of all clients, what they were answered, and what came back from each artefact.
+//! A recorded history: all calls, their responses, and the content of each artefact (a backup, restore or export).
 //!
 //! A history is a sequence of [`Entry`]s in the order in which one recorder saw them. On disk it is JSON Lines, one
 //! entry each, an object with one member that names the kind:
@@ -12,9 +12,9 @@
 //! {"end":{"at_us":90000000}}
 //! ```
 //!
-//! All times are microseconds on the recorder's one clock, which moves along when the recorder moves the clock of
-//! the target. Times of the target's own clock (anchors) are microseconds since the Unix epoch; [`Estimate`]s tell
-//! how the two are related.
+//! Times are microseconds on the recorder's clock, which advances too when the recorder advances the target's clock.
+//! Anchors (the times that artefacts represent) are microseconds since the Unix epoch on the target's clock. [`Estimate`]s
+//! relate the two clocks.
 
 mod filter;
 mod parse;
@@ -26,9 +26,12 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
 pub use filter::Filter;
-pub use parse::{HistoryError, Place, Problem, Reader, Truncation, read};
+pub use parse::{HistoryError, Location, Problem, Reader, Truncation, read};
 pub use stats::{Latency, OperationStats, Stats, Tally};
 pub use write::{append_line, to_lines};
+
+#[allow(deprecated)]
+pub use crate::compat::Place;
 
 /// The version of the format that is written. Older versions stay readable.
 pub const VERSION: u32 = 1;
@@ -36,16 +39,16 @@ pub const VERSION: u32 = 1;
 /// Everything that one recorder saw.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    /// What was recorded, of whom.
+    /// Metadata of the recording.
     pub header: Header,
     /// The entries after the header, in the order in which they were recorded.
     pub entries: Vec<Entry>,
-    /// Where the file ends in the middle of a line, as the file of a killed recorder does: all before it was read.
+    /// Set if the file ends in the middle of a line, as it does when the recorder is killed. All earlier lines were read.
     pub truncated: Option<Truncation>,
 }
 
 impl History {
-    /// Takes the next entry that a [`Reader`] gives.
+    /// Appends an entry from a [`Reader`].
     pub fn push(&mut self, entry: Entry) {
         match entry {
             Entry::History(header) => self.header = header,
@@ -61,15 +64,15 @@ impl History {
 pub enum Entry {
     /// The first line.
     History(Header),
-    /// A table that is there before the first call on it, with what it holds.
+    /// A table that exists before the first call on it, with its items.
     Table(Table),
-    /// A request goes out.
+    /// A request is sent.
     Call(Call),
-    /// Its answer comes in, or it is known that none will.
+    /// A response arrives, or the client gives up.
     Return(Return),
-    /// What an artefact holds was read.
+    /// The content of a backup, restore or export.
     Artefact(Artefact),
-    /// Something was done to the target or to the way to it.
+    /// A fault was injected into the target or the connection.
     Fault(Fault),
     /// The recorder moved the target's clock.
     Clock(ClockMove),
@@ -79,7 +82,7 @@ pub enum Entry {
     End(End),
 }
 
-/// What was recorded, of whom.
+/// Metadata of a recording.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Header {
@@ -88,13 +91,13 @@ pub struct Header {
     /// The version of Lookback that recorded it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lookback: Option<String>,
-    /// What was recorded, in words: name and version of the target.
+    /// The name and version of the recorded service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
-    /// What the load was drawn from.
+    /// The seed of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
-    /// The name of the contract that the recorder judged by, where it had one.
+    /// The name of the contract that the recorder checked against, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contract: Option<String>,
     /// The command that records such a history again.
@@ -102,13 +105,13 @@ pub struct Header {
     pub command: Option<String>,
 }
 
-/// A table that is there before the first call on it.
+/// A table that exists before the first call on it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Table {
     /// Its name.
     pub name: String,
-    /// When it is known to be there, in microseconds.
+    /// When it is known to exist, in microseconds.
     pub at_us: i64,
     /// As in CreateTable: `[{"AttributeName": "pk", "KeyType": "HASH"}]`.
     pub key_schema: Box<RawValue>,
@@ -119,7 +122,7 @@ pub struct Table {
     pub items: Vec<Box<RawValue>>,
 }
 
-/// A request goes out.
+/// A request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Call {
@@ -127,7 +130,7 @@ pub struct Call {
     pub id: u64,
     /// When, in microseconds.
     pub at_us: i64,
-    /// Who calls. A client has one call at a time.
+    /// The calling client. A client makes one call at a time.
     #[serde(default)]
     pub client: u32,
     /// The operation's name.
@@ -137,8 +140,7 @@ pub struct Call {
     pub input: Box<RawValue>,
 }
 
-/// How a call ended. Exactly one of `out`, `error` and `uncertain` is what happened; `out` stands beside `error` where
-/// the error has a body.
+/// How a call ended: with `out`, `error` or `uncertain`. An error with a body has both `error` and `out`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Return {
@@ -166,54 +168,53 @@ pub struct Return {
     pub position: Option<u64>,
 }
 
-/// A body that is there, also one that is `null`.
+/// Deserialises `null` as a body, not as a missing member.
 fn present<'de, D: Deserializer<'de>>(input: D) -> Result<Option<Box<RawValue>>, D::Error> {
     Box::<RawValue>::deserialize(input).map(Some)
 }
 
-/// What an artefact holds, as it was read back: by scanning the table that was restored from it, or by reading the
-/// files of an export.
+/// The content of a backup, restore or export: a scan of the restored table, or the items in the exported files.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Artefact {
     /// Unique among the artefacts of the history.
     pub id: u64,
-    /// What it is, a name of the contract: `on-demand-backup`, `point-in-time-restore`, `system-backup`, `export`,
+    /// The kind, as the contract names it: `on-demand-backup`, `point-in-time-restore`, `system-backup`, `export`,
     /// `export-at`, `snapshot`, ...
     pub kind: String,
-    /// What a person calls it: an ARN, a file.
+    /// A name for reports, such as an ARN or a file name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// The table that it was taken of.
+    /// The source table.
     pub table: String,
-    /// The call that asked for it: CreateBackup, RestoreTableToPointInTime, DeleteTable, ...
+    /// The call that requested it: CreateBackup, RestoreTableToPointInTime, DeleteTable, ...
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<u64>,
-    /// The anchor that the target named or was given, on the target's clock in microseconds since the Unix epoch.
+    /// The anchor: the time that the artefact represents, in microseconds since the Unix epoch on the target's clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anchor_us: Option<i64>,
     /// The anchor as a position in the target's log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<u64>,
-    /// Artefacts with one group were taken together, of several tables of one database.
+    /// Artefacts with the same group were taken together, from several tables of one database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<u64>,
-    /// The items, in DynamoDB JSON; an item that is not among them was not there.
+    /// All items, in DynamoDB JSON.
     pub items: Vec<Box<RawValue>>,
     /// What the secondary indexes of the restored table held.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub indexes: Vec<IndexContents>,
 }
 
-/// What an index of a restored table held.
+/// The content of an index of a restored table.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct IndexContents {
     /// The index's name.
     pub name: String,
-    /// Global indexes may lag behind until they have settled; local ones agree at once.
+    /// Whether the index is global. Global indexes may lag behind the table; local ones may not.
     pub global: bool,
-    /// Whether the index was given the time to settle, or was polled until it did not change any more.
+    /// Whether the index had time to catch up, or was polled until it stopped changing.
     pub settled: bool,
     /// As in CreateTable: the index's key.
     pub key_schema: Box<RawValue>,
@@ -221,27 +222,27 @@ pub struct IndexContents {
     pub attribute_definitions: Box<RawValue>,
     /// As in CreateTable: `{"ProjectionType": "ALL"}`.
     pub projection: Box<RawValue>,
-    /// What it held.
+    /// The entries of the index.
     pub items: Vec<Box<RawValue>>,
 }
 
-/// Something was done to the target or to the way to it.
+/// A fault that was injected into the target or the connection.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Fault {
     /// When, in microseconds.
     pub at_us: i64,
-    /// What: `duplicated`, `answer-dropped`, `delayed`, `reset`, `restarted`, ...
+    /// The kind of fault: `duplicated`, `answer-dropped`, `delayed`, `reset`, `restarted`, ...
     pub kind: String,
-    /// The call that it befell, where it was one. A *duplicated* call may take effect once more, at any time.
+    /// The affected call, if any. A *duplicated* call may take effect a second time, at any later time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<u64>,
-    /// In words.
+    /// A free-text description.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
 }
 
-/// The recorder moved the target's clock, and its own along.
+/// The recorder advanced the target's clock and its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ClockMove {
@@ -251,15 +252,15 @@ pub struct ClockMove {
     pub moved_us: i64,
 }
 
-/// How far the target's clock was from the recorder's: target's time minus recorder's lies between the two bounds.
+/// Bounds on the clock offset: the target's time minus the recorder's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Estimate {
     /// When it was estimated, in microseconds.
     pub at_us: i64,
-    /// The least the difference can be, in microseconds.
+    /// The lower bound, in microseconds.
     pub offset_us_min: i64,
-    /// The most the difference can be, in microseconds.
+    /// The upper bound, in microseconds.
     pub offset_us_max: i64,
 }
 

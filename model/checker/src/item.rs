@@ -1,10 +1,10 @@
-//! One item: the states it had, and which of them an artefact may show (CONSISTENCY-005).
+//! Checks one item of a backup, restore or export when the exact commit times are known (CONSISTENCY-005).
 
 use lookback_protocol::value::Item;
 
 use crate::contract::Promise;
 
-/// What an item was from one commit until the next.
+/// The state of an item from one commit until the next.
 #[derive(Clone, Debug, PartialEq)]
 pub struct State {
     /// When this state was committed, in microseconds since the Unix epoch.
@@ -13,15 +13,15 @@ pub struct State {
     pub item: Option<Item>,
 }
 
-/// What the judge says of one item.
+/// The verdict on one item.
 #[derive(Clone, Debug, PartialEq)]
 #[must_use]
 pub enum Verdict {
-    /// The item had the observed state at some instant of the band.
+    /// The item had the observed state at some permitted instant.
     Pass,
-    /// It had not. The legal states are given in the order of time, each once.
+    /// The item had the observed state at no permitted instant.
     Violation {
-        /// The states that the band allows.
+        /// The permitted states in chronological order, without duplicates.
         legal: Vec<Option<Item>>,
     },
 }
@@ -33,10 +33,9 @@ impl Verdict {
     }
 }
 
-/// Judges what an artefact shows of one item. `history` has the item's states in the order of their commits; before
-/// the first one the item was absent. Of several commits of one instant each counts: an artefact may have been
-/// cut between them. For those who know the instants of all commits; [`crate::judge`] knows only when calls began and
-/// ended.
+/// Checks the observed state of one item. `history` lists its states in commit order; the item is absent before the first.
+/// Commits with equal timestamps all count, since the item may have been read between them. Use [`crate::judge()`] if only
+/// the start and end of each call are known.
 pub fn judge_item(
     history: &[State],
     observed: Option<&Item>,
@@ -165,7 +164,7 @@ mod tests {
                 .iter()
                 .map(|(second, version)| State { committed_us: second * SECOND, item: version.map(item) })
                 .collect();
-            // The naive judge looks between all commits, also between those of one instant.
+            // The brute-force oracle tries every position between commits, including commits with equal timestamps.
             let mut naive = false;
             for cut in 0..=writes.len() {
                 let begins = cut.checked_sub(1).map_or(i64::MIN, |last| writes[last].0);

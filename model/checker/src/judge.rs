@@ -1,21 +1,21 @@
-//! The judge: a history against a contract.
+//! Checks a history against a contract.
 //!
-//! Each item is judged by itself first ([`items`]): its writes, reads and artefact reads, the latter at intervals that the
-//! contract lays around their anchors ([`bands`], [`echo`]). What fails is judged again in parts, to tell which promise is broken
-//! ([`blame`]). Then come the rules across items: what shares an instant ([`ties`], [`wholes`]), what an artefact's position in the
-//! log asks for ([`positions`]), what indexes hold ([`indexes`]).
+//! Each item is checked separately first (`items`). A backup, restore or export counts as a read in the interval that the
+//! contract permits (`bands`). Failing items are checked again with subsets of their operations to find the cause
+//! (`blame`). Then come the rules across items (`shared_instants`, `atomicity`, `positions`, `indexes`) and those that need
+//! no search (`requested_time`, `availability`, `duplicates`).
 
+mod atomicity;
+mod availability;
 mod bands;
 mod blame;
 mod duplicates;
-mod echo;
 mod indexes;
 mod items;
 mod positions;
+mod requested_time;
 mod retry;
-mod ties;
-mod vanished;
-mod wholes;
+mod shared_instants;
 
 use std::collections::BTreeMap;
 
@@ -25,21 +25,21 @@ use crate::contract::Contract;
 use crate::history::History;
 use crate::register::Solver;
 use crate::trace::{READ_DURING_REPLACEMENT, Trace};
-use crate::verdict::{Applied, Remark, Rule, Unknown, Verdict, Violation};
+use crate::verdict::{Remark, Rule, RuleCount, Unknown, Verdict, Violation};
 
-/// How the judge goes about it.
+/// Settings of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Options {
     /// How many threads judge items; the verdict does not depend on it.
     pub threads: usize,
-    /// The most steps of one search. An item is given up as unknown after four searches.
+    /// The step limit of one search. An item is reported as unknown after four searches that reach it.
     pub steps_max: u64,
-    /// The most witnesses that are told of one culprit: the others are counted.
+    /// How many violations with the same cause get a witness; the others are only counted.
     pub witnesses_max: usize,
 }
 
 impl Default for Options {
-    /// One thread, a million steps for an item, three witnesses for a culprit.
+    /// One thread, a million steps per search, three witnesses per cause.
     fn default() -> Self {
         Self {
             threads: 1,
@@ -54,38 +54,38 @@ pub fn judge(history: &History, contract: &Contract, options: &Options) -> Verdi
     judge_trace(&Trace::new(history, contract), contract, options)
 }
 
-/// Judges a history that was made ready.
+/// Judges a history that has already been converted to a [`Trace`].
 pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Verdict {
     let mut findings = Findings::default();
-    let bands = bands::lay(trace, contract, &mut findings);
-    let court = Court {
+    let bands = bands::compute_all(trace, contract, &mut findings);
+    let context = CheckContext {
         trace,
         bands: &bands,
         options,
     };
-    let judged = items::judge(&court);
-    blame::blame(&court, &judged.impossible, &mut findings);
-    findings.exhausted_searches = judged.unknown.len();
-    findings.unknowns.extend(judged.unknown);
+    let results = items::judge(&context);
+    blame::blame(&context, &results.impossible, &mut findings);
+    findings.exhausted_searches = results.unknown.len();
+    findings.unknowns.extend(results.unknown);
     findings.apply(Rule::ItemOrder, trace.items.len() as u64);
-    findings.not_sure(&court, &judged.not_sure);
-    ties::judge(&court, judged.sets, &mut findings);
-    wholes::judge(&court, &mut findings);
-    positions::judge(&court, &mut findings);
-    indexes::judge(&court, &mut findings);
+    findings.outside_documented(&context, &results.outside_documented);
+    shared_instants::judge(&context, results.member_instants, &mut findings);
+    atomicity::judge(&context, &mut findings);
+    positions::judge(&context, &mut findings);
+    indexes::judge(&context, &mut findings);
     findings.into_verdict(trace, contract)
 }
 
-/// What all rules look at.
+/// The input of all rules.
 #[derive(Clone, Copy)]
-struct Court<'a> {
+struct CheckContext<'a> {
     trace: &'a Trace,
-    /// For each artefact where its items were read; `None`: it is not judged by time.
+    /// The permitted read interval of each artefact; `None` if it is not checked by time.
     bands: &'a [Option<Band<'a>>],
     options: &'a Options,
 }
 
-impl Court<'_> {
+impl CheckContext<'_> {
     fn solver(&self) -> Solver {
         Solver::new(self.options.steps_max)
     }
@@ -114,13 +114,17 @@ impl Findings {
         });
     }
 
-    /// Readings between what is surely promised and what is surely wrong.
-    fn not_sure(&mut self, court: &Court<'_>, not_sure: &BTreeMap<u32, u64>) {
-        for (artefact, items) in not_sure {
-            if let Some(taken) = court.trace.artefacts.get(*artefact as usize) {
+    /// Adds a remark for items that were read outside the documented interval but inside the tolerated one.
+    fn outside_documented(
+        &mut self,
+        context: &CheckContext<'_>,
+        outside_documented: &BTreeMap<u32, u64>,
+    ) {
+        for (artefact, items) in outside_documented {
+            if let Some(artefact_info) = context.trace.artefacts.get(*artefact as usize) {
                 self.remarks.push(Remark {
                     rule: Rule::ItemOrder,
-                    subject: crate::witness::artefact_name(taken),
+                    subject: crate::witness::artefact_name(artefact_info),
                     text: format!(
                         "{items} of its items were read farther from its anchor than the documents name, and not as far as \
                          they exclude"
@@ -133,7 +137,7 @@ impl Findings {
     fn into_verdict(mut self, trace: &Trace, contract: &Contract) -> Verdict {
         self.violations
             .retain(|violation| !trace.may_explain(violation));
-        self.violations.extend(vanished::judge(trace, contract));
+        self.violations.extend(availability::judge(trace, contract));
         self.violations.extend(duplicates::judge(trace));
         self.violations.sort_by_key(|violation| violation.grade);
         self.unknowns.extend(trace.unjudged());
@@ -158,7 +162,7 @@ impl Findings {
                 .applied
                 .into_iter()
                 .filter(|(_, times)| *times > 0)
-                .map(|(rule, times)| Applied { rule, times })
+                .map(|(rule, times)| RuleCount { rule, times })
                 .collect(),
         }
     }

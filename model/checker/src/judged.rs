@@ -1,39 +1,42 @@
-//! What a history was judged as: the form of `corpus/traces/NAME.verdict.json`.
+//! The expected verdict on a stored history: the format of `corpus/traces/NAME.verdict.json`.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Contract, History, Options, Outcome, judge};
 
-/// What a history was judged as.
+#[allow(deprecated)]
+pub use crate::compat::{Expected, Judged, Promise};
+
+/// The expected verdict on a history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Expected {
+pub struct ExpectedVerdict {
     /// What the history shows, in a sentence.
     pub about: String,
     /// The contract that it was judged by.
-    pub contract: Promise,
+    pub contract: ContractRef,
     /// The verdict.
-    pub outcome: Judged,
+    pub outcome: ExpectedOutcome,
     /// The rules that are broken, or could not be applied, each once.
     #[serde(default)]
     pub rules: Vec<String>,
 }
 
-/// A contract: by name, or as it is.
+/// A contract, by name or inline.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum Promise {
-    /// One that is built in.
+pub enum ContractRef {
+    /// The name of a built-in contract.
     Named(String),
-    /// One of its own.
+    /// An inline contract.
     Whole(Box<Contract>),
 }
 
-impl Promise {
+impl ContractRef {
     /// The contract.
     ///
     /// # Errors
-    /// Its name, where none of that name is built in.
+    /// Returns the name if no built-in contract has it.
     pub fn contract(&self) -> Result<Contract, String> {
         match self {
             Self::Named(name) => Contract::builtin(name).ok_or_else(|| name.clone()),
@@ -42,10 +45,10 @@ impl Promise {
     }
 }
 
-/// A verdict in one word.
+/// The expected outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Judged {
+pub enum ExpectedOutcome {
     /// No violation, and everything was judged.
     Pass,
     /// The contract is broken.
@@ -54,7 +57,7 @@ pub enum Judged {
     Unknown,
 }
 
-impl From<Outcome> for Judged {
+impl From<Outcome> for ExpectedOutcome {
     fn from(outcome: Outcome) -> Self {
         match outcome {
             Outcome::Pass => Self::Pass,
@@ -64,8 +67,8 @@ impl From<Outcome> for Judged {
     }
 }
 
-impl Expected {
-    /// How the verdict on the history differs today; none where it is the same.
+impl ExpectedVerdict {
+    /// Judges the history and describes how the verdict differs from this one; `None` if it does not.
     pub fn difference(&self, history: &History, contract: &Contract) -> Option<String> {
         let verdict = judge(history, contract, &Options::default());
         let broken = verdict.violations.iter().map(|violation| violation.rule);
@@ -76,11 +79,11 @@ impl Expected {
             .collect();
         rules.sort();
         rules.dedup();
-        let outcome = Judged::from(verdict.outcome());
+        let outcome = ExpectedOutcome::from(verdict.outcome());
         if outcome == self.outcome && rules == self.rules {
             return None;
         }
-        let told = |outcome: Judged, rules: &[String]| {
+        let describe = |outcome: ExpectedOutcome, rules: &[String]| {
             let word = format!("{outcome:?}").to_lowercase();
             if rules.is_empty() {
                 word
@@ -90,8 +93,8 @@ impl Expected {
         };
         Some(format!(
             "{}, and was {}",
-            told(outcome, &rules),
-            told(self.outcome, &self.rules)
+            describe(outcome, &rules),
+            describe(self.outcome, &self.rules)
         ))
     }
 }

@@ -1,21 +1,23 @@
-//! Judges whether what came back is a legal cut of what was written.
+//! Checks that backups, restores and exports (*artefacts*) hold a state that the recorded writes permit. The entry points
+//! are [`history::read`], [`Contract`] and [`judge()`], which returns a [`Verdict`].
 //!
 //! # The idea
 //!
-//! Every write takes effect at one instant between its request and its answer (an unanswered one later, or never). Then
-//! everything that looks back is, item by item, a read whose interval has been moved: an on-demand backup reads each item
-//! somewhere in the minute before or after its creation time, a SYSTEM backup during DeleteTable, an eventually consistent
-//! read since the table's creation. One question serves all: is there for each item one order of its writes, reads and
-//! artefact reads, each at an instant of its interval?
+//! Every write takes effect at one instant between its request and its response (an unanswered one later, or never). An
+//! artefact is then, item by item, a read with a shifted interval. An on-demand backup reads each item within a minute of
+//! its creation time, a SYSTEM backup during DeleteTable, and an eventually consistent read at any time since the table's
+//! creation. The check is linearizability per item: is there one order of all these operations, each at an instant of its
+//! interval?
 //!
-//! # The way of a history
+//! # The pipeline
 //!
-//! 1. [`history`]: what a recorder wrote down, JSON Lines, read with located errors;
-//! 2. [`trace`]: the same, sorted by item, with numbers for values; [`trace::Builder`] takes entries one by one;
-//! 3. [`contract`]: what is promised for each kind of artefact, as data: anchor, band, ties, grade;
-//! 4. [`judge`](mod@judge): each item by itself ([`register`]: interval arithmetic where values identify their writes, else a
-//!    bounded search), then what ties items together: transactions, common cuts, positions in a log, indexes;
-//! 5. [`verdict`]: pass, violation with an irreducible witness, or unknown with its reason; [`picture`]: the witness drawn.
+//! 1. [`history`] parses the recorded JSON Lines.
+//! 2. [`trace`] groups the operations by item and interns their values; [`trace::Builder`] does so incrementally.
+//! 3. [`contract`] defines the guarantees for each kind of artefact.
+//! 4. [`judge`](mod@judge) checks each item with [`register`], then the rules across items: transactions, snapshots, log
+//!    positions and indexes.
+//! 5. [`verdict`] is a pass, a violation with a minimal counterexample (its *witness*), or unknown with a reason.
+//!    [`picture`] draws the witness.
 //!
 //! ```
 //! use lookback_checker::{Contract, Options, history, judge};
@@ -34,11 +36,11 @@
 //!
 //! # What is guaranteed
 //!
-//! - A violation is never a matter of chance: within what the history says, no legal run explains it. *Pass* means that the
-//!   rules which the verdict names found nothing; past a bound of the search the verdict is *unknown*.
+//! - A violation means that no legal execution explains the history. *Pass* means that the rules listed in the verdict
+//!   found nothing. If a search reaches its limit, the verdict is *unknown*.
 //! - The same history and contract give the same verdict, whatever the number of threads.
-//! - No clock, no I/O, no randomness. The crate stands on the protocol alone and shares no code with what it judges
-//!   beyond values, expressions and what one operation does to one item.
+//! - The crate uses no clock, I/O or randomness. It shares only the protocol with the reference model: values, expressions
+//!   and the effect of one operation on one item.
 
 pub mod contract;
 pub mod history;
@@ -50,6 +52,8 @@ pub mod register;
 pub mod trace;
 pub mod verdict;
 mod witness;
+
+mod compat;
 
 pub use contract::Contract;
 pub use history::History;

@@ -1,10 +1,10 @@
 //! The witness of a violation as a picture: for the terminal ([`text`]), as a page ([`html`]), as an image ([`svg`]).
 //!
-//! Each client and each artefact has a lane of time. Calls are bars; the band of an artefact is shaded, with its anchor
-//! as a line; below it each item has the cuts that are allowed to it; faults and moves of the clock are marks. Long
-//! times in which nothing happens are cut out and marked. The facts are numbered, and told in words below.
+//! Each client and each artefact has a lane on a timeline. Calls are bars. An artefact's permitted read interval (its
+//! *band*) is shaded, and its nominal time (its *anchor*) is a line. Below it are the instants at which each item can have
+//! been read. Long idle periods are compressed. The facts are numbered and described below the timeline.
 //!
-//! The pictures need nothing but themselves: no network, no script, no font. Names come from users, and are escaped.
+//! The output is self-contained: no network, script or font. Names come from users, and are escaped.
 
 mod html;
 pub mod scale;
@@ -18,34 +18,34 @@ use crate::verdict::Violation;
 pub use html::document;
 pub use text::Glyphs;
 
-/// What a page says about the run that the violation comes from. What is not known is left out.
+/// Metadata of the run, shown on the page. Missing values are omitted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Meta {
     /// The title of the page.
     pub title: String,
-    /// What was tested, in words: name and version.
+    /// The name and version of the tested service.
     pub target: Option<String>,
     /// The name of the contract that it was judged by.
     pub contract: Option<String>,
-    /// The command that shows the violation again.
+    /// The command that reproduces the violation.
     pub command: Option<String>,
     /// The file of the history.
     pub history: Option<String>,
 }
 
-/// The picture for a terminal of so many columns (those below 40 count as 40, those above 400 as 400).
+/// Draws the violation for a terminal. `columns` is clamped to 40..=400.
 ///
-/// Lines end with `\n` and hold no control character, whatever the names hold.
+/// Lines end with `\n`. Control characters in names are escaped.
 pub fn text(violation: &Violation, columns: usize, glyphs: Glyphs) -> String {
     text::draw(violation, columns.clamp(40, 400), glyphs)
 }
 
-/// The picture as a page: one HTML file that needs nothing else.
+/// Draws the violation as a self-contained HTML page.
 pub fn html(violation: &Violation, meta: &Meta) -> String {
     html::page(violation, meta).into_string()
 }
 
-/// The picture as an image: one SVG file that needs nothing else, with the first sentence of the summary as its headline.
+/// Draws the violation as a self-contained SVG image, headed by the first sentence of its summary.
 pub fn svg(violation: &Violation) -> String {
     svg::image(violation).into_string() + "\n"
 }

@@ -1,28 +1,27 @@
 //! One item: is there an order of its writes and reads, each at an instant of its interval, that explains them all?
 //!
-//! This is linearizability of a register whose operations have intervals that need not be those of their calls: the
-//! interval of an artefact's read is its band, an eventually consistent read may look back to the table's creation, an
-//! unanswered write has no end. Two ways lead to the answer:
+//! This is linearizability of a register, except that an operation's interval need not be that of its call. A backup reads
+//! within the interval that the contract permits, an eventually consistent read may reach back to the table's creation, and
+//! an unanswered write has no end. There are two algorithms:
 //!
 //! - [`zones`]: where each value that was read identifies its write, interval arithmetic, n log n (Gibbons and
 //!   Korach);
-//! - [`search`]: everything else, counters, conditions, repeated values, expiry: a search over the operations that are
-//!   open at a time, with remembered states (Wing and Gong, Lowe), bounded.
+//! - [`search`]: for counters, conditions, repeated values and expiry, a bounded search over concurrent operations that
+//!   memoises visited states (Wing and Gong, Lowe).
 //!
-//! [`windows`] tells when a value could have been there: what artefacts whose items are tied, and transactions, are
-//! compared by.
+//! [`windows`] computes when an item can have had a value. Snapshots and transactions are checked with that.
 
 pub mod search;
 pub mod windows;
 pub mod zones;
 
-/// A value of an item, by its number among the values of a history.
+/// The id of an interned item value.
 pub type ValueId = u32;
 
-/// The item is not there.
+/// The value of an item that does not exist.
 pub const ABSENT: ValueId = 0;
 
-/// The end of what has no end.
+/// The end time of an unbounded interval.
 pub const OPEN: i64 = i64::MAX;
 
 /// One operation on one item.
@@ -34,7 +33,7 @@ pub struct Op {
     pub hi_us: i64,
     /// What it does or shows.
     pub effect: Effect,
-    /// Whether it did take effect: acknowledged writes and all reads. Others may have, once.
+    /// True if it certainly took effect: acknowledged writes and all reads. Others took effect at most once.
     pub must: bool,
 }
 
@@ -43,32 +42,32 @@ pub struct Op {
 pub enum Effect {
     /// A read: the item had this value.
     Sees(ValueId),
-    /// A write that depends on nothing: the item has this value from then on.
+    /// An unconditional write of this value.
     Writes(ValueId),
-    /// Anything else, as [`Changes`] tells: an update, a condition, a read of a part.
+    /// An operation that [`Changes`] evaluates: an update, a condition or a partial read.
     Changes(u32),
 }
 
-/// What operations do that are neither plain reads nor plain writes.
+/// Evaluates the operations that are neither plain reads nor plain writes.
 pub trait Changes {
-    /// The value after operation `change`, if with its observed outcome it can have met `value`.
+    /// The value after applying operation `change` to `value`; `None` if that contradicts its observed outcome.
     fn apply(&mut self, change: u32, value: ValueId) -> Option<ValueId>;
 
-    /// Whether operation `change` leaves the item as it is whatever it meets.
+    /// Whether operation `change` never modifies the item.
     fn is_read(&self, change: u32) -> bool;
 
-    /// The value after operation `change` whatever it meets, if it takes effect at all; `None`: it depends.
+    /// The value after operation `change` if it takes effect; `None` if that depends on the previous value.
     fn writes(&self, change: u32) -> Option<ValueId> {
         let _ = change;
         None
     }
 
-    /// How much two values have in common: a search tries first what is like the value that must come out.
+    /// A similarity score. The search first tries values that are similar to the one that a read requires.
     fn likeness(&mut self, value: ValueId, other: ValueId) -> u32 {
         u32::from(value == other)
     }
 
-    /// From when on the item may vanish by itself while it has this value (TTL-001), in microseconds.
+    /// The earliest time at which an item with this value may expire (TTL-001), in microseconds.
     fn expires_us(&mut self, value: ValueId) -> Option<i64>;
 }
 
@@ -90,21 +89,21 @@ impl Changes for NoChanges {
     }
 }
 
-/// Whether there is such an order.
+/// Whether the operations have a valid order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// There is.
+    /// A valid order exists.
     Possible,
-    /// There is none.
+    /// No valid order exists.
     Impossible,
-    /// The search was given up after so many steps.
+    /// The search reached its step limit.
     Unknown,
 }
 
-/// Buffers and the bound of the search, used for one item after the other.
+/// The step limit and the buffers, which are reused across items.
 #[derive(Debug)]
 pub struct Solver {
-    /// The most steps that the search may take for one item.
+    /// The step limit of one search.
     pub steps_max: u64,
     /// How many steps its searches have taken so far.
     pub steps: u64,
@@ -112,7 +111,7 @@ pub struct Solver {
 }
 
 impl Solver {
-    /// A solver that gives an item up after so many steps.
+    /// Creates a solver with this step limit.
     pub fn new(steps_max: u64) -> Self {
         Self {
             steps_max,
@@ -121,8 +120,8 @@ impl Solver {
         }
     }
 
-    /// Whether the operations have an order in which each takes effect at an instant of its interval and each read
-    /// sees what is there. `initial` is what is there before them; `may_expire`: whether values can vanish.
+    /// Whether the operations have an order in which each takes effect within its interval and each read returns the
+    /// current value. `initial` is the value before all of them; `may_expire` says whether time to live applies.
     pub fn order(
         &mut self,
         initial: ValueId,
@@ -142,8 +141,8 @@ impl Solver {
         searched.order
     }
 
-    /// The farthest instant that any order of the operations comes to, in microseconds: reads that begin later do not
-    /// matter.
+    /// The latest instant that any partial order reaches, in microseconds. Reads that begin later play no part in the
+    /// contradiction.
     pub fn farthest_us(&mut self, initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> i64 {
         let searched = search::search(initial, ops, changes, self.steps_max);
         self.steps += searched.steps;

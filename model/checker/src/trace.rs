@@ -1,8 +1,7 @@
-//! A history made ready to be judged: for each item its operations, with numbers for values.
+//! A history prepared for checking: operations grouped by item, with interned values.
 //!
-//! [`Builder`] takes the entries of a history one by one, so that a history larger than memory can be judged, and
-//! [`Builder::finish`] sorts what was gathered by item. Nothing is judged here, but what nobody can judge is put down
-//! under [`Trace::unread`].
+//! [`Builder`] consumes entries one by one, so the history itself need not fit into memory. [`Builder::finish`] groups the
+//! operations by item. Calls that cannot be checked are counted in [`Trace::skip_unchecked`].
 
 mod artefacts;
 mod batches;
@@ -13,13 +12,13 @@ mod duplicates;
 mod expressions;
 mod finish;
 mod index;
+mod interner;
 mod legacy;
 mod pages;
 mod reads;
 mod restores;
 mod system_backups;
 mod tables;
-mod texts;
 mod transactions;
 mod unjudged;
 mod values;
@@ -27,21 +26,21 @@ mod writes;
 
 use std::collections::BTreeMap;
 
-pub use artefacts::Taken;
+pub use artefacts::TracedArtefact;
 pub use builder::Builder;
 pub use changes::ItemChanges;
-pub(crate) use changes::{Act, Change, Leaves, Observed};
+pub(crate) use changes::{AttributeResult, Change, ItemAction, Observed};
 pub use clock::Clock;
 pub(crate) use duplicates::DuplicateSource;
-pub(crate) use expressions::{Expressions, Pool};
-pub use index::IndexTaken;
+pub(crate) use expressions::{ExpressionPool, Expressions};
+pub use index::TracedIndex;
 pub(crate) use legacy::Legacy;
 use lookback_protocol::key::Key;
 use lookback_protocol::wire::Operation;
-pub(crate) use restores::{Backup, Made};
+pub(crate) use restores::{Backup, CallSummary};
 pub(crate) use system_backups::MissingSystemBackup;
 pub use tables::TableSpan;
-pub(crate) use unjudged::Unjudged;
+pub(crate) use unjudged::UnknownWrites;
 pub use values::Values;
 pub(crate) use values::read_text;
 
@@ -50,58 +49,61 @@ use crate::history::{Fault, Header, History};
 use crate::register::{Op, ValueId};
 use crate::verdict::Rule;
 
-/// The one reason in [`Trace::unread`] that leaves nothing open: such a read may show either table.
+#[allow(deprecated)]
+pub use crate::compat::{CallOf, IndexTaken, ItemOf, Placed, SourceOf, Taken};
+
+/// The only reason in [`Trace::skip_unchecked`] that does not make the verdict unknown: such a read may show either table.
 pub(crate) const READ_DURING_REPLACEMENT: &str = "a read while its table was replaced";
 
 /// A history, sorted by item.
 #[derive(Debug, Default)]
 pub struct Trace {
-    /// What was recorded, of whom.
+    /// Metadata of the recording.
     pub header: Header,
     /// The tables, one for each time that a name was created.
     pub tables: Vec<TableSpan>,
-    /// The items that anybody wrote, read or asked for.
-    pub items: Vec<ItemOf>,
+    /// Every item that was written, read or requested.
+    pub items: Vec<TracedItem>,
     /// The values that items had.
     pub values: Values,
-    /// The operations, sorted by item, for each item in the order of their beginnings.
-    pub ops: Vec<Placed>,
+    /// The operations, sorted by item and then by start time.
+    pub ops: Vec<TracedOp>,
     /// The calls that operations come from.
-    pub calls: Vec<CallOf>,
-    /// What is asked for at one instant: ties between operations. The first is none.
+    pub calls: Vec<TracedCall>,
+    /// The groups of operations that must happen at one instant. Index 0 is a placeholder for "no group".
     pub ties: Vec<Tie>,
     /// The artefacts.
-    pub artefacts: Vec<Taken>,
+    pub artefacts: Vec<TracedArtefact>,
     /// How the target's clock relates to the recorder's.
     pub clock: Clock,
     /// Faults and moves of the clock, as context.
     pub faults: Vec<Fault>,
-    /// When the history ends: [`crate::register::OPEN`] when it ended regularly, since then nobody writes any more.
+    /// When the history ends; [`crate::register::OPEN`] after a regular end, since no unrecorded write can follow.
     pub end_us: i64,
-    /// What could not be taken in, by reason, with how often.
+    /// The number of entries that could not be checked, by reason.
     pub unread: BTreeMap<String, u64>,
     /// Whether any call requested a restore or an export.
     requests_data: bool,
     /// The items that were returned twice, by item index.
     pub(crate) duplicate_items: BTreeMap<u32, DuplicateSource>,
     pub(crate) missing_system_backups: Vec<MissingSystemBackup>,
-    /// Backups that were acknowledged and not deleted, and that a restore did not find.
-    pub(crate) vanished: Vec<Backup>,
-    /// Writes of which the history does not say what they wrote.
-    pub(crate) unjudged: Unjudged,
-    /// What operations do that are neither plain reads nor plain writes, each once.
+    /// Acknowledged, undeleted backups that the service failed to restore.
+    pub(crate) unrestorable_backups: Vec<Backup>,
+    /// Writes whose effect is unknown.
+    pub(crate) unjudged: UnknownWrites,
+    /// The distinct operations that are neither plain reads nor plain writes.
     pub(crate) changes: Vec<Change>,
-    pub(crate) expressions: Pool,
+    pub(crate) expressions: ExpressionPool,
 }
 
 /// An item: a key of a table.
 #[derive(Clone, Debug)]
-pub struct ItemOf {
+pub struct TracedItem {
     /// Its table, in [`Trace::tables`].
     pub table: u32,
     /// Its key, encoded.
     pub key: Key,
-    /// What it was before all operations.
+    /// Its value before all operations.
     pub initial: ValueId,
     /// Where its operations begin in [`Trace::ops`].
     pub ops_from: u32,
@@ -111,18 +113,18 @@ pub struct ItemOf {
 
 /// An operation on an item, and where it comes from.
 #[derive(Clone, Copy, Debug)]
-pub struct Placed {
+pub struct TracedOp {
     /// What it does and when.
     pub op: Op,
     /// Where it comes from.
-    pub source: SourceOf,
-    /// The operations with which it shares an instant, in [`Trace::ties`]; 0 for none.
+    pub source: OpSource,
+    /// Its group of simultaneous operations, as an index into [`Trace::ties`]; 0 for none.
     pub tie: u32,
 }
 
 /// Where an operation comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SourceOf {
+pub enum OpSource {
     /// A call, in [`Trace::calls`].
     Call(u32),
     /// An artefact, in [`Trace::artefacts`].
@@ -131,31 +133,31 @@ pub enum SourceOf {
 
 /// A call that operations come from.
 #[derive(Clone, Copy, Debug)]
-pub struct CallOf {
+pub struct TracedCall {
     /// Its id in the history.
     pub id: u64,
-    /// When it went out, in microseconds.
+    /// When it was sent, in microseconds.
     pub at_us: i64,
-    /// When it was answered; [`crate::register::OPEN`] if nobody knows whether it took effect.
+    /// When it was answered; [`crate::register::OPEN`] if its outcome is unknown.
     pub answered_us: i64,
-    /// Who called.
+    /// The calling client.
     pub client: u32,
-    /// The operation; `None`: nobody knows it by its name.
+    /// The operation; `None` if its name is unknown.
     pub operation: Option<Operation>,
-    /// The position of the write in the target's log, where the target told it.
+    /// The position of the write in the target's log, if the target returned it.
     pub position: Option<u64>,
 }
 
-/// Operations that share an instant.
+/// The operations of one call that must happen at one instant.
 #[derive(Clone, Copy, Debug)]
 pub struct Tie {
-    /// The rule that ties them.
+    /// The rule that requires it.
     pub rule: Rule,
     /// The call that they come from, in [`Trace::calls`].
     pub call: u32,
 }
 
-impl CallOf {
+impl TracedCall {
     /// The operation's name.
     pub fn operation_name(&self) -> &'static str {
         self.operation.map_or("?", Operation::name)
@@ -163,7 +165,7 @@ impl CallOf {
 }
 
 impl Trace {
-    /// Makes a history ready. The contract tells which artefacts replace their table.
+    /// Prepares a history. The contract says which kinds of artefacts replace their table.
     pub fn new(history: &History, contract: &Contract) -> Self {
         let mut builder = Builder::new(history.header.clone(), contract.in_place_kinds());
         for entry in &history.entries {
@@ -178,13 +180,13 @@ impl Trace {
     }
 
     /// The operations of an item.
-    pub fn ops_of(&self, item: &ItemOf) -> &[Placed] {
+    pub fn ops_of(&self, item: &TracedItem) -> &[TracedOp] {
         let range = item.ops_from as usize..item.ops_to as usize;
         self.ops.get(range).unwrap_or_default()
     }
 
     /// The table of an item.
-    pub fn table_of(&self, item: &ItemOf) -> Option<&TableSpan> {
+    pub fn table_of(&self, item: &TracedItem) -> Option<&TableSpan> {
         self.tables.get(item.table as usize)
     }
 }

@@ -1,9 +1,11 @@
-//! What the judge says: pass, violation with witness, unknown with reason.
+//! The result of a check: a pass, a violation with a counterexample, or unknown with a reason.
 
 use crate::contract::Grade;
 
-/// What the judge says of a history. *Pass* claims no more than [`Verdict::rules`] show: no violation was found by
-/// them.
+#[allow(deprecated)]
+pub use crate::compat::Applied;
+
+/// The result of checking a history. A pass means only that the [`Verdict::rules`] found no violation.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[must_use]
 pub struct Verdict {
@@ -13,13 +15,13 @@ pub struct Verdict {
     pub unknowns: Vec<Unknown>,
     /// How many of the unknowns are items whose search reached [`crate::Options::steps_max`].
     pub exhausted_searches: usize,
-    /// What nobody can blame and somebody may want to know.
+    /// Observations that are not violations.
     pub remarks: Vec<Remark>,
     /// The rules that were applied, and to how much, in the order of their names.
-    pub rules: Vec<Applied>,
+    pub rules: Vec<RuleCount>,
 }
 
-/// The verdict in one word.
+/// The overall outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// No violation was found, and everything was judged.
@@ -31,7 +33,7 @@ pub enum Outcome {
 }
 
 impl Verdict {
-    /// The verdict in one word. A violation of any grade is a violation.
+    /// The overall outcome. Violations of every grade count.
     pub fn outcome(&self) -> Outcome {
         if !self.violations.is_empty() {
             Outcome::Violation
@@ -56,37 +58,37 @@ impl Verdict {
 
 /// A rule and how often it was applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Applied {
+pub struct RuleCount {
     /// The rule.
     pub rule: Rule,
     /// To how many items, artefacts or transactions.
     pub times: u64,
 }
 
-/// What is judged.
+/// A rule of the checker. An *artefact* is a backup, restore or export.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rule {
     /// Each item's writes, reads and artefact reads have one order that explains them all, each at an instant of its
     /// interval.
     ItemOrder,
-    /// An anchor lies in the interval of its call.
+    /// A time that the service chose for an artefact lies within its call.
     AnchorInCall,
-    /// An anchor is the time that its call asked for.
+    /// The time of an artefact is the one that was requested.
     AnchorAsAsked,
-    /// The items of an artefact share one cut, where the contract ties them.
+    /// The items of an artefact were read at one instant, if the contract requires that.
     CommonCut,
     /// The items that one transaction writes change at one instant.
     TransactionInstant,
-    /// The items that one operation reads at once were there at one instant.
+    /// The values that one atomic read returns coexisted at one instant.
     ReadInstant,
-    /// What an artefact shows is what the log holds up to its position.
+    /// An artefact holds exactly the writes up to its log position.
     LogPosition,
-    /// The indexes of a restored table hold what its items ask for.
+    /// The indexes of a restored table match its items.
     IndexEntries,
 }
 
 impl Rule {
-    /// The rule's name, stable.
+    /// The stable name of the rule.
     pub fn name(self) -> &'static str {
         match self {
             Self::ItemOrder => "item-order",
@@ -100,7 +102,7 @@ impl Rule {
         }
     }
 
-    /// What the rule asks, in a sentence.
+    /// A one-sentence description.
     pub fn about(self) -> &'static str {
         match self {
             Self::ItemOrder => {
@@ -128,22 +130,21 @@ pub struct Violation {
     pub grade: Grade,
     /// The clauses of the promise that is broken.
     pub clauses: Vec<String>,
-    /// How many more items break it in the same way: they are counted, not told.
+    /// How many more items have the same violation. They get no witness.
     pub also: u64,
-    /// What shows it.
+    /// The counterexample.
     pub witness: Witness,
 }
 
-/// What shows a violation: a set of facts of which none can be left out. (Where a bounded search cannot tell, the summary
-/// says only how many there are, and names no cause.) To leave a write out is to forget when it happened, and whether it
-/// did.
+/// A minimal counterexample: without any one of its facts there is no contradiction. Omitting a write means that it may
+/// have happened at any time, or never. If the search cannot prove minimality, the summary names no cause.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Witness {
-    /// The contradiction: in its first sentence what is wrong, without values; then where, when, and with which.
+    /// The first sentence says what is wrong; the rest gives the item, times and values.
     pub summary: String,
     /// The facts, in the order of time.
     pub facts: Vec<Fact>,
-    /// What happened around them: faults, moves of the clock. No part of the contradiction.
+    /// Nearby faults and clock moves. They are not part of the contradiction.
     pub context: Vec<Fact>,
 }
 
@@ -163,41 +164,41 @@ impl Witness {
     }
 }
 
-/// One thing that happened, as it is told and drawn.
+/// One event of a witness, ready for display.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fact {
-    /// What sort of thing it is.
+    /// The kind of event.
     pub role: Role,
     /// Where it comes from in the history.
     pub source: Source,
-    /// Who did it: `client 3`, `on-demand-backup 2`.
+    /// The client or artefact: `client 3`, `on-demand-backup 2`.
     pub lane: String,
-    /// The item that it concerns, in words: `music {"pk":{"S":"a"}}`.
+    /// The table and key of the item: `music {"pk":{"S":"a"}}`.
     pub item: Option<String>,
-    /// What it is, briefly: `PutItem n=7`, `shows n=5`, `shows no item`.
+    /// A short label: `PutItem n=7`, `shows n=5`, `shows no item`.
     pub what: String,
     /// From the call's beginning to its end, in microseconds on the recorder's clock. The end is `i64::MAX` for a call
     /// that was never answered.
     pub shown_us: (i64, i64),
-    /// When it may have taken effect, in microseconds on the recorder's clock: the band of an artefact, the interval of
-    /// a call.
+    /// When it may have taken effect, in microseconds on the recorder's clock: the permitted interval of an artefact, or
+    /// the interval of a call.
     pub allowed_us: Vec<(i64, i64)>,
-    /// The anchor of an artefact, in microseconds on the recorder's clock.
+    /// The time that an artefact represents, in microseconds on the recorder's clock.
     pub anchor_us: Option<i64>,
     /// The whole fact in a sentence.
     pub words: String,
 }
 
-/// What sort of thing a fact is.
+/// The kind of a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// A write that was acknowledged.
     Write,
-    /// A write of which nobody knows whether it took effect.
+    /// A write with an unknown outcome.
     UncertainWrite,
     /// A read.
     Read,
-    /// What an artefact shows.
+    /// The value of an item in an artefact.
     ArtefactRead,
     /// A fault.
     Fault,
@@ -212,7 +213,7 @@ pub enum Source {
     Call(u64),
     /// The artefact of this id.
     Artefact(u64),
-    /// What the history says of a table before its first call.
+    /// The declared initial content of a table.
     Table,
     /// An entry without an id.
     Other,
@@ -223,18 +224,18 @@ pub enum Source {
 pub struct Unknown {
     /// The rule that was to be applied.
     pub rule: Rule,
-    /// To what.
+    /// The item, artefact or calls concerned.
     pub subject: String,
-    /// Why it could not be.
+    /// Why the rule could not be applied.
     pub reason: String,
 }
 
-/// Something that nobody can blame and somebody may want to know.
+/// An observation that is not a violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remark {
     /// The rule that noticed it.
     pub rule: Rule,
-    /// About what.
+    /// The item, artefact or calls concerned.
     pub subject: String,
     /// What was noticed.
     pub text: String,

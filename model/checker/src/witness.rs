@@ -1,23 +1,25 @@
-//! Witnesses: the few operations that contradict each other, in words.
+//! Builds and describes witnesses: minimal sets of operations that contradict each other.
 
 mod altered;
 mod core;
-mod words;
+mod summary;
 
 use lookback_protocol::value::Item;
 
-pub(crate) use self::core::{Core, Suspect, irreducible};
-pub(crate) use self::words::tell;
+pub(crate) use self::core::{Candidate, Core, minimise};
+pub(crate) use self::summary::build_witness;
 use crate::judge::Band;
 use crate::picture::wording::{Clock, duration};
 use crate::register::{Changes, Effect, OPEN, Op, ValueId};
-use crate::trace::{Act, CallOf, ItemChanges, ItemOf, Placed, SourceOf, Taken, Trace};
+use crate::trace::{
+    ItemAction, ItemChanges, OpSource, Trace, TracedArtefact, TracedCall, TracedItem, TracedOp,
+};
 use crate::verdict::{Fact, Role, Source};
 
-/// The longest value that is told whole, in characters.
+/// Longer values are truncated.
 const VALUE_CHARS_MAX: usize = 72;
 
-/// How far from a contradiction faults and moves of the clock are told as its context, in microseconds.
+/// Faults and clock moves within this distance of a contradiction are reported as context.
 const CONTEXT_US: i64 = 5_000_000;
 
 /// Whether an operation leaves the item as it is.
@@ -29,29 +31,29 @@ pub(crate) fn is_read(changes: &dyn Changes, op: &Op) -> bool {
     }
 }
 
-/// A length of time in words: `61.2 s`, `3.4 ms`.
+/// Formats a duration: `61.2 s`, `3.4 ms`.
 pub(crate) fn seconds(us: i64) -> String {
     duration(us.unsigned_abs())
 }
 
-/// A time of the recorder's clock in words: by the clock where it is one of the calendar, else since its zero.
+/// Formats a time on the recorder's clock: as a time of day if it is a Unix time, else in seconds.
 pub(crate) fn time(us: i64) -> String {
     Clock::at(us).time(us)
 }
 
-/// What a person calls an artefact.
-pub(crate) fn artefact_name(taken: &Taken) -> String {
-    let kind = taken.kind.replace('-', " ");
-    match &taken.name {
+/// The name of an artefact in reports.
+pub(crate) fn artefact_name(artefact: &TracedArtefact) -> String {
+    let kind = artefact.kind.replace('-', " ");
+    match &artefact.name {
         Some(name) => format!("{kind} {name}"),
-        None => format!("{kind} {}", taken.id),
+        None => format!("{kind} {}", artefact.id),
     }
 }
 
-/// What a person calls a call.
-pub(crate) fn call_name(trace: &Trace, source: SourceOf) -> String {
+/// The name of a call in reports.
+pub(crate) fn call_name(trace: &Trace, source: OpSource) -> String {
     match source {
-        SourceOf::Call(call) => match trace.calls.get(call as usize) {
+        OpSource::Call(call) => match trace.calls.get(call as usize) {
             Some(call) => format!(
                 "{} of client {} at {}",
                 call.operation_name(),
@@ -60,15 +62,15 @@ pub(crate) fn call_name(trace: &Trace, source: SourceOf) -> String {
             ),
             None => "a call".to_owned(),
         },
-        SourceOf::Artefact(artefact) => match trace.artefacts.get(artefact as usize) {
-            Some(taken) => artefact_name(taken),
+        OpSource::Artefact(artefact) => match trace.artefacts.get(artefact as usize) {
+            Some(artefact) => artefact_name(artefact),
             None => "an artefact".to_owned(),
         },
     }
 }
 
-/// What a person calls an item: its table and its key.
-pub(crate) fn item_name(trace: &Trace, item: &ItemOf) -> String {
+/// The name of an item in reports: its table and key.
+pub(crate) fn item_name(trace: &Trace, item: &TracedItem) -> String {
     let Some(table) = trace.table_of(item) else {
         return format!("{:?}", item.key);
     };
@@ -79,10 +81,11 @@ pub(crate) fn item_name(trace: &Trace, item: &ItemOf) -> String {
     let values = trace
         .ops_of(item)
         .iter()
-        .map(|placed| match placed.op.effect {
+        .map(|traced| match traced.op.effect {
             Effect::Sees(value) | Effect::Writes(value) => value,
-            Effect::Changes(change) => match trace.changes.get(change as usize).map(|it| it.act) {
-                Some(Act::Put(value) | Act::Update(value)) => value,
+            Effect::Changes(change) => match trace.changes.get(change as usize).map(|it| it.action)
+            {
+                Some(ItemAction::Put(value) | ItemAction::Update(value)) => value,
                 _ => crate::register::ABSENT,
             },
         });
@@ -96,12 +99,12 @@ pub(crate) fn item_name(trace: &Trace, item: &ItemOf) -> String {
 }
 
 /// A value of an item without its key, shortened.
-pub(crate) fn value_name(trace: &Trace, item: &ItemOf, value: ValueId) -> String {
+pub(crate) fn value_name(trace: &Trace, item: &TracedItem, value: ValueId) -> String {
     let Some(whole) = trace.values.text(value) else {
         return "no item".to_owned();
     };
     let rules = trace.table_of(item).and_then(|table| table.rules.as_ref());
-    let told = match (crate::trace::read_text(whole), rules) {
+    let description = match (crate::trace::read_text(whole), rules) {
         (Some(value), Some(rules)) => {
             let rest: Item = value
                 .into_iter()
@@ -111,7 +114,7 @@ pub(crate) fn value_name(trace: &Trace, item: &ItemOf, value: ValueId) -> String
         }
         _ => whole.to_owned(),
     };
-    shortened(&told)
+    shortened(&description)
 }
 
 fn shortened(text: &str) -> String {
@@ -131,29 +134,29 @@ fn text(item: &Item) -> String {
 pub(crate) fn fact(
     trace: &Trace,
     bands: &[Option<Band<'_>>],
-    item: &ItemOf,
-    placed: &Placed,
+    item: &TracedItem,
+    traced: &TracedOp,
 ) -> Fact {
     let changes = ItemChanges::new(trace, item);
-    let read = is_read(&changes, &placed.op);
-    let mut fact = match placed.source {
-        SourceOf::Artefact(artefact) => {
+    let read = is_read(&changes, &traced.op);
+    let mut fact = match traced.source {
+        OpSource::Artefact(artefact) => {
             let band = bands.get(artefact as usize).and_then(Option::as_ref);
             match trace.artefacts.get(artefact as usize) {
-                Some(taken) => {
+                Some(artefact) => {
                     let band_us = band.map_or((0, 0), |band| (band.lo_us, band.hi_us));
-                    artefact_fact(taken, band_us, band.and_then(|band| band.anchor_us))
+                    artefact_fact(artefact, band_us, band.and_then(|band| band.anchor_us))
                 }
                 None => Fact::of(Role::ArtefactRead, Source::Other),
             }
         }
-        SourceOf::Call(call) => match trace.calls.get(call as usize) {
+        OpSource::Call(call) => match trace.calls.get(call as usize) {
             Some(call) => Fact {
                 lane: format!("client {}", call.client),
                 shown_us: (call.at_us, call.answered_us),
-                allowed_us: vec![(placed.op.lo_us, placed.op.hi_us)],
+                allowed_us: vec![(traced.op.lo_us, traced.op.hi_us)],
                 ..Fact::of(
-                    match (read, placed.op.must) {
+                    match (read, traced.op.must) {
                         (true, _) => Role::Read,
                         (false, true) => Role::Write,
                         (false, false) => Role::UncertainWrite,
@@ -165,38 +168,45 @@ pub(crate) fn fact(
         },
     };
     fact.item = Some(item_name(trace, item));
-    let operation = match placed.source {
-        SourceOf::Call(call) => trace.calls.get(call as usize).map(CallOf::operation_name),
-        SourceOf::Artefact(_) => None,
+    let operation = match traced.source {
+        OpSource::Call(call) => trace
+            .calls
+            .get(call as usize)
+            .map(TracedCall::operation_name),
+        OpSource::Artefact(_) => None,
     };
     let operation = operation.unwrap_or("it");
-    fact.what = match placed.op.effect {
+    fact.what = match traced.op.effect {
         Effect::Sees(value) => {
             let shows = format!("shows {}", value_name(trace, item, value));
-            match placed.source {
-                SourceOf::Call(_) => format!("{operation} {shows}"),
-                SourceOf::Artefact(_) => shows,
+            match traced.source {
+                OpSource::Call(_) => format!("{operation} {shows}"),
+                OpSource::Artefact(_) => shows,
             }
         }
         Effect::Writes(value) if value == crate::register::ABSENT => format!("{operation} deletes"),
         Effect::Writes(value) => format!("{operation} {}", value_name(trace, item, value)),
         Effect::Changes(change) => {
             let name_of = |value| value_name(trace, item, value);
-            format!("{operation} {}", changes.words(change, &name_of))
+            format!("{operation} {}", changes.describe(change, &name_of))
         }
     };
-    fact.words = words::sentence(&fact);
+    fact.words = summary::sentence(&fact);
     fact
 }
 
-/// An artefact as a fact: its call, and where its items were read.
-pub(crate) fn artefact_fact(taken: &Taken, allowed_us: (i64, i64), anchor_us: Option<i64>) -> Fact {
+/// An artefact as a fact, with its call and permitted read interval.
+pub(crate) fn artefact_fact(
+    artefact: &TracedArtefact,
+    allowed_us: (i64, i64),
+    anchor_us: Option<i64>,
+) -> Fact {
     Fact {
-        lane: artefact_name(taken),
-        shown_us: taken.call_us.unwrap_or(allowed_us),
+        lane: artefact_name(artefact),
+        shown_us: artefact.call_us.unwrap_or(allowed_us),
         allowed_us: vec![allowed_us],
         anchor_us,
-        ..Fact::of(Role::ArtefactRead, Source::Artefact(taken.id))
+        ..Fact::of(Role::ArtefactRead, Source::Artefact(artefact.id))
     }
 }
 
@@ -237,7 +247,7 @@ pub(crate) fn context(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
 }
 
 impl Fact {
-    /// A fact of which nothing else is known.
+    /// A fact with all other fields empty.
     pub(crate) fn of(role: Role, source: Source) -> Self {
         Self {
             role,

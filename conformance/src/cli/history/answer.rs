@@ -1,4 +1,4 @@
-//! How a call ended, in words.
+//! Formats the outcome of a call.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,8 @@ pub fn returns(entries: &[Entry]) -> BTreeMap<u64, &Return> {
     returns.collect()
 }
 
-/// How a call ended: `ok`, with the body if it has one, the error with its message, why nobody knows, or `no answer`.
-pub fn words(returned: Option<&Return>) -> String {
+/// `ok`, the error name, the reason why the outcome is uncertain, or `no answer`; followed by the body, if any.
+pub fn describe(returned: Option<&Return>) -> String {
     let Some(returned) = returned else {
         return "no answer".to_owned();
     };

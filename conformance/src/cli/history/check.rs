@@ -15,10 +15,10 @@ use super::conclusion::Conclusion;
 use super::{file, verdict};
 use crate::cli::{NotMade, print};
 
-/// Judges; gives the exit status: 0 no violation, 1 a violation, 3 none, but something could not be judged.
+/// Checks the history and returns the exit status: 0 for a pass, 1 for a violation, 3 for unknown.
 ///
 /// # Errors
-/// The history or the contract cannot be read, or the picture not be written.
+/// The history or the contract cannot be read, or the HTML page cannot be written.
 pub fn run(args: &CheckHistoryArgs) -> Result<u8, NotMade> {
     let (judged, conclusion) = judge(args)?;
     if let (Some(path), Some(violation)) = (&args.html, judged.verdict.violations.first()) {
@@ -41,26 +41,26 @@ pub fn run(args: &CheckHistoryArgs) -> Result<u8, NotMade> {
     Ok(conclusion.status())
 }
 
-/// What was judged, by what, with which outcome.
+/// A verdict with the metadata needed to report it.
 #[derive(Debug)]
 pub struct Judged {
-    /// What the history says of itself.
+    /// The header of the history.
     pub header: Header,
-    /// What was promised.
+    /// The contract that it was checked against.
     pub contract: Contract,
-    /// What is to be said of it.
+    /// The checker's verdict.
     pub verdict: Verdict,
-    /// Where the file was cut.
+    /// Where the file was truncated, if it was.
     pub truncated: Option<Truncation>,
 }
 
 fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
-    let mut begun: Option<Result<(Contract, Builder), NotMade>> = None;
-    let truncated = file::each(&args.file, |entry| match (&mut begun, entry) {
-        // The header is the first that is given, and tells the contract.
-        (begun @ None, Entry::History(header)) => {
+    let mut started: Option<Result<(Contract, Builder), NotMade>> = None;
+    let truncated = file::for_each_entry(&args.file, |entry| match (&mut started, entry) {
+        // The header comes first, and may name the contract.
+        (started @ None, Entry::History(header)) => {
             let contract = contract(args.contract.as_deref(), &header);
-            *begun = Some(contract.map(|contract| {
+            *started = Some(contract.map(|contract| {
                 let builder = Builder::new(header, contract.in_place_kinds());
                 (contract, builder)
             }));
@@ -68,10 +68,10 @@ fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
         (Some(Ok((_, builder))), entry) => builder.push(&entry),
         _ => {}
     })?;
-    let Some(begun) = begun else {
+    let Some(started) = started else {
         return Err(NotMade(format!("{} has no header", file::name(&args.file))));
     };
-    let (contract, builder) = begun?;
+    let (contract, builder) = started?;
     let trace = builder.finish();
     let cores = || available_parallelism().map_or(1, NonZeroUsize::get);
     let options = Options {
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_option_goes_before_the_history_and_that_before_dynamodb() {
+    fn the_option_overrides_the_header_which_overrides_the_default() {
         let name = |named, header: Header| contract(named, &header).unwrap().name;
         assert_eq!(name(None, Header::default()), "dynamodb");
         assert_eq!(name(None, naming("snapshot")), "snapshot");
@@ -140,13 +140,13 @@ mod tests {
     }
 
     #[test]
-    fn a_contract_that_is_not_known_is_told_with_those_that_are() {
+    fn the_error_for_an_unknown_contract_lists_the_built_in_ones() {
         let from_history = contract(None, &naming("ours")).unwrap_err().to_string();
         let from_option = contract(Some("no/such/file"), &Header::default());
-        for told in [from_history, from_option.unwrap_err().to_string()] {
+        for message in [from_history, from_option.unwrap_err().to_string()] {
             assert!(
-                told.contains("log-prefix") && told.contains("--contract"),
-                "{told}"
+                message.contains("log-prefix") && message.contains("--contract"),
+                "{message}"
             );
         }
     }

@@ -1,4 +1,4 @@
-//! A file to entries, piece by piece.
+//! Reads a history file in chunks.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -10,49 +10,52 @@ use lookback_checker::history::{Entry, Reader, Truncation};
 use crate::cli::NotMade;
 
 /// How much is read at a time, in bytes.
-const PIECE: usize = 1 << 20;
+const CHUNK_BYTES: usize = 1 << 20;
 
-/// Gives each entry of a file; `-` is standard input. Tells where the file was cut.
+/// Emits each entry of a file; `-` is standard input. Returns the truncation point if the last line is incomplete.
 ///
 /// # Errors
-/// It cannot be read, or is no history: with the place.
-pub fn each(path: &Path, mut give: impl FnMut(Entry)) -> Result<Option<Truncation>, NotMade> {
-    let wrong = |reason: String| NotMade(format!("{}: {reason}", name(path)));
+/// The file cannot be read or parsed. The message has the location.
+pub fn for_each_entry(
+    path: &Path,
+    mut emit: impl FnMut(Entry),
+) -> Result<Option<Truncation>, NotMade> {
+    let input_error = |reason: String| NotMade(format!("{}: {reason}", name(path)));
     let mut input: Box<dyn Read> = if path == Path::new("-") {
         Box::new(io::stdin().lock())
     } else {
-        Box::new(File::open(path).map_err(|error| wrong(error.to_string()))?)
+        Box::new(File::open(path).map_err(|error| input_error(error.to_string()))?)
     };
     let mut reader = Reader::new();
-    let mut piece = vec![0; PIECE];
+    let mut chunk = vec![0; CHUNK_BYTES];
     loop {
-        match input.read(&mut piece) {
+        match input.read(&mut chunk) {
             Ok(0) => break,
             Ok(length) => {
-                let read = piece.get(..length).unwrap_or_default();
-                let fed = reader.feed(read, &mut give);
-                fed.map_err(|error| wrong(error.to_string()))?;
+                let read = chunk.get(..length).unwrap_or_default();
+                let fed = reader.feed(read, &mut emit);
+                fed.map_err(|error| input_error(error.to_string()))?;
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(wrong(error.to_string())),
+            Err(error) => return Err(input_error(error.to_string())),
         }
     }
     reader
-        .finish(give)
-        .map_err(|error| wrong(error.to_string()))
+        .finish(emit)
+        .map_err(|error| input_error(error.to_string()))
 }
 
 /// The whole history.
 ///
 /// # Errors
-/// As [`each`].
+/// As [`for_each_entry`].
 pub fn read(path: &Path) -> Result<History, NotMade> {
     let mut history = History::default();
-    history.truncated = each(path, |entry| history.push(entry))?;
+    history.truncated = for_each_entry(path, |entry| history.push(entry))?;
     Ok(history)
 }
 
-/// What a file is called in a sentence.
+/// The name of the input in messages.
 pub fn name(path: &Path) -> String {
     if path == Path::new("-") {
         "standard input".to_owned()
@@ -61,8 +64,8 @@ pub fn name(path: &Path) -> String {
     }
 }
 
-/// What is said of a file that ends in the middle of a line.
-pub fn told(truncated: Truncation) -> String {
+/// The message for a file that ends in the middle of a line.
+pub fn describe_truncation(truncated: Truncation) -> String {
     format!(
         "cut in line {}: the first {} bytes were read",
         truncated.line, truncated.offset

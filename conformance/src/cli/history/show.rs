@@ -1,4 +1,4 @@
-//! `lookback history show`: a line for each call with its answer, and for whatever else happened.
+//! `lookback history show`: prints one line per call with its response, and one per other event.
 
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
@@ -10,17 +10,17 @@ use super::args::ShowHistoryArgs;
 use super::{answer, file};
 use crate::cli::NotMade;
 
-/// How many characters of a request and of an answer are shown, unless all are asked for.
-const SHOWN: usize = 72;
+/// Requests and responses are truncated to this length, unless `--wide` is given.
+const COLUMN_CHARS: usize = 72;
 
-/// Prints it.
+/// Prints the history.
 ///
 /// # Errors
 /// The history cannot be read.
 pub fn run(args: &ShowHistoryArgs) -> Result<(), NotMade> {
     let history = file::read(&args.file)?;
     let mut out = io::BufWriter::new(io::stdout().lock());
-    // A reader that has closed the pipe is no error.
+    // A closed pipe is not an error.
     let _ = lines(args, &history, |line| {
         writeln!(out, "{}", lookback_command::sanitised(line))
     })
@@ -28,16 +28,16 @@ pub fn run(args: &ShowHistoryArgs) -> Result<(), NotMade> {
     Ok(())
 }
 
-/// Gives each line, the header of the columns first.
+/// Emits each line, starting with the column headings.
 fn lines(
     args: &ShowHistoryArgs,
     history: &History,
-    mut give: impl FnMut(&str) -> io::Result<()>,
+    mut emit: impl FnMut(&str) -> io::Result<()>,
 ) -> io::Result<()> {
     let returns = answer::returns(&history.entries);
     let filter = Filter::new(args.table.as_deref(), args.key.as_ref(), &history.entries);
     let columns = Columns { wide: args.wide };
-    give(&columns.line("time", "client", "took", "call", "answer"))?;
+    emit(&columns.line("time", "client", "took", "call", "answer"))?;
     for entry in history.entries.iter().filter(|entry| filter.selects(entry)) {
         let line = match entry {
             Entry::Call(call) => columns.call(call, returns.get(&call.id).copied()),
@@ -72,10 +72,10 @@ fn lines(
             }
             Entry::End(end) => columns.event(Some(end.at_us), "end"),
         };
-        give(&line)?;
+        emit(&line)?;
     }
     match history.truncated {
-        Some(truncated) => give(&columns.event(None, &file::told(truncated))),
+        Some(truncated) => emit(&columns.event(None, &file::describe_truncation(truncated))),
         None => Ok(()),
     }
 }
@@ -93,7 +93,7 @@ impl Columns {
         });
         let asked = format!("{} {} {}", call.id, call.op, call.input.get());
         let (time, client) = (seconds(call.at_us), call.client.to_string());
-        self.line(&time, &client, &took, &asked, &answer::words(returned))
+        self.line(&time, &client, &took, &asked, &answer::describe(returned))
     }
 
     fn artefact(&self, artefact: &Artefact, filter: &Filter<'_>) -> String {
@@ -122,7 +122,7 @@ impl Columns {
         self.event(None, &what)
     }
 
-    /// What has neither client nor answer.
+    /// The line of an event without a client or a response.
     fn event(&self, at_us: Option<i64>, what: &str) -> String {
         let time = at_us.map(seconds).unwrap_or_default();
         format!("{time:>18}  {:6}  {:>12}  {}", "-", "", one_line(what))
@@ -135,16 +135,16 @@ impl Columns {
         } else {
             (shortened(call), shortened(answer))
         };
-        format!("{time:>18}  {client:6}  {took:>12}  {call:SHOWN$}  {answer}")
+        format!("{time:>18}  {client:6}  {took:>12}  {call:COLUMN_CHARS$}  {answer}")
     }
 }
 
-/// So much of a text as fits into its column.
+/// Truncates a text to its column.
 fn shortened(text: String) -> String {
-    if text.chars().count() <= SHOWN {
+    if text.chars().count() <= COLUMN_CHARS {
         return text;
     }
-    text.chars().take(SHOWN - 1).chain(['…']).collect()
+    text.chars().take(COLUMN_CHARS - 1).chain(['…']).collect()
 }
 
 /// Control characters from names must not reach the terminal.
@@ -180,12 +180,12 @@ mod tests {
 
     fn shown(args: &ShowHistoryArgs, history: &[u8]) -> String {
         let mut text = String::new();
-        let give = |line: &str| {
+        let emit = |line: &str| {
             text.push_str(line.trim_end());
             text.push('\n');
             Ok(())
         };
-        lines(args, &read(history).unwrap(), give).unwrap();
+        lines(args, &read(history).unwrap(), emit).unwrap();
         text
     }
 
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_file_says_so_at_its_end() {
+    fn truncation_is_reported_on_the_last_line() {
         let text = shown(&args(), &GOLDEN[..GOLDEN.len() - 4]);
         assert!(text.trim_end().ends_with("bytes were read"), "{text}");
     }

@@ -1,4 +1,4 @@
-//! `lookback history stats`: how much of what happened.
+//! `lookback history stats`: prints counts and latencies.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -16,7 +16,7 @@ use crate::cli::{NotMade, print};
 /// The history cannot be read.
 pub fn run(args: &StatsHistoryArgs) -> Result<(), NotMade> {
     let mut tally = Tally::default();
-    let truncated = file::each(&args.file, |entry| tally.add(&entry))?;
+    let truncated = file::for_each_entry(&args.file, |entry| tally.add(&entry))?;
     let stats = tally.finish(truncated);
     print(&if args.json {
         let json = serde_json::to_string_pretty(&stats);
@@ -27,7 +27,7 @@ pub fn run(args: &StatsHistoryArgs) -> Result<(), NotMade> {
     Ok(())
 }
 
-/// The figures for people.
+/// The statistics as text.
 pub fn text(stats: &Stats) -> String {
     let mut text = format!("{}\n", table(stats));
     let mut line = |name: &str, words: String| {
@@ -37,7 +37,7 @@ pub fn text(stats: &Stats) -> String {
         line("target", target.clone());
     }
     let ending = match stats.truncated {
-        Some(truncated) => format!(", {}", file::told(truncated)),
+        Some(truncated) => format!(", {}", file::describe_truncation(truncated)),
         None if stats.ended => String::new(),
         None => ", without an end".to_owned(),
     };

@@ -1,4 +1,4 @@
-//! A verdict for people and for tools.
+//! Prints a verdict as text, HTML or JSON.
 
 use std::fmt::Write;
 
@@ -14,9 +14,9 @@ use super::file;
 const COLUMNS: usize = 110;
 
 /// How many unknowns and remarks are printed; the JSON has all of them.
-const TOLD_MAX: usize = 20;
+const PRINTED_MAX: usize = 20;
 
-/// The verdict for people: pictures of the first violations, what could not be judged, what was applied.
+/// The verdict as text: pictures of the first violations, the unknowns, and the rules that were applied.
 pub fn text(judged: &Judged, conclusion: &Conclusion, violations: usize, ascii: bool) -> String {
     let verdict = &judged.verdict;
     let glyphs = if ascii {
@@ -32,13 +32,13 @@ pub fn text(judged: &Judged, conclusion: &Conclusion, violations: usize, ascii: 
     }
     let unknowns = verdict.unknowns.iter();
     let unknowns = unknowns.map(|unknown| (unknown.rule, &unknown.subject, &unknown.reason));
-    told(
+    write_limited(
         &mut text,
         "unknown",
         unknowns.map(|(rule, about, why)| format!("{} of {about}: {why}", rule.name())),
     );
     let remarks = verdict.remarks.iter();
-    told(
+    write_limited(
         &mut text,
         "remark",
         remarks.map(|remark| format!("{}: {}", remark.subject, remark.text)),
@@ -50,7 +50,7 @@ pub fn text(judged: &Judged, conclusion: &Conclusion, violations: usize, ascii: 
         line("hint", "a larger --search-steps may decide these items");
     }
     if let Some(truncated) = judged.truncated {
-        line("history", &file::told(truncated));
+        line("history", &file::describe_truncation(truncated));
     }
     let contract = &judged.contract;
     line(
@@ -82,9 +82,9 @@ pub fn page(judged: &Judged, conclusion: &Conclusion) -> String {
     crate::report::page::document(&format!("Lookback: {}", conclusion.word()), "", &body)
 }
 
-fn told(text: &mut String, name: &str, all: impl ExactSizeIterator<Item = String>) {
-    let more = all.len().saturating_sub(TOLD_MAX);
-    for one in all.take(TOLD_MAX) {
+fn write_limited(text: &mut String, name: &str, all: impl ExactSizeIterator<Item = String>) {
+    let more = all.len().saturating_sub(PRINTED_MAX);
+    for one in all.take(PRINTED_MAX) {
         let _ = writeln!(text, "{name:<9} {one}");
     }
     if more > 0 {
@@ -92,7 +92,7 @@ fn told(text: &mut String, name: &str, all: impl ExactSizeIterator<Item = String
     }
 }
 
-/// The verdict for tools.
+/// The verdict as JSON.
 pub fn json(judged: &Judged, conclusion: &Conclusion) -> String {
     let verdict = &judged.verdict;
     let violations = verdict.violations.iter().map(|violation| {
@@ -159,8 +159,8 @@ mod tests {
 
     use super::*;
 
-    /// What is said of the golden history with an artefact that shows a value that was never written.
-    fn of_a_violation() -> Judged {
+    /// The result for the golden history, modified so that an artefact holds a value that was never written.
+    fn violating_history() -> Judged {
         let golden = include_str!("../../../../model/checker/tests/history/golden.jsonl");
         let wrong = golden.replace(
             r#""n":{"N":"1"}}],"indexes""#,
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn a_violation_is_drawn_and_ends_with_the_command_and_the_verdict() {
-        let judged = of_a_violation();
+        let judged = violating_history();
         let text = text(&judged, &Conclusion::of(&judged.verdict), 1, true);
         assert!(text.starts_with("violation 1 of "), "{text}");
         assert!(text.is_ascii(), "{text}");
@@ -190,8 +190,8 @@ mod tests {
     }
 
     #[test]
-    fn the_json_has_all_of_it() {
-        let judged = of_a_violation();
+    fn the_json_has_all_violations_with_their_facts() {
+        let judged = violating_history();
         let json: Value =
             serde_json::from_str(&json(&judged, &Conclusion::of(&judged.verdict))).unwrap();
         assert_eq!(json["outcome"], "violation");

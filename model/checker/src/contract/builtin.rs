@@ -4,7 +4,7 @@ mod sql;
 
 use std::collections::BTreeMap;
 
-use super::{Anchor, Around, Contract, Grade, Joint, Promise, SECOND_US, Scope};
+use super::{Anchor, Contract, Grade, Joint, Promise, SECOND_US, Scope, TimeMargins};
 
 impl Contract {
     /// The names of the contracts that come with the checker.
@@ -34,10 +34,9 @@ impl Contract {
 
     /// DynamoDB as documented (CONSISTENCY-001, -002, -005, PITR-RESTORE-011, SYSTEM-BACKUP-007).
     pub fn dynamodb() -> Self {
-        let minute = Around::both(60 * SECOND_US);
-        // The service names the creation time in the call itself. Its word for "the time of the request" is taken to
-        // a second on both sides.
-        let named_in_the_call = Some(Around::both(SECOND_US));
+        let minute = TimeMargins::both(60 * SECOND_US);
+        // The creation time is documented as "the time of the request"; allow one second on either side.
+        let named_in_the_call = Some(TimeMargins::both(SECOND_US));
         let without_time = Promise {
             margin_us: named_in_the_call,
             band_us: minute,
@@ -45,20 +44,20 @@ impl Contract {
             clauses: clauses(&["CONSISTENCY-001", "CONSISTENCY-002"]),
             ..Promise::default()
         };
-        // A time that is asked for comes back: to the millisecond where it was recorded, to the second in the documents.
+        // The service echoes a requested time: to the millisecond in recordings, to the second in the documentation.
         let as_asked = Some(SECOND_US);
         let at_a_time = Promise {
             echo_us_max: as_asked,
             band_us: minute,
-            sure_us: Some(Around::both(SECOND_US)),
+            sure_us: Some(TimeMargins::both(SECOND_US)),
             resolution_us: 1_000,
             clauses: clauses(&["CONSISTENCY-005"]),
             ..Promise::default()
         };
         let point_in_time = Promise {
             echo_us_max: as_asked,
-            band_us: Around::both(SECOND_US),
-            sure_us: Some(Around::default()),
+            band_us: TimeMargins::both(SECOND_US),
+            sure_us: Some(TimeMargins::default()),
             resolution_us: 1_000,
             untied_is: Grade::Unspecified,
             tied: Scope::Table,
@@ -85,8 +84,8 @@ impl Contract {
         }
     }
 
-    /// DynamoDB as it was seen to behave: a backup holds what was acknowledged a second before its creation time.
-    /// Tighter than the document; what breaks it is told as an inference.
+    /// DynamoDB as observed, which is stricter than its documentation: a backup holds every write that was acknowledged a
+    /// second before its creation time.
     pub fn dynamodb_observed() -> Self {
         let mut contract = Self::dynamodb();
         contract.name = "dynamodb-observed".to_owned();
@@ -94,7 +93,7 @@ impl Contract {
             "DynamoDB as it was seen to behave, tighter than its documentation".to_owned();
         for kind in ["on-demand-backup", "export"] {
             if let Some(promise) = contract.artefacts.get_mut(kind) {
-                promise.band_us = Around::both(SECOND_US);
+                promise.band_us = TimeMargins::both(SECOND_US);
             }
         }
         contract
@@ -114,8 +113,8 @@ impl Contract {
         )
     }
 
-    /// A store whose artefacts hold a prefix of its log: tied, but not joint with reads, since the time of a commit
-    /// may precede its visibility.
+    /// A store whose artefacts hold a prefix of its log. They are not checked against reads, since a commit's timestamp may
+    /// precede its visibility.
     pub fn log_prefix() -> Self {
         let prefix = Promise {
             tied: Scope::Database,
@@ -182,13 +181,13 @@ impl Contract {
 }
 
 impl Default for Promise {
-    /// The exact state at a time, each item by itself.
+    /// The exact state at a given time, checked item by item.
     fn default() -> Self {
         Self {
             anchor: Anchor::Time,
             margin_us: None,
             echo_us_max: None,
-            band_us: Around::default(),
+            band_us: TimeMargins::default(),
             sure_us: None,
             resolution_us: 1,
             tied: Scope::Item,

@@ -1,4 +1,4 @@
-//! Lines to entries: strict, located, without I/O of its own.
+//! A strict streaming parser for histories, with located errors and no I/O.
 
 mod error;
 mod ids;
@@ -6,17 +6,17 @@ mod order;
 
 use memchr::{memchr, memrchr};
 
-pub use error::{HistoryError, Place, Problem, Truncation};
-use order::Order;
+pub use error::{HistoryError, Location, Problem, Truncation};
+use order::SequenceValidator;
 
 use super::{Entry, History, VERSION};
 
 /// Reads a whole history.
 ///
-/// A text that ends in the middle of its last line gives what stands before it, and [`History::truncated`].
+/// If the last line is incomplete, returns the entries before it and sets [`History::truncated`].
 ///
 /// # Errors
-/// Whatever is no history of a version up to [`VERSION`], or contradicts itself: with its place.
+/// The text is malformed, inconsistent, or newer than [`VERSION`]. The error has the location.
 pub fn read(text: &[u8]) -> Result<History, HistoryError> {
     let mut history = History::default();
     let mut reader = Reader::new();
@@ -25,10 +25,9 @@ pub fn read(text: &[u8]) -> Result<History, HistoryError> {
     Ok(history)
 }
 
-/// Reads a history piece by piece, for one that is larger than memory.
+/// Reads a history in chunks, so that it need not fit into memory.
 ///
-/// It keeps the beginning of a line whose end has not come yet, the calls that have no answer yet, and which ids
-/// were there: a few bytes for ids that are counted up.
+/// It keeps only the incomplete last line, the pending calls and the ids seen so far. Consecutive ids take constant space.
 ///
 /// ```
 /// use lookback_checker::history::{History, Reader};
@@ -44,68 +43,67 @@ pub fn read(text: &[u8]) -> Result<History, HistoryError> {
 /// ```
 #[derive(Debug, Default)]
 pub struct Reader {
-    /// The beginning of a line whose end has not come yet.
-    begun: Vec<u8>,
+    /// The incomplete last line of the previous chunk.
+    partial_line: Vec<u8>,
     /// How many lines have been read.
     lines: u64,
-    /// Where the line that is read next begins, in bytes.
+    /// The byte offset of the next line.
     offset: u64,
-    order: Order,
+    order: SequenceValidator,
 }
 
 impl Reader {
-    /// At the beginning of a history.
+    /// Creates a reader at the start of a history.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Takes the next piece of the text, cut anywhere, and gives every entry whose line it ends; the header is the
-    /// first.
+    /// Consumes the next chunk, which may end anywhere, and emits an entry for each completed line. The header comes first.
     ///
     /// # Errors
-    /// A line that is no entry, or contradicts what was read before. Nothing more can be read then.
+    /// A line is malformed or contradicts an earlier one. The reader cannot continue after that.
     pub fn feed(
         &mut self,
-        mut piece: &[u8],
-        mut give: impl FnMut(Entry),
+        mut chunk: &[u8],
+        mut emit: impl FnMut(Entry),
     ) -> Result<(), HistoryError> {
-        if !self.begun.is_empty()
-            && let Some((rest, after)) = cut(piece)
+        if !self.partial_line.is_empty()
+            && let Some((rest, after)) = split_first_line(chunk)
         {
-            let mut line = std::mem::take(&mut self.begun);
+            let mut line = std::mem::take(&mut self.partial_line);
             line.extend_from_slice(rest);
-            self.line(&line, &mut give)?;
+            self.line(&line, &mut emit)?;
             line.clear();
-            self.begun = line;
-            piece = after;
+            self.partial_line = line;
+            chunk = after;
         }
-        let whole = memrchr(b'\n', piece).map_or(0, |last| last + 1);
-        let (mut lines, begun) = piece.split_at(whole);
-        while let Some((line, after)) = cut(lines) {
-            self.line(line, &mut give)?;
+        let whole = memrchr(b'\n', chunk).map_or(0, |last| last + 1);
+        let (mut lines, partial_line) = chunk.split_at(whole);
+        while let Some((line, after)) = split_first_line(lines) {
+            self.line(line, &mut emit)?;
             lines = after;
         }
-        self.begun.extend_from_slice(begun);
+        self.partial_line.extend_from_slice(partial_line);
         Ok(())
     }
 
-    /// The text has ended. Tells where it was cut, if it ends in the middle of a line.
+    /// Ends the input. Returns the truncation point if the last line is incomplete.
     ///
     /// # Errors
-    /// A last line that is no entry and was not merely cut; a text without a header.
+    /// The last line is malformed rather than truncated, or the header is missing.
     pub fn finish(
         mut self,
-        mut give: impl FnMut(Entry),
+        mut emit: impl FnMut(Entry),
     ) -> Result<Option<Truncation>, HistoryError> {
-        let last = std::mem::take(&mut self.begun);
-        if !last.is_empty() && is_cut(&last) && self.order.has_header() {
+        let last = std::mem::take(&mut self.partial_line);
+        if !last.is_empty() && is_truncated(&last) && self.order.has_header() {
             return Ok(Some(Truncation {
                 line: self.lines + 1,
                 offset: self.offset,
             }));
         }
         if !last.is_empty() {
-            self.line(&last, &mut give)?;
+            self.line(&last, &mut emit)?;
         }
         if self.order.has_header() {
             Ok(None)
@@ -114,8 +112,8 @@ impl Reader {
         }
     }
 
-    /// One line, without its newline. A blank one is let pass.
-    fn line(&mut self, whole: &[u8], give: &mut impl FnMut(Entry)) -> Result<(), HistoryError> {
+    /// Parses one line without its newline. Blank lines are skipped.
+    fn line(&mut self, whole: &[u8], emit: &mut impl FnMut(Entry)) -> Result<(), HistoryError> {
         let begin = match self.offset {
             0 => lookback_files::text_begin(whole).map_err(|error| {
                 let reason = error.to_string();
@@ -127,34 +125,34 @@ impl Reader {
         let blank = || line.iter().all(u8::is_ascii_whitespace);
         match serde_json::from_slice::<Entry>(line) {
             Ok(entry) => {
-                self.admit(&entry)?;
-                give(entry);
+                self.validate(&entry)?;
+                emit(entry);
             }
             Err(_) if blank() => {}
             Err(error) => {
-                let (column, problem) = error::of_line(line, &error);
+                let (column, problem) = error::classify(line, &error);
                 let problem = self.without_header(problem);
                 return Err(self.at(column, problem));
             }
         }
         self.lines += 1;
-        // The newline counts.
+        // Include the newline.
         self.offset += whole.len() as u64 + 1;
         Ok(())
     }
 
-    fn admit(&mut self, entry: &Entry) -> Result<(), HistoryError> {
+    fn validate(&mut self, entry: &Entry) -> Result<(), HistoryError> {
         let newer = matches!(entry, Entry::History(header) if header.version > VERSION);
-        let admitted = match entry {
+        let validated = match entry {
             Entry::History(header) if newer => Err(Problem::Newer {
                 version: u64::from(header.version),
             }),
-            entry => self.order.admit(self.lines + 1, entry),
+            entry => self.order.validate(self.lines + 1, entry),
         };
-        admitted.map_err(|problem| self.at(1, problem))
+        validated.map_err(|problem| self.at(1, problem))
     }
 
-    /// Before there is a header, a line that is no entry most likely belongs to no history at all.
+    /// A malformed line before the header most likely means that the file is not a history at all.
     fn without_header(&self, problem: Problem) -> Problem {
         if self.order.has_header() {
             return problem;
@@ -170,7 +168,7 @@ impl Reader {
 
     fn at(&self, column: u64, problem: Problem) -> HistoryError {
         HistoryError {
-            place: Place {
+            place: Location {
                 line: self.lines + 1,
                 column,
                 offset: self.offset + column.saturating_sub(1),
@@ -181,16 +179,16 @@ impl Reader {
 }
 
 /// The first line without its newline, and what comes after it.
-fn cut(text: &[u8]) -> Option<(&[u8], &[u8])> {
+fn split_first_line(text: &[u8]) -> Option<(&[u8], &[u8])> {
     let newline = memchr(b'\n', text)?;
     let (line, after) = text.split_at_checked(newline)?;
     Some((line, after.get(1..)?))
 }
 
-/// Whether a line without a newline is the beginning of one, and not something else.
-fn is_cut(line: &[u8]) -> bool {
+/// Whether a line without a newline is a prefix of a valid entry.
+fn is_truncated(line: &[u8]) -> bool {
     let misses_its_end =
         |line: &[u8]| serde_json::from_slice::<Entry>(line).is_err_and(|error| error.is_eof());
-    // `1.` is no number, and may become one.
+    // `1.` is not a JSON number, but is a prefix of one.
     misses_its_end(line) || misses_its_end(&[line, b"0"].concat())
 }

@@ -1,4 +1,4 @@
-//! How much of what happened, and how fast.
+//! Counts and latencies of a history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,14 +6,14 @@ use serde::Serialize;
 
 use super::{Entry, Header, History, Return, Truncation};
 
-/// How much of what a history holds. The same history gives the same figures in the same order.
+/// The statistics of a history. They are deterministic, including their order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Stats {
     /// The header.
     pub header: Header,
-    /// Where the file was cut.
+    /// Where the file was truncated, if it was.
     pub truncated: Option<Truncation>,
-    /// Whether the regular end is there.
+    /// Whether the history has an `end` entry.
     pub ended: bool,
     /// How many lines there are.
     pub entries: u64,
@@ -21,19 +21,19 @@ pub struct Stats {
     pub calls: u64,
     /// How many clients made them.
     pub clients: u64,
-    /// From the first time to the last, in microseconds, without the moves of the clock.
+    /// The time from the first entry to the last, in microseconds, excluding clock moves.
     pub duration_us: u64,
     /// By how much the recorder moved the clock, in microseconds.
     pub moved_us: u64,
-    /// Calls that returned, for each second of the duration.
+    /// Completed calls per second.
     pub returns_per_s: f64,
     /// By operation.
     pub operations: BTreeMap<String, OperationStats>,
-    /// The calls that name each table; 0 for one that is there and never named.
+    /// The number of calls per table; 0 for a declared table without calls.
     pub tables: BTreeMap<String, u64>,
     /// The artefacts by kind.
     pub artefacts: BTreeMap<String, u64>,
-    /// The items that the artefacts hold.
+    /// The total number of items in artefacts.
     pub artefact_items: u64,
     /// The faults by kind.
     pub faults: BTreeMap<String, u64>,
@@ -42,35 +42,35 @@ pub struct Stats {
 /// How the calls of one operation ended.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct OperationStats {
-    /// How many there were.
+    /// All calls.
     pub calls: u64,
     /// Succeeded.
     pub answered: u64,
-    /// Refused, by the error's name.
+    /// Rejected, by error name.
     pub refused: BTreeMap<String, u64>,
-    /// Nobody knows whether they took effect: time-outs, broken connections.
+    /// Calls with an unknown outcome: time-outs, broken connections.
     pub uncertain: u64,
-    /// Have no return in the history.
+    /// Calls without a return entry.
     pub unanswered: u64,
-    /// How long those took that were answered or refused.
+    /// The latency of successful and rejected calls.
     pub latency_us: Latency,
 }
 
 /// Percentiles (nearest rank) of latencies, in microseconds; 0 where there are none. Moves of the clock do not count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Latency {
-    /// Half of the calls took no longer.
+    /// The median.
     pub p50: u64,
-    /// Nine of ten took no longer.
+    /// The 90th percentile.
     pub p90: u64,
-    /// All but one in a hundred took no longer.
+    /// The 99th percentile.
     pub p99: u64,
-    /// The longest.
+    /// The maximum.
     pub max: u64,
 }
 
 impl Stats {
-    /// Of a whole history.
+    /// Computes the statistics of a whole history.
     pub fn of(history: &History) -> Self {
         let mut tally = Tally::default();
         tally.add(&Entry::History(history.header.clone()));
@@ -79,12 +79,12 @@ impl Stats {
     }
 }
 
-/// Counts entry by entry: for histories larger than memory.
+/// Computes [`Stats`] incrementally, for histories larger than memory.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
     stats: Stats,
     clients: BTreeSet<u32>,
-    open: BTreeMap<u64, Open>,
+    open: BTreeMap<u64, PendingCall>,
     /// How often each latency occurred, by operation.
     latencies: BTreeMap<String, BTreeMap<u64, u64>>,
     returned: u64,
@@ -94,7 +94,7 @@ pub struct Tally {
 
 /// A call that has not returned yet.
 #[derive(Clone, Debug)]
-struct Open {
+struct PendingCall {
     op: String,
     at_us: i64,
     /// How far the clock had been moved when it was made.
@@ -119,7 +119,7 @@ impl Tally {
                     count(&mut self.stats.tables, &table);
                 }
                 self.operation(&call.op).calls += 1;
-                let open = Open {
+                let open = PendingCall {
                     op: call.op.clone(),
                     at_us: call.at_us,
                     moved_us: self.stats.moved_us,
@@ -147,7 +147,7 @@ impl Tally {
         }
     }
 
-    /// What was counted; `truncated` as [`Reader::finish`](super::Reader::finish) gave it.
+    /// Returns the statistics. `truncated` is the result of [`Reader::finish`](super::Reader::finish).
     pub fn finish(mut self, truncated: Option<Truncation>) -> Stats {
         for open in std::mem::take(&mut self.open).into_values() {
             self.operation(&open.op).unanswered += 1;
@@ -209,7 +209,7 @@ fn count(counts: &mut BTreeMap<String, u64>, name: &str) {
     }
 }
 
-/// The latency that so many of a hundred do not exceed, for each percentile.
+/// Nearest-rank percentiles of a histogram.
 fn percentiles(latencies: &BTreeMap<u64, u64>) -> Latency {
     let all: u64 = latencies.values().sum();
     let at = |percent: u64| {

@@ -11,7 +11,7 @@ use super::Call;
 /// The members of a request that name tables (API model).
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Named<'a> {
+struct TableReferences<'a> {
     #[serde(borrow)]
     table_name: Option<Cow<'a, str>>,
     #[serde(borrow)]
@@ -23,21 +23,20 @@ struct Named<'a> {
     #[serde(borrow)]
     request_items: Option<BTreeMap<Cow<'a, str>, IgnoredAny>>,
     #[serde(borrow)]
-    transact_items: Option<Vec<BTreeMap<Cow<'a, str>, OfOne<'a>>>>,
+    transact_items: Option<Vec<BTreeMap<Cow<'a, str>, TransactionAction<'a>>>>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct OfOne<'a> {
+struct TransactionAction<'a> {
     #[serde(borrow)]
     table_name: Option<Cow<'a, str>>,
 }
 
 impl Call {
-    /// The tables that the request names, each once, in the order of their names. A table that is named by its ARN
-    /// is told by its name.
+    /// The names of the tables in the request, sorted and without duplicates. ARNs are reduced to table names.
     pub fn tables(&self) -> Vec<String> {
-        let Ok(named) = serde_json::from_str::<Named<'_>>(self.input.get()) else {
+        let Ok(named) = serde_json::from_str::<TableReferences<'_>>(self.input.get()) else {
             return Vec::new();
         };
         let of_transaction = named.transact_items.unwrap_or_default().into_iter();
@@ -52,7 +51,7 @@ impl Call {
         .flatten()
         .chain(named.request_items.unwrap_or_default().into_keys())
         .chain(of_transaction.filter_map(|one| one.table_name))
-        .map(|name| bare(&name).to_owned())
+        .map(|name| strip_arn(&name).to_owned())
         .collect();
         names.sort_unstable();
         names.dedup();
@@ -61,7 +60,7 @@ impl Call {
 }
 
 /// The name in `arn:aws:dynamodb:REGION:ACCOUNT:table/NAME[/...]`.
-fn bare(name: &str) -> &str {
+fn strip_arn(name: &str) -> &str {
     match name.split_once(":table/") {
         Some((_, rest)) => rest.split('/').next().unwrap_or(rest),
         None => name,

@@ -1,4 +1,4 @@
-//! Entries to lines.
+//! Serialises entries as JSON Lines.
 
 use memchr::{memchr, memchr2};
 
@@ -6,7 +6,7 @@ use super::{Entry, Header, History, VERSION};
 
 /// Appends an entry as one line with its newline. A header is written with the current [`VERSION`].
 ///
-/// Bodies stand as they are, but for newlines between their tokens, which are left out.
+/// Bodies are copied verbatim, except that newlines between tokens are removed.
 pub fn append_line(entry: &Entry, lines: &mut Vec<u8>) {
     if let Entry::History(header) = entry
         && header.version != VERSION
@@ -16,13 +16,13 @@ pub fn append_line(entry: &Entry, lines: &mut Vec<u8>) {
         return append_line(&Entry::History(Header { version, ..header }), lines);
     }
     let start = lines.len();
-    // Writing to memory cannot fail, nor can names and numbers be refused.
+    // Serialising these types into memory cannot fail.
     let written = serde_json::to_writer(&mut *lines, entry);
     debug_assert!(written.is_ok(), "{written:?}");
     let line = lines.get(start..).unwrap_or_default();
     if memchr2(b'\n', b'\r', line).is_some() {
         let mut line = lines.split_off(start);
-        // A string has no raw newlines: those that are there are between tokens.
+        // JSON strings cannot contain raw newlines, so these are all between tokens.
         line.retain(|byte| !matches!(byte, b'\n' | b'\r'));
         lines.append(&mut line);
     }

@@ -1,13 +1,14 @@
-//! Where the items of an artefact were read: the contract's band, laid around the anchor on the recorder's clock.
+//! Computes the *band* of each backup, restore or export: the interval in which the contract permits its items to have been
+//! read, on the recorder's clock.
 
-use super::{Findings, echo};
-use crate::contract::{Anchor, Around, Contract, Promise};
+use super::{Findings, requested_time};
+use crate::contract::{Anchor, Contract, Promise, TimeMargins};
 use crate::register::OPEN;
-use crate::trace::{Taken, Trace};
+use crate::trace::{Trace, TracedArtefact};
 use crate::verdict::{Rule, Violation, Witness};
 use crate::witness::{artefact_fact, artefact_name, seconds};
 
-/// Where the items of an artefact were read.
+/// The interval in which the items of an artefact may have been read.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Band<'a> {
     /// The promise that it comes from.
@@ -16,40 +17,39 @@ pub(crate) struct Band<'a> {
     pub lo_us: i64,
     /// See `lo_us`.
     pub hi_us: i64,
-    /// The same by the words of the document, where they leave something open.
+    /// The narrower interval that the documentation states, if there is one.
     pub sure_us: Option<(i64, i64)>,
-    /// The anchor, in the middle of its uncertainty.
+    /// The time that the artefact represents: the midpoint of the clock uncertainty.
     pub anchor_us: Option<i64>,
 }
 
-/// Lays the band of each artefact, and judges whether its anchor lies in its call and is what
-/// was asked for.
-pub(super) fn lay<'a>(
+/// Computes the band of each artefact, and checks the time that the service reported for it.
+pub(super) fn compute_all<'a>(
     trace: &Trace,
     contract: &'a Contract,
     findings: &mut Findings,
 ) -> Vec<Option<Band<'a>>> {
     let mut bands = Vec::with_capacity(trace.artefacts.len());
-    for taken in &trace.artefacts {
-        let band = band(trace, contract, taken);
-        if let Some(promise) = contract.promise(&taken.kind) {
-            anchor_in_call(trace, promise, taken, findings);
-            echo::anchor_as_asked(trace, promise, taken, findings);
+    for artefact in &trace.artefacts {
+        let band = band(trace, contract, artefact);
+        if let Some(promise) = contract.promise(&artefact.kind) {
+            check_time_within_call(trace, promise, artefact, findings);
+            requested_time::check_requested_time(trace, promise, artefact, findings);
         }
         bands.push(match band {
             Ok(band) => band,
             Err(reason) => {
-                findings.unknown(Rule::ItemOrder, artefact_name(taken), reason);
+                findings.unknown(Rule::ItemOrder, artefact_name(artefact), reason);
                 None
             }
         });
-        if taken.unreadable > 0 {
+        if artefact.unreadable > 0 {
             findings.unknown(
                 Rule::ItemOrder,
-                artefact_name(taken),
+                artefact_name(artefact),
                 format!(
                     "{} of its items are no items of its table",
-                    taken.unreadable
+                    artefact.unreadable
                 ),
             );
         }
@@ -57,31 +57,31 @@ pub(super) fn lay<'a>(
     bands
 }
 
-/// The band of one artefact; none for one that is judged by its position; or why it cannot be judged.
+/// The band of one artefact, or `None` if it is checked by log position. The error says why it cannot be checked.
 fn band<'a>(
     trace: &Trace,
     contract: &'a Contract,
-    taken: &Taken,
+    artefact: &TracedArtefact,
 ) -> Result<Option<Band<'a>>, String> {
-    let promise = contract.promise(&taken.kind).ok_or_else(|| {
+    let promise = contract.promise(&artefact.kind).ok_or_else(|| {
         format!(
             "the contract {} promises nothing for this kind",
             contract.name
         )
     })?;
-    if taken.table.is_none() {
+    if artefact.table.is_none() {
         return Err("the history does not say which table it was taken of".to_owned());
     }
     let ((from_us, to_us), anchor_us) = match promise.anchor {
         Anchor::Position => return Ok(None),
         Anchor::Call => (
-            taken
+            artefact
                 .call_us
                 .ok_or("the history has no call that asked for it")?,
             None,
         ),
         Anchor::Time => {
-            let anchor_us = taken.anchor_us.ok_or("it has no anchor")?;
+            let anchor_us = artefact.anchor_us.ok_or("it has no anchor")?;
             if !trace.clock.knows(anchor_us) {
                 return Err(
                     "its anchor counts from 1970, the times of the calls do not, and there is no estimate of the \
@@ -105,7 +105,7 @@ fn band<'a>(
             )
         }
     };
-    let around = |around: Around| {
+    let around = |around: TimeMargins| {
         (
             from_us.saturating_sub(around.before.saturating_add(contract.skew_us)),
             to_us.saturating_add(around.after.saturating_add(contract.skew_us)),
@@ -127,10 +127,15 @@ fn band<'a>(
     }))
 }
 
-/// A time that the service names for a call lies in the call's interval.
-fn anchor_in_call(trace: &Trace, promise: &Promise, taken: &Taken, findings: &mut Findings) {
+/// Checks that a time chosen by the service lies within the call.
+fn check_time_within_call(
+    trace: &Trace,
+    promise: &Promise,
+    artefact: &TracedArtefact,
+    findings: &mut Findings,
+) {
     let (Some(margin), Some(anchor_us), Some((call_us, answered_us))) =
-        (promise.margin_us, taken.anchor_us, taken.call_us)
+        (promise.margin_us, artefact.anchor_us, artefact.call_us)
     else {
         return;
     };
@@ -150,10 +155,10 @@ fn anchor_in_call(trace: &Trace, promise: &Promise, taken: &Taken, findings: &mu
     } else {
         format!("{} after", seconds(from_us.saturating_sub(answered_us)))
     };
-    let mut fact = artefact_fact(taken, (first_us, last_us), Some(from_us));
+    let mut fact = artefact_fact(artefact, (first_us, last_us), Some(from_us));
     fact.words = format!(
         "{} names a time that is {how} the call that asked for it.",
-        artefact_name(taken)
+        artefact_name(artefact)
     );
     findings.violations.push(Violation {
         rule: Rule::AnchorInCall,

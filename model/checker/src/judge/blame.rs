@@ -1,37 +1,38 @@
-//! Of the items that have no order: which promise is broken, and what shows it.
+//! Finds the cause and a witness for each item whose operations have no valid order.
 
 use std::collections::BTreeMap;
 
-use super::items::{ItemCase, band_of};
-use super::{Court, Findings};
+use super::items::{ItemProblem, band_of};
+use super::{CheckContext, Findings};
 use crate::contract::{Grade, Joint};
 use crate::register::{Op, Order, Solver};
-use crate::trace::{ItemChanges, ItemOf, SourceOf};
+use crate::trace::{ItemChanges, OpSource, TracedItem};
 use crate::verdict::{Rule, Violation};
-use crate::witness::{Suspect, irreducible, is_read, tell};
+use crate::witness::{Candidate, build_witness, is_read, minimise};
 
-/// Who is to blame: the ordinary calls, one artefact, all of them together, or several that hold prefixes of one log.
+/// The cause of a violation: the ordinary calls, one artefact, calls and artefacts combined, or several artefacts that
+/// should hold prefixes of one log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Culprit {
+enum Cause {
     Calls,
     Artefact(u32),
     Together,
     Log,
 }
 
-/// Finds the culprits of each item that has no order. The first few witnesses of each are told, the others counted.
-pub(super) fn blame(court: &Court<'_>, impossible: &[u32], findings: &mut Findings) {
-    let mut solver = court.solver();
-    let mut case = ItemCase::default();
-    let mut told: BTreeMap<Culprit, Vec<usize>> = BTreeMap::new();
+/// Finds the causes for each failing item. The first few violations per cause get a witness; the others are counted.
+pub(super) fn blame(context: &CheckContext<'_>, impossible: &[u32], findings: &mut Findings) {
+    let mut solver = context.solver();
+    let mut problem = ItemProblem::default();
+    let mut reported: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
     for number in impossible {
-        let Some(item) = court.trace.items.get(*number as usize) else {
+        let Some(item) = context.trace.items.get(*number as usize) else {
             continue;
         };
-        case.load(court, item);
-        for (culprit, suspects) in culprits(court, &mut solver, &case, item) {
-            let known = told.entry(culprit).or_default();
-            if known.len() >= court.options.witnesses_max {
+        problem.load(context, item);
+        for (cause, candidates) in causes(context, &mut solver, &problem, item) {
+            let known = reported.entry(cause).or_default();
+            if known.len() >= context.options.witnesses_max {
                 let last = known
                     .last()
                     .and_then(|last| findings.violations.get_mut(*last));
@@ -40,8 +41,8 @@ pub(super) fn blame(court: &Court<'_>, impossible: &[u32], findings: &mut Findin
                 }
                 continue;
             }
-            let violation = violation(court, &mut solver, item, culprit, &suspects);
-            if court.trace.may_explain(&violation) {
+            let violation = violation(context, &mut solver, item, cause, &candidates);
+            if context.trace.may_explain(&violation) {
                 continue;
             }
             known.push(findings.violations.len());
@@ -50,90 +51,90 @@ pub(super) fn blame(court: &Court<'_>, impossible: &[u32], findings: &mut Findin
     }
 }
 
-/// Who is to blame for one item, with the operations that contradict each other.
-fn culprits(
-    court: &Court<'_>,
+/// The causes for one item, each with the operations that contradict each other.
+fn causes(
+    context: &CheckContext<'_>,
     solver: &mut Solver,
-    case: &ItemCase,
-    item: &ItemOf,
-) -> Vec<(Culprit, Vec<Suspect>)> {
-    let mut changes = ItemChanges::new(court.trace, item);
+    problem: &ItemProblem,
+    item: &TracedItem,
+) -> Vec<(Cause, Vec<Candidate>)> {
+    let mut changes = ItemChanges::new(context.trace, item);
     let may_expire = changes.may_expire();
-    let ops = court.trace.ops_of(item);
-    let mut impossible = |suspects: &[Suspect]| {
-        let ops: Vec<Op> = suspects.iter().map(|suspect| suspect.op).collect();
+    let ops = context.trace.ops_of(item);
+    let mut impossible = |candidates: &[Candidate]| {
+        let ops: Vec<Op> = candidates.iter().map(|candidate| candidate.op).collect();
         solver.order(item.initial, &ops, &mut changes, may_expire) == Order::Impossible
     };
-    let joint: Vec<(Suspect, Option<u32>)> = case
+    let joint: Vec<(Candidate, Option<u32>)> = problem
         .joint
         .iter()
-        .zip(&case.places)
-        .map(|(op, place)| {
-            let artefact = match ops.get(*place).map(|placed| placed.source) {
-                Some(SourceOf::Artefact(artefact)) => Some(artefact),
+        .zip(&problem.op_indices)
+        .map(|(op, op_index)| {
+            let artefact = match ops.get(*op_index).map(|traced| traced.source) {
+                Some(OpSource::Artefact(artefact)) => Some(artefact),
                 _ => None,
             };
             (
-                Suspect {
+                Candidate {
                     op: *op,
-                    place: *place,
+                    op_index: *op_index,
                 },
                 artefact,
             )
         })
         .collect();
     let of_calls = joint.iter().filter(|(_, artefact)| artefact.is_none());
-    let calls: Vec<Suspect> = of_calls.map(|(suspect, _)| *suspect).collect();
+    let calls: Vec<Candidate> = of_calls.map(|(candidate, _)| *candidate).collect();
     if impossible(&calls) {
-        return vec![(Culprit::Calls, calls)];
+        return vec![(Cause::Calls, calls)];
     }
-    let looks = ItemChanges::new(court.trace, item);
+    let evaluator = ItemChanges::new(context.trace, item);
     let mut writes = calls;
-    writes.retain(|suspect| !is_read(&looks, &suspect.op));
-    let mut culprits = Vec::new();
-    let together = joint.iter().filter_map(|(suspect, artefact)| {
+    writes.retain(|candidate| !is_read(&evaluator, &candidate.op));
+    let mut causes = Vec::new();
+    let together = joint.iter().filter_map(|(candidate, artefact)| {
         let artefact = (*artefact)?;
-        Some((artefact, *suspect))
+        Some((artefact, *candidate))
     });
-    let placed = |(artefact, op): (u32, Op)| {
-        let source = SourceOf::Artefact(artefact);
-        let place = ops.iter().position(|placed| placed.source == source)?;
-        Some((artefact, Suspect { op, place }))
+    let traced = |(artefact, op): (u32, Op)| {
+        let source = OpSource::Artefact(artefact);
+        let op_index = ops.iter().position(|traced| traced.source == source)?;
+        Some((artefact, Candidate { op, op_index }))
     };
-    let alone = case.alone.iter().copied().filter_map(placed);
-    for (artefact, read) in together.chain(alone) {
-        let mut with = writes.clone();
-        with.push(read);
-        if impossible(&with) {
-            culprits.push((Culprit::Artefact(artefact), with));
+    let separate_reads = problem.separate_reads.iter().copied().filter_map(traced);
+    for (artefact, read) in together.chain(separate_reads) {
+        let mut trial_ops = writes.clone();
+        trial_ops.push(read);
+        if impossible(&trial_ops) {
+            causes.push((Cause::Artefact(artefact), trial_ops));
         }
     }
-    if culprits.is_empty() {
-        let all: Vec<Suspect> = joint.iter().map(|(suspect, _)| *suspect).collect();
-        culprits.push(if case.alone.is_empty() || impossible(&all) {
-            (Culprit::Together, all)
+    if causes.is_empty() {
+        let all: Vec<Candidate> = joint.iter().map(|(candidate, _)| *candidate).collect();
+        causes.push(if problem.separate_reads.is_empty() || impossible(&all) {
+            (Cause::Together, all)
         } else {
-            let of_log = case.of_log(court).filter_map(placed);
-            writes.extend(of_log.map(|(_, suspect)| suspect));
-            (Culprit::Log, writes)
+            let log_prefix_reads = problem.log_prefix_reads(context).filter_map(traced);
+            writes.extend(log_prefix_reads.map(|(_, candidate)| candidate));
+            (Cause::Log, writes)
         });
     }
-    culprits
+    causes
 }
 
 fn violation(
-    court: &Court<'_>,
+    context: &CheckContext<'_>,
     solver: &mut Solver,
-    item: &ItemOf,
-    culprit: Culprit,
-    suspects: &[Suspect],
+    item: &TracedItem,
+    cause: Cause,
+    candidates: &[Candidate],
 ) -> Violation {
-    let mut changes = ItemChanges::new(court.trace, item);
-    let core = irreducible(solver, &mut changes, item.initial, suspects);
-    let ops = court.trace.ops_of(item);
-    let artefacts = core.suspects.iter().filter_map(|suspect| {
-        match ops.get(suspect.place).map(|placed| placed.source) {
-            Some(SourceOf::Artefact(artefact)) => band_of(court, artefact),
+    let mut changes = ItemChanges::new(context.trace, item);
+    let core = minimise(solver, &mut changes, item.initial, candidates);
+    let ops = context.trace.ops_of(item);
+    let artefacts = core.candidates.iter().filter_map(|candidate| {
+        match ops.get(candidate.op_index).map(|traced| traced.source) {
+            Some(OpSource::Artefact(artefact)) => band_of(context, artefact),
             _ => None,
         }
     });
@@ -145,16 +146,16 @@ fn violation(
     }
     clauses.sort();
     clauses.dedup();
-    let grade = match culprit {
-        Culprit::Calls | Culprit::Artefact(_) | Culprit::Log => Grade::Documented,
-        Culprit::Together if documented => Grade::Documented,
-        Culprit::Together => Grade::Inference,
+    let grade = match cause {
+        Cause::Calls | Cause::Artefact(_) | Cause::Log => Grade::Documented,
+        Cause::Together if documented => Grade::Documented,
+        Cause::Together => Grade::Inference,
     };
     Violation {
         rule: Rule::ItemOrder,
         grade,
         clauses,
         also: 0,
-        witness: tell(court.trace, court.bands, item, &core),
+        witness: build_witness(context.trace, context.bands, item, &core),
     }
 }

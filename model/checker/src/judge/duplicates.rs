@@ -1,6 +1,6 @@
 //! A table holds each key once, so an artefact or a read that returns one twice is wrong.
 
-use super::vanished::{call_fact, violation};
+use super::availability::{call_fact, violation};
 use crate::trace::{DuplicateSource, Trace};
 use crate::verdict::{Role, Violation};
 use crate::witness::{artefact_fact, item_name};

@@ -1,20 +1,19 @@
-//! The indexes of a restored table: local ones agree with its items at once, global ones when they have settled
-//! (CONSISTENCY-008).
+//! The indexes of a restored table must match its items: local ones immediately, global ones eventually (CONSISTENCY-008).
 
-use super::{Court, Findings};
+use super::{CheckContext, Findings};
 use crate::contract::Grade;
 use crate::verdict::{Remark, Rule, Violation, Witness};
 use crate::witness::{artefact_fact, artefact_name};
 
-/// Judges what was read of the indexes of restored tables.
-pub(super) fn judge(court: &Court<'_>, findings: &mut Findings) {
-    for taken in &court.trace.artefacts {
-        for index in &taken.indexes {
+/// Checks the recorded index contents of all artefacts.
+pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
+    for artefact in &context.trace.artefacts {
+        for index in &artefact.indexes {
             findings.apply(Rule::IndexEntries, 1);
             let Some(difference) = &index.difference else {
                 continue;
             };
-            let name = artefact_name(taken);
+            let name = artefact_name(artefact);
             let summary = format!(
                 "An index of {name} is not that of its items. {name}: its index {} {difference}.",
                 index.name
@@ -27,8 +26,8 @@ pub(super) fn judge(court: &Court<'_>, findings: &mut Findings) {
                 });
                 continue;
             }
-            let at_us = taken.call_us.unwrap_or_default();
-            let mut fact = artefact_fact(taken, at_us, None);
+            let at_us = artefact.call_us.unwrap_or_default();
+            let mut fact = artefact_fact(artefact, at_us, None);
             fact.words.clone_from(&summary);
             findings.violations.push(Violation {
                 rule: Rule::IndexEntries,

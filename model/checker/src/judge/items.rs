@@ -1,134 +1,136 @@
-//! Each item by itself: one order of its writes, reads and artefact reads.
+//! Checks each item separately: its writes, its reads and its values in artefacts must fit into one order.
 
 use std::collections::BTreeMap;
 use std::thread;
 
-use super::Court;
+use super::CheckContext;
 use super::bands::Band;
 use super::retry::finds_order;
-use super::ties::{Group, SetOf};
+use super::shared_instants::{Group, MemberInstants};
 use crate::contract::{Joint, Scope};
 use crate::register::windows::{Windows, intersection};
 use crate::register::{Changes, Effect, Op, Order, Solver};
-use crate::trace::{ItemChanges, ItemOf, Placed, SourceOf};
+use crate::trace::{ItemChanges, OpSource, TracedItem, TracedOp};
 use crate::verdict::{Rule, Unknown};
 use crate::witness::item_name;
 
-/// What judging the items by themselves has shown.
+/// The results of the per-item checks.
 #[derive(Default)]
-pub(super) struct Judged {
-    /// The items that have no order, by number.
+pub(super) struct ItemResults {
+    /// The indices of the items that have no valid order.
     pub impossible: Vec<u32>,
     pub unknown: Vec<Unknown>,
-    /// By artefact: how many items were read outside of what is surely promised.
-    pub not_sure: BTreeMap<u32, u64>,
-    /// When the members of ties can have met.
-    pub sets: Vec<SetOf>,
+    /// By artefact: how many items were read outside the documented interval but inside the tolerated one.
+    pub outside_documented: BTreeMap<u32, u64>,
+    /// The possible instants of the operations that must be simultaneous with others.
+    pub member_instants: Vec<MemberInstants>,
 }
 
-/// Judges all items, on as many threads as the options say. The order of what is found is that of the items.
-pub(super) fn judge(court: &Court<'_>) -> Judged {
-    let items = &court.trace.items;
-    let threads = court.options.threads.clamp(1, 64);
+/// Checks all items in parallel. Results are in item order.
+pub(super) fn judge(context: &CheckContext<'_>) -> ItemResults {
+    let items = &context.trace.items;
+    let threads = context.options.threads.clamp(1, 64);
     if threads == 1 || items.len() < 2 {
-        return judge_some(court, 0, items);
+        return judge_chunk(context, 0, items);
     }
-    let share = items.len().div_ceil(threads);
-    let mut judged = Judged::default();
+    let chunk_size = items.len().div_ceil(threads);
+    let mut results = ItemResults::default();
     thread::scope(|scope| {
-        let shares = items.chunks(share).enumerate();
-        let running: Vec<_> = shares
-            .map(|(index, items)| scope.spawn(move || judge_some(court, index * share, items)))
+        let chunks = items.chunks(chunk_size).enumerate();
+        let running: Vec<_> = chunks
+            .map(|(index, items)| {
+                scope.spawn(move || judge_chunk(context, index * chunk_size, items))
+            })
             .collect();
         for part in running {
-            // A share that panicked was not judged, and must not pass.
-            judged.append(
+            // A chunk whose thread panicked was not checked, and must not pass.
+            results.append(
                 part.join()
                     .unwrap_or_else(|why| std::panic::resume_unwind(why)),
             );
         }
     });
-    judged
+    results
 }
 
-impl Judged {
+impl ItemResults {
     fn append(&mut self, other: Self) {
         self.impossible.extend(other.impossible);
         self.unknown.extend(other.unknown);
-        self.sets.extend(other.sets);
-        for (artefact, items) in other.not_sure {
-            *self.not_sure.entry(artefact).or_default() += items;
+        self.member_instants.extend(other.member_instants);
+        for (artefact, items) in other.outside_documented {
+            *self.outside_documented.entry(artefact).or_default() += items;
         }
     }
 }
 
-fn judge_some(court: &Court<'_>, first: usize, items: &[ItemOf]) -> Judged {
-    let mut judged = Judged::default();
-    let mut solver = court.solver();
-    let mut case = ItemCase::default();
+fn judge_chunk(context: &CheckContext<'_>, first: usize, items: &[TracedItem]) -> ItemResults {
+    let mut results = ItemResults::default();
+    let mut solver = context.solver();
+    let mut problem = ItemProblem::default();
     let Some(any) = items.first() else {
-        return judged;
+        return results;
     };
-    let mut changes = ItemChanges::new(court.trace, any);
+    let mut changes = ItemChanges::new(context.trace, any);
     for (index, item) in items.iter().enumerate() {
         let number = u32::try_from(first + index).unwrap_or(u32::MAX);
-        changes.turn_to(item);
-        case.load(court, item);
-        let order = case.order(court, &mut solver, &mut changes, item);
+        changes.select_item(item);
+        problem.load(context, item);
+        let order = problem.order(context, &mut solver, &mut changes, item);
         match order {
             Order::Possible => {
-                case.not_sure(court, &mut solver, &mut changes, item, &mut judged);
-                case.sets(court, &mut changes, item, number, &mut judged);
+                problem.outside_documented(context, &mut solver, &mut changes, item, &mut results);
+                problem.member_instants(context, &mut changes, item, number, &mut results);
             }
-            Order::Impossible => judged.impossible.push(number),
-            Order::Unknown => judged.unknown.push(Unknown {
+            Order::Impossible => results.impossible.push(number),
+            Order::Unknown => results.unknown.push(Unknown {
                 rule: Rule::ItemOrder,
-                subject: item_name(court.trace, item),
+                subject: item_name(context.trace, item),
                 reason: format!(
                     "its search was given up after {} steps",
-                    court.options.steps_max
+                    context.options.steps_max
                 ),
             }),
         }
     }
-    judged
+    results
 }
 
-/// The operations of one item as the register wants them.
+/// The operations of one item, prepared for the solver.
 #[derive(Default)]
-pub(super) struct ItemCase {
-    /// What is judged together.
+pub(super) struct ItemProblem {
+    /// The operations that must fit into one order.
     pub joint: Vec<Op>,
-    /// For each of them its place among the item's operations.
-    pub places: Vec<usize>,
-    /// Artefact reads that are judged against the writes alone: artefact, and the read.
-    pub alone: Vec<(u32, Op)>,
+    /// The index of each of them among the item's operations.
+    pub op_indices: Vec<usize>,
+    /// The artefact reads that are checked against the writes only, each with the index of its artefact.
+    pub separate_reads: Vec<(u32, Op)>,
 }
 
-impl ItemCase {
-    pub fn load(&mut self, court: &Court<'_>, item: &ItemOf) {
+impl ItemProblem {
+    pub fn load(&mut self, context: &CheckContext<'_>, item: &TracedItem) {
         self.joint.clear();
-        self.places.clear();
-        self.alone.clear();
-        for (place, placed) in court.trace.ops_of(item).iter().enumerate() {
-            let SourceOf::Artefact(artefact) = placed.source else {
-                self.joint.push(placed.op);
-                self.places.push(place);
+        self.op_indices.clear();
+        self.separate_reads.clear();
+        for (op_index, traced) in context.trace.ops_of(item).iter().enumerate() {
+            let OpSource::Artefact(artefact) = traced.source else {
+                self.joint.push(traced.op);
+                self.op_indices.push(op_index);
                 continue;
             };
-            let Some(band) = band_of(court, artefact) else {
+            let Some(band) = band_of(context, artefact) else {
                 continue;
             };
             let op = Op {
                 lo_us: band.lo_us,
                 hi_us: band.hi_us,
-                ..placed.op
+                ..traced.op
             };
             if band.promise.joint == Joint::No {
-                self.alone.push((artefact, op));
+                self.separate_reads.push((artefact, op));
             } else {
                 self.joint.push(op);
-                self.places.push(place);
+                self.op_indices.push(op_index);
             }
         }
     }
@@ -143,23 +145,25 @@ impl ItemCase {
         writes.copied().collect()
     }
 
-    /// Of those that are judged against the writes alone, the ones that hold a prefix of one log: they have one order with the
-    /// writes.
-    pub fn of_log<'a>(&'a self, court: &'a Court<'_>) -> impl Iterator<Item = (u32, Op)> + 'a {
+    /// The separately checked reads whose artefacts hold prefixes of one log. They must agree on the order of the writes.
+    pub fn log_prefix_reads<'a>(
+        &'a self,
+        context: &'a CheckContext<'_>,
+    ) -> impl Iterator<Item = (u32, Op)> + 'a {
         let is_of_log = |artefact| {
-            let tied = band_of(court, artefact).map(|band| band.promise.tied);
+            let tied = band_of(context, artefact).map(|band| band.promise.tied);
             matches!(tied, Some(Scope::Database | Scope::Cluster))
         };
-        let alone = self.alone.iter().copied();
-        alone.filter(move |(artefact, _)| is_of_log(*artefact))
+        let separate_reads = self.separate_reads.iter().copied();
+        separate_reads.filter(move |(artefact, _)| is_of_log(*artefact))
     }
 
     fn order(
         &self,
-        court: &Court<'_>,
+        context: &CheckContext<'_>,
         solver: &mut Solver,
         changes: &mut ItemChanges<'_>,
-        item: &ItemOf,
+        item: &TracedItem,
     ) -> Order {
         let may_expire = changes.may_expire();
         let mut solve = |ops: &[Op], changes: &mut ItemChanges<'_>| match solver.order(
@@ -174,79 +178,79 @@ impl ItemCase {
             order => order,
         };
         let mut order = solve(&self.joint, changes);
-        if self.alone.is_empty() {
+        if self.separate_reads.is_empty() {
             return order;
         }
-        let mut with = self.writes(changes);
-        for (_, read) in &self.alone {
+        let mut trial_ops = self.writes(changes);
+        for (_, read) in &self.separate_reads {
             if order == Order::Impossible {
                 return order;
             }
-            with.push(*read);
-            match solve(&with, changes) {
+            trial_ops.push(*read);
+            match solve(&trial_ops, changes) {
                 Order::Possible => {}
                 worse => order = worse,
             }
-            with.pop();
+            trial_ops.pop();
         }
-        if order == Order::Possible && self.alone.len() > 1 {
-            with.extend(self.of_log(court).map(|(_, read)| read));
-            order = solve(&with, changes);
+        if order == Order::Possible && self.separate_reads.len() > 1 {
+            trial_ops.extend(self.log_prefix_reads(context).map(|(_, read)| read));
+            order = solve(&trial_ops, changes);
         }
         order
     }
 
-    /// Counts readings outside of what is surely promised.
-    fn not_sure(
+    /// Counts the artefacts that can have read this item only outside the documented interval.
+    fn outside_documented(
         &self,
-        court: &Court<'_>,
+        context: &CheckContext<'_>,
         solver: &mut Solver,
         changes: &mut ItemChanges<'_>,
-        item: &ItemOf,
-        judged: &mut Judged,
+        item: &TracedItem,
+        results: &mut ItemResults,
     ) {
-        let ops = court.trace.ops_of(item);
-        for (index, place) in self.places.iter().enumerate() {
-            let Some(Placed {
-                source: SourceOf::Artefact(artefact),
+        let ops = context.trace.ops_of(item);
+        for (index, op_index) in self.op_indices.iter().enumerate() {
+            let Some(TracedOp {
+                source: OpSource::Artefact(artefact),
                 ..
-            }) = ops.get(*place)
+            }) = ops.get(*op_index)
             else {
                 continue;
             };
-            let sure_us = band_of(court, *artefact).and_then(|band| band.sure_us);
+            let sure_us = band_of(context, *artefact).and_then(|band| band.sure_us);
             let (Some((lo_us, hi_us)), Some(op)) = (sure_us, self.joint.get(index)) else {
                 continue;
             };
-            let mut with = self.writes(changes);
-            with.push(Op {
+            let mut trial_ops = self.writes(changes);
+            trial_ops.push(Op {
                 lo_us,
                 hi_us,
                 ..*op
             });
             let may_expire = changes.may_expire();
-            if solver.order(item.initial, &with, changes, may_expire) == Order::Impossible {
-                *judged.not_sure.entry(*artefact).or_default() += 1;
+            if solver.order(item.initial, &trial_ops, changes, may_expire) == Order::Impossible {
+                *results.outside_documented.entry(*artefact).or_default() += 1;
             }
         }
     }
 
-    /// When the members of ties can have met this item.
-    fn sets(
+    /// Collects the possible instants of this item's operations that must be simultaneous with others.
+    fn member_instants(
         &self,
-        court: &Court<'_>,
+        context: &CheckContext<'_>,
         changes: &mut ItemChanges<'_>,
-        item: &ItemOf,
+        item: &TracedItem,
         number: u32,
-        judged: &mut Judged,
+        results: &mut ItemResults,
     ) {
-        let ops = court.trace.ops_of(item);
+        let ops = context.trace.ops_of(item);
         let mut windows = None;
-        for (index, place) in self.places.iter().enumerate() {
-            let (Some(placed), Some(op)) = (ops.get(*place), self.joint.get(index)) else {
+        for (index, op_index) in self.op_indices.iter().enumerate() {
+            let (Some(traced), Some(op)) = (ops.get(*op_index), self.joint.get(index)) else {
                 continue;
             };
-            let Some(group) = group_of(court, placed).filter(|_| op.must) else {
+            let Some(group) = group_of(context, traced).filter(|_| op.must) else {
                 continue;
             };
             let windows =
@@ -255,64 +259,65 @@ impl ItemCase {
                 Effect::Sees(value) => windows.of_value(|it| it == value),
                 Effect::Writes(_) => windows.of_write(index),
                 Effect::Changes(change) if !changes.is_read(change) => windows.of_write(index),
-                // What it met is not known without a search: any instant of its call.
+                // The value that it read is unknown without a search, so any instant of the call is possible.
                 Effect::Changes(_) => continue,
             };
             let band = (op.lo_us, op.hi_us);
-            judged.sets.push(SetOf {
+            results.member_instants.push(MemberInstants {
                 group,
                 item: number,
-                place: u32::try_from(*place).unwrap_or(u32::MAX),
+                op_index: u32::try_from(*op_index).unwrap_or(u32::MAX),
                 instants: intersection(&instants, &[band]),
             });
         }
-        if self.alone.is_empty() {
+        if self.separate_reads.is_empty() {
             return;
         }
-        let mut with = self.writes(changes);
-        for (artefact, read) in &self.alone {
-            let source = SourceOf::Artefact(*artefact);
-            let place = ops.iter().position(|placed| placed.source == source);
-            let placed = place.and_then(|place| ops.get(place));
-            let (Some(place), Some(group)) =
-                (place, placed.and_then(|placed| group_of(court, placed)))
-            else {
+        let mut trial_ops = self.writes(changes);
+        for (artefact, read) in &self.separate_reads {
+            let source = OpSource::Artefact(*artefact);
+            let op_index = ops.iter().position(|traced| traced.source == source);
+            let traced = op_index.and_then(|op_index| ops.get(op_index));
+            let (Some(op_index), Some(group)) = (
+                op_index,
+                traced.and_then(|traced| group_of(context, traced)),
+            ) else {
                 continue;
             };
-            with.push(*read);
-            let windows = Windows::new(item.initial, &with, changes);
+            trial_ops.push(*read);
+            let windows = Windows::new(item.initial, &trial_ops, changes);
             let Effect::Sees(value) = read.effect else {
                 continue;
             };
-            judged.sets.push(SetOf {
+            results.member_instants.push(MemberInstants {
                 group,
                 item: number,
-                place: u32::try_from(place).unwrap_or(u32::MAX),
+                op_index: u32::try_from(op_index).unwrap_or(u32::MAX),
                 instants: intersection(
                     &windows.of_value(|it| it == value),
                     &[(read.lo_us, read.hi_us)],
                 ),
             });
-            with.pop();
+            trial_ops.pop();
         }
     }
 }
 
-/// The band of an artefact.
-pub(super) fn band_of<'a>(court: &Court<'a>, artefact: u32) -> Option<&'a Band<'a>> {
-    court.bands.get(artefact as usize)?.as_ref()
+/// The permitted read interval of an artefact.
+pub(super) fn band_of<'a>(context: &CheckContext<'a>, artefact: u32) -> Option<&'a Band<'a>> {
+    context.bands.get(artefact as usize)?.as_ref()
 }
 
-/// What an operation shares its instant with.
-pub(super) fn group_of(court: &Court<'_>, placed: &Placed) -> Option<Group> {
-    let SourceOf::Artefact(artefact) = placed.source else {
-        return (placed.tie != 0).then_some(Group::Tie(placed.tie));
+/// The group of operations that must take effect at the same instant as this one.
+pub(super) fn group_of(context: &CheckContext<'_>, traced: &TracedOp) -> Option<Group> {
+    let OpSource::Artefact(artefact) = traced.source else {
+        return (traced.tie != 0).then_some(Group::Tie(traced.tie));
     };
-    let taken = court.trace.artefacts.get(artefact as usize)?;
-    match band_of(court, artefact)?.promise.tied {
+    let artefact_info = context.trace.artefacts.get(artefact as usize)?;
+    match band_of(context, artefact)?.promise.tied {
         Scope::Item => None,
         Scope::Statement | Scope::Table => Some(Group::Artefact(artefact)),
-        Scope::Tables | Scope::Database | Scope::Cluster => Some(match taken.group {
+        Scope::Tables | Scope::Database | Scope::Cluster => Some(match artefact_info.group {
             Some(group) => Group::Together(group),
             None => Group::Artefact(artefact),
         }),

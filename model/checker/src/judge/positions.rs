@@ -1,36 +1,36 @@
-//! Artefacts whose anchor is a position in the target's log: what has a position up to it is in, the rest is out.
+//! Checks artefacts that are defined by a log position: they must hold exactly the writes up to it.
 
-use super::{Court, Findings};
+use super::{CheckContext, Findings};
 use crate::contract::Grade;
 use crate::register::{ABSENT, Changes, Effect, Op, ValueId};
-use crate::trace::{ItemChanges, ItemOf, SourceOf, Taken};
+use crate::trace::{ItemChanges, OpSource, TracedArtefact, TracedItem};
 use crate::verdict::{Rule, Violation, Witness};
 use crate::witness::{artefact_name, fact, item_name};
 
-/// The most states of an item at one position before it is given up.
+/// With more possible states than this, an item is reported as unknown.
 const STATES_MAX: usize = 1_000;
 
 /// Judges all artefacts that have a position.
-pub(super) fn judge(court: &Court<'_>, findings: &mut Findings) {
-    for (index, taken) in court.trace.artefacts.iter().enumerate() {
-        let Some(position) = taken.position else {
+pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
+    for (index, artefact_info) in context.trace.artefacts.iter().enumerate() {
+        let Some(position) = artefact_info.position else {
             continue;
         };
         findings.apply(Rule::LogPosition, 1);
-        let artefact = SourceOf::Artefact(u32::try_from(index).unwrap_or(u32::MAX));
+        let artefact = OpSource::Artefact(u32::try_from(index).unwrap_or(u32::MAX));
         let mut wrong = 0_u64;
-        for item in &court.trace.items {
-            let ops = court.trace.ops_of(item);
-            let Some(shown) = ops.iter().find(|placed| placed.source == artefact) else {
+        for item in &context.trace.items {
+            let ops = context.trace.ops_of(item);
+            let Some(shown) = ops.iter().find(|traced| traced.source == artefact) else {
                 continue;
             };
             let Effect::Sees(value) = shown.op.effect else {
                 continue;
             };
-            let Some(legal) = legal(court, item, position) else {
+            let Some(legal) = possible_values(context, item, position) else {
                 findings.unknown(
                     Rule::LogPosition,
-                    item_name(court.trace, item),
+                    item_name(context.trace, item),
                     "too many of its writes have no position".to_owned(),
                 );
                 continue;
@@ -39,14 +39,14 @@ pub(super) fn judge(court: &Court<'_>, findings: &mut Findings) {
                 continue;
             }
             wrong += 1;
-            if wrong <= court.options.witnesses_max as u64 {
-                let facts = vec![fact(court.trace, court.bands, item, shown)];
+            if wrong <= context.options.witnesses_max as u64 {
+                let facts = vec![fact(context.trace, context.bands, item, shown)];
                 findings
                     .violations
-                    .push(violation(court, taken, item, position, facts));
+                    .push(violation(context, artefact_info, item, position, facts));
             }
         }
-        if let Some(more) = wrong.checked_sub(court.options.witnesses_max as u64)
+        if let Some(more) = wrong.checked_sub(context.options.witnesses_max as u64)
             && let Some(last) = findings.violations.last_mut()
             && more > 0
         {
@@ -55,29 +55,33 @@ pub(super) fn judge(court: &Court<'_>, findings: &mut Findings) {
     }
 }
 
-/// What the item can be at a position of the log: the writes up to it in their order, and between them any of those of
-/// which nobody knows a position, and expiries. `None`: too many values to tell.
-fn legal(court: &Court<'_>, item: &ItemOf, position: u64) -> Option<Vec<ValueId>> {
-    let mut changes = ItemChanges::new(court.trace, item);
-    let mut placed: Vec<(u64, Op)> = Vec::new();
-    let mut anywhere: Vec<Op> = Vec::new();
-    for it in court.trace.ops_of(item) {
-        let SourceOf::Call(call) = it.source else {
+/// The possible values of an item at a log position: the writes up to it in log order, interleaved with expiries and any
+/// writes whose position is unknown. `None` if there are too many.
+fn possible_values(
+    context: &CheckContext<'_>,
+    item: &TracedItem,
+    position: u64,
+) -> Option<Vec<ValueId>> {
+    let mut changes = ItemChanges::new(context.trace, item);
+    let mut traced: Vec<(u64, Op)> = Vec::new();
+    let mut unpositioned: Vec<Op> = Vec::new();
+    for it in context.trace.ops_of(item) {
+        let OpSource::Call(call) = it.source else {
             continue;
         };
         if crate::witness::is_read(&changes, &it.op) {
             continue;
         }
-        let call = court.trace.calls.get(call as usize);
+        let call = context.trace.calls.get(call as usize);
         match call.and_then(|call| call.position) {
-            Some(position) if it.op.must => placed.push((position, it.op)),
-            _ => anywhere.push(it.op),
+            Some(position) if it.op.must => traced.push((position, it.op)),
+            _ => unpositioned.push(it.op),
         }
     }
-    placed.sort_by_key(|(position, _)| *position);
+    traced.sort_by_key(|(position, _)| *position);
     let mut states = vec![(item.initial, 0_u64)];
-    spread(&mut changes, &anywhere, &mut states)?;
-    for (at, op) in placed {
+    add_reachable_states(&mut changes, &unpositioned, &mut states)?;
+    for (at, op) in traced {
         if at > position {
             break;
         }
@@ -85,26 +89,26 @@ fn legal(court: &Court<'_>, item: &ItemOf, position: u64) -> Option<Vec<ValueId>
             .into_iter()
             .filter_map(|(value, used)| Some((after(&mut changes, &op, value)?, used)))
             .collect();
-        spread(&mut changes, &anywhere, &mut states)?;
+        add_reachable_states(&mut changes, &unpositioned, &mut states)?;
     }
     Some(states.into_iter().map(|(value, _)| value).collect())
 }
 
-/// Adds what writes without a position, each once, and expiries may make of the values. A state is a value with the
-/// writes that were used for it; one that took more for the same value tells nothing new.
-fn spread(
+/// Adds the states reachable through expiries and writes without a position, each used at most once. A state is a value and
+/// a bit set of the writes used. One that reaches a known value with a superset of writes is redundant.
+fn add_reachable_states(
     changes: &mut ItemChanges<'_>,
-    anywhere: &[Op],
+    unpositioned: &[Op],
     states: &mut Vec<(ValueId, u64)>,
 ) -> Option<()> {
-    if anywhere.len() > u64::BITS as usize {
+    if unpositioned.len() > u64::BITS as usize {
         return None;
     }
     let mut done = 0;
     while let Some((value, used)) = states.get(done).copied() {
         done += 1;
         let mut nexts: Vec<(ValueId, u64)> = Vec::new();
-        for (index, op) in anywhere.iter().enumerate() {
+        for (index, op) in unpositioned.iter().enumerate() {
             let bit = 1_u64 << index;
             if used & bit == 0
                 && let Some(next) = after(changes, op, value)
@@ -135,13 +139,13 @@ fn after(changes: &mut ItemChanges<'_>, op: &Op, value: ValueId) -> Option<Value
 }
 
 fn violation(
-    court: &Court<'_>,
-    taken: &Taken,
-    item: &ItemOf,
+    context: &CheckContext<'_>,
+    artefact_info: &TracedArtefact,
+    item: &TracedItem,
     position: u64,
     facts: Vec<crate::verdict::Fact>,
 ) -> Violation {
-    let name = artefact_name(taken);
+    let name = artefact_name(artefact_info);
     Violation {
         rule: Rule::LogPosition,
         grade: Grade::Documented,
@@ -151,7 +155,7 @@ fn violation(
             summary: format!(
                 "An item of {name} is not that of the log. {name}: {} is not what the log holds up to position \
                  {position}.",
-                item_name(court.trace, item)
+                item_name(context.trace, item)
             ),
             facts,
             context: Vec::new(),

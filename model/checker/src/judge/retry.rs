@@ -6,32 +6,32 @@
 
 use lookback_protocol::value::Item;
 
-use crate::register::search::{Tactic, search_by};
+use crate::register::search::{SearchStrategy, search_by};
 use crate::register::{Effect, OPEN, Op, Order, ValueId};
-use crate::trace::{ItemChanges, Leaves};
+use crate::trace::{AttributeResult, ItemChanges};
 
 /// Reads during which fewer operations begin are left as they are.
 const LONG_READ_OPS: usize = 16;
 
 /// Each with the number of later operations within which an unanswered write is assumed to take effect.
-const ATTEMPTS: [(usize, Tactic); 3] = [
+const ATTEMPTS: [(usize, SearchStrategy); 3] = [
     (
         16,
-        Tactic {
+        SearchStrategy {
             reach: usize::MAX,
             penalty: 40,
         },
     ),
     (
         128,
-        Tactic {
+        SearchStrategy {
             reach: 300,
             penalty: 100,
         },
     ),
     (
         usize::MAX,
-        Tactic {
+        SearchStrategy {
             reach: usize::MAX,
             penalty: 10,
         },
@@ -47,9 +47,9 @@ pub(super) fn finds_order(
 ) -> bool {
     let mut ops = ops.to_vec();
     ops.sort_by_key(|op| op.lo_us);
-    ATTEMPTS.into_iter().any(|(late_ops, tactic)| {
+    ATTEMPTS.into_iter().any(|(late_ops, strategy)| {
         let ops = with_deadlines(initial, &ops, changes, late_ops);
-        search_by(initial, &ops, changes, steps_max, tactic).order == Order::Possible
+        search_by(initial, &ops, changes, steps_max, strategy).order == Order::Possible
     })
 }
 
@@ -93,16 +93,16 @@ fn deadline_us(read: &Op, shown: &Item, writes: &[Op], changes: &mut ItemChanges
     for (name, value) in shown.iter() {
         let (mut first_us, mut last_us, mut gone_us) = (OPEN, i64::MIN, OPEN);
         for write in writes.iter().take_while(|write| write.lo_us <= read.hi_us) {
-            match changes.leaves(write.effect, name, value) {
-                Leaves::MaybeThis => {
+            match changes.attribute_result(write.effect, name, value) {
+                AttributeResult::MaybeThis => {
                     first_us = first_us.min(write.lo_us);
                     last_us = last_us.max(write.hi_us);
                     gone_us = OPEN;
                 }
-                Leaves::Another if write.must && write.lo_us > last_us => {
+                AttributeResult::Another if write.must && write.lo_us > last_us => {
                     gone_us = gone_us.min(write.hi_us)
                 }
-                Leaves::Another | Leaves::Unchanged => {}
+                AttributeResult::Another | AttributeResult::Unchanged => {}
             }
         }
         complete_us = complete_us.max(first_us);

@@ -1,4 +1,4 @@
-//! The picture as a page: the summary on top, then the timeline, the facts in words, and how to see it again.
+//! The HTML page of a violation: summary, timeline, facts, and the command that reproduces it.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -7,10 +7,10 @@ use super::svg;
 use super::wording::{also, fit, grade, visible};
 use crate::verdict::{Fact, Violation};
 
-/// How much is shown of the values: the facts below have them too.
+/// Details are truncated to this width; the facts below repeat the values.
 const DETAILS_COLUMNS: usize = 400;
 
-/// A page that needs nothing but itself, and looks as this style says.
+/// A self-contained page with an inline style sheet.
 pub fn document(title: &str, style: &str, body: &Markup) -> Markup {
     html! {
         (DOCTYPE)
@@ -50,11 +50,11 @@ pub(super) fn page(violation: &Violation, meta: &Meta) -> Markup {
             }
             figure { (svg::inline(violation)) }
             h2 { "What happened" }
-            ol { @for fact in &witness.facts { (told(fact)) } }
+            ol { @for fact in &witness.facts { (describe_fact(fact)) } }
             @if !witness.context.is_empty() {
                 h2 { "Around it" }
                 p { "Faults and moves of the clock. They are no part of the contradiction." }
-                ol type="a" { @for fact in &witness.context { (told(fact)) } }
+                ol type="a" { @for fact in &witness.context { (describe_fact(fact)) } }
             }
             p.rule { "The rule that is broken: " (violation.rule.about()) "." }
             @if about.iter().any(|(_, value)| value.is_some()) {
@@ -74,6 +74,6 @@ pub(super) fn page(violation: &Violation, meta: &Meta) -> Markup {
     document(&title, include_str!("page.css"), &body)
 }
 
-fn told(fact: &Fact) -> Markup {
+fn describe_fact(fact: &Fact) -> Markup {
     html! { li { (visible(&fact.words)) } }
 }

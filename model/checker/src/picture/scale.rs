@@ -1,35 +1,38 @@
-//! From times to places: a piecewise-linear scale on which a call of 2 ms and a band of two minutes are both readable.
+//! Maps times to coordinates: a piecewise-linear scale on which a 2 ms call and a two-minute interval are both readable.
 //!
-//! Between two neighbouring events the scale is linear. A gap is as wide as its length asks for, but never narrower
-//! than [`Room::gap_min`]; beyond a share of the room it grows with the logarithm of its length only: it is cut, and is
-//! marked with a [`Break`]. So a longer gap is never narrower than a shorter one.
+//! The scale is linear between adjacent events. A gap's width is proportional to its duration, but at least
+//! [`ScaleExtent::gap_min`]. Beyond a fraction of the total width it grows only logarithmically, and is marked with an axis
+//! [`Break`]. A longer gap is never narrower than a shorter one.
 
-/// The share of the room from which on a gap is cut, when there are many gaps.
-const SHARE_CUT: f64 = 0.16;
-/// How fast cut gaps grow: by this share of the widest uncut one when the length grows e-fold.
-const CUT_GROWTH: f64 = 0.25;
-/// How much longer than the widest uncut gap a gap has to be before it is marked as cut.
-const MARKED_FROM: f64 = 1.25;
+#[allow(deprecated)]
+pub use crate::compat::Room;
 
-/// The room that the events get, in any unit.
+/// The fraction of the total width beyond which a gap is compressed, when there are many gaps.
+const LINEAR_FRACTION_MAX: f64 = 0.16;
+/// A compressed gap grows by this fraction of the widest linear gap when its duration grows by a factor of e.
+const COMPRESSED_GROWTH: f64 = 0.25;
+/// A gap gets an axis break when it is this many times as long as the widest linear gap.
+const BREAK_RATIO_MIN: f64 = 1.25;
+
+/// The coordinates available to a scale, in any unit.
 #[derive(Clone, Copy, Debug)]
-pub struct Room {
-    /// The place of everything before the first event.
+pub struct ScaleExtent {
+    /// The coordinate of all times before the first event.
     pub left: f64,
-    /// The place of the first event.
+    /// The coordinate of the first event.
     pub from: f64,
-    /// The place of the last event.
+    /// The coordinate of the last event.
     pub to: f64,
-    /// The place of everything after the last event.
+    /// The coordinate of all times after the last event.
     pub right: f64,
-    /// How far apart two neighbouring events are at least, as long as there is room for all of them.
+    /// The minimum distance between adjacent events, if they all fit.
     pub gap_min: f64,
 }
 
-/// A gap that is drawn shorter than its length asks for.
+/// An axis break: a gap that is drawn compressed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Break {
-    /// How much time lies in it, in microseconds.
+    /// Its duration in microseconds.
     pub length_us: u64,
     /// Where it begins.
     pub from: f64,
@@ -37,18 +40,18 @@ pub struct Break {
     pub to: f64,
 }
 
-/// The scale.
+/// A monotonic mapping from times to coordinates.
 #[derive(Clone, Debug)]
 pub struct Scale {
-    room: Room,
-    /// Each event and its place, both growing.
+    extent: ScaleExtent,
+    /// The time and coordinate of each event, ascending.
     stops: Vec<(i64, f64)>,
     breaks: Vec<Break>,
 }
 
 impl Scale {
-    /// A scale with a place of its own for each event.
-    pub fn new(events: impl IntoIterator<Item = i64>, room: Room) -> Self {
+    /// Creates a scale that gives each event a distinct coordinate.
+    pub fn new(events: impl IntoIterator<Item = i64>, extent: ScaleExtent) -> Self {
         let mut times: Vec<i64> = events.into_iter().collect();
         times.sort_unstable();
         times.dedup();
@@ -57,43 +60,43 @@ impl Scale {
             .zip(times.iter().skip(1))
             .map(|(from, to)| to.abs_diff(*from))
             .collect();
-        let widths = Widths::of(&gaps, room.to - room.from, room.gap_min);
+        let widths = Widths::of(&gaps, extent.to - extent.from, extent.gap_min);
         let first = if gaps.is_empty() {
-            f64::midpoint(room.from, room.to)
+            f64::midpoint(extent.from, extent.to)
         } else {
-            room.from
+            extent.from
         };
         let mut scale = Self {
-            room,
+            extent,
             stops: Vec::with_capacity(times.len()),
             breaks: Vec::new(),
         };
-        let mut place = first;
+        let mut coordinate = first;
         let mut gaps = gaps.into_iter();
         for time in times {
-            scale.stops.push((time, place));
+            scale.stops.push((time, coordinate));
             let Some(gap) = gaps.next() else { break };
-            let next = (place + widths.width(gap)).min(room.to);
-            if widths.is_cut(gap) {
+            let next = (coordinate + widths.width(gap)).min(extent.to);
+            if widths.is_compressed(gap) {
                 scale.breaks.push(Break {
                     length_us: gap,
-                    from: place,
+                    from: coordinate,
                     to: next,
                 });
             }
-            place = next;
+            coordinate = next;
         }
         scale
     }
 
-    /// The place of a time: never before the place of an earlier one.
+    /// The coordinate of a time.
     pub fn at(&self, us: i64) -> f64 {
         let after = self.stops.partition_point(|(time, _)| *time <= us);
         let before = after.checked_sub(1).and_then(|at| self.stops.get(at));
         match (before, self.stops.get(after)) {
-            (None, _) => self.room.left,
-            (Some((time, place)), _) if *time == us => *place,
-            (Some(_), None) => self.room.right,
+            (None, _) => self.extent.left,
+            (Some((time, coordinate)), _) if *time == us => *coordinate,
+            (Some(_), None) => self.extent.right,
             (Some((from_us, from)), Some((to_us, to))) => {
                 let share = us.abs_diff(*from_us) as f64 / to_us.abs_diff(*from_us) as f64;
                 (from + share * (to - from)).clamp(*from, *to)
@@ -101,7 +104,7 @@ impl Scale {
         }
     }
 
-    /// The gaps that are drawn shorter than they are, from left to right.
+    /// The compressed gaps, from left to right.
     pub fn breaks(&self) -> &[Break] {
         &self.breaks
     }
@@ -110,25 +113,25 @@ impl Scale {
 /// How wide each gap is.
 struct Widths {
     least: f64,
-    widest_uncut: f64,
+    widest_linear: f64,
     us_per_unit: f64,
 }
 
 impl Widths {
-    fn of(gaps: &[u64], room: f64, gap_min: f64) -> Self {
+    fn of(gaps: &[u64], extent: f64, gap_min: f64) -> Self {
         let even = 1.0 / gaps.len().max(1) as f64;
         let mut widths = Self {
-            least: gap_min.min(room * even),
-            widest_uncut: room * SHARE_CUT.max(even),
+            least: gap_min.min(extent * even),
+            widest_linear: extent * LINEAR_FRACTION_MAX.max(even),
             us_per_unit: 1.0,
         };
-        // The sum of the widths falls as a unit takes more time: halve until it is the room.
+        // The total width falls as `us_per_unit` grows: bisect until it fits.
         let (mut low, mut high) = (-60.0_f64, 70.0_f64);
         for _ in 0..56 {
             let middle = f64::midpoint(low, high);
             widths.us_per_unit = middle.exp2();
             let sum: f64 = gaps.iter().map(|gap| widths.width(*gap)).sum();
-            if sum > room {
+            if sum > extent {
                 low = middle;
             } else {
                 high = middle;
@@ -140,13 +143,13 @@ impl Widths {
 
     fn width(&self, gap: u64) -> f64 {
         let wanted = gap as f64 / self.us_per_unit;
-        let excess = (wanted / self.widest_uncut).max(1.0);
-        let cut = self.widest_uncut * (1.0 + CUT_GROWTH * excess.ln());
+        let excess = (wanted / self.widest_linear).max(1.0);
+        let cut = self.widest_linear * (1.0 + COMPRESSED_GROWTH * excess.ln());
         wanted.min(cut).max(self.least)
     }
 
-    fn is_cut(&self, gap: u64) -> bool {
-        gap as f64 / self.us_per_unit > self.widest_uncut * MARKED_FROM
+    fn is_compressed(&self, gap: u64) -> bool {
+        gap as f64 / self.us_per_unit > self.widest_linear * BREAK_RATIO_MIN
     }
 }
 
@@ -155,7 +158,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const COLUMNS: Room = Room {
+    const COLUMNS: ScaleExtent = ScaleExtent {
         left: 0.0,
         from: 1.0,
         to: 77.0,
@@ -163,14 +166,14 @@ mod tests {
         gap_min: 2.0,
     };
 
-    fn place(scale: &Scale, us: i64) -> i64 {
+    fn coordinate(scale: &Scale, us: i64) -> i64 {
         scale.at(us).round() as i64
     }
 
     #[test]
     fn a_call_of_two_ms_stays_visible_beside_two_minutes() {
         let scale = Scale::new([0, 2_000, 120_000_000], COLUMNS);
-        assert!(place(&scale, 2_000) - place(&scale, 0) >= 2);
+        assert!(coordinate(&scale, 2_000) - coordinate(&scale, 0) >= 2);
     }
 
     #[test]
@@ -202,13 +205,13 @@ mod tests {
     }
 
     #[test]
-    fn a_single_event_stands_in_the_middle_and_none_is_no_trouble() {
-        assert_eq!(place(&Scale::new([5], COLUMNS), 5), 39);
-        assert_eq!(place(&Scale::new([], COLUMNS), 5), 0);
+    fn a_single_event_is_centred_and_an_empty_scale_works() {
+        assert_eq!(coordinate(&Scale::new([5], COLUMNS), 5), 39);
+        assert_eq!(coordinate(&Scale::new([], COLUMNS), 5), 0);
     }
 
     #[test]
-    fn what_lies_outside_the_events_has_the_outer_places() {
+    fn times_outside_the_events_map_to_the_edges() {
         let scale = Scale::new([10, 20], COLUMNS);
         assert_eq!(scale.at(i64::MIN), 0.0);
         assert_eq!(scale.at(i64::MAX), 79.0);
@@ -225,13 +228,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn places_grow_with_time_and_stay_in_the_room(events in times(), asked in times()) {
+        fn coordinates_are_monotonic_and_within_the_extent(events in times(), asked in times()) {
             let scale = Scale::new(events.iter().copied(), COLUMNS);
             let mut all: Vec<i64> = events.into_iter().chain(asked).collect();
             all.sort_unstable();
-            let places: Vec<f64> = all.iter().map(|time| scale.at(*time)).collect();
-            prop_assert!(places.is_sorted(), "{places:?}");
-            prop_assert!(places.iter().all(|place| (0.0..=79.0).contains(place)));
+            let coordinates: Vec<f64> = all.iter().map(|time| scale.at(*time)).collect();
+            prop_assert!(coordinates.is_sorted(), "{coordinates:?}");
+            prop_assert!(coordinates.iter().all(|coordinate| (0.0..=79.0).contains(coordinate)));
         }
 
         #[test]
@@ -240,7 +243,7 @@ mod tests {
             let mut all = events;
             all.sort_unstable();
             all.dedup();
-            let columns: Vec<i64> = all.iter().map(|time| place(&scale, *time)).collect();
+            let columns: Vec<i64> = all.iter().map(|time| coordinate(&scale, *time)).collect();
             prop_assert!(columns.windows(2).all(|pair| pair[0] < pair[1]), "{columns:?}");
         }
 

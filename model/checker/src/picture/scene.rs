@@ -1,4 +1,4 @@
-//! What there is to draw, before it is known how: lanes, bands, distances, marks. Both pictures are drawn from it.
+//! The content of a picture, independent of the output format. The text and SVG renderers both draw from it.
 
 mod contradiction;
 
@@ -9,7 +9,7 @@ pub(super) use contradiction::Distance;
 
 /// How many marks of faults and clock moves are drawn; the others are counted.
 const MARKS_MAX: usize = 16;
-/// Times beyond these are no times: the interval is open on that side.
+/// Times beyond this magnitude denote an open end.
 const FAR_US: i64 = i64::MAX / 2;
 
 /// An interval; an open side has no time.
@@ -28,7 +28,7 @@ impl Span {
         to_us: None,
     };
 
-    /// The interval of a fact, whichever way round it was given.
+    /// Converts the interval of a fact; its ends may be in either order.
     pub fn of((one, other): (i64, i64)) -> Self {
         let near = |us: i64| (-FAR_US..=FAR_US).contains(&us).then_some(us);
         Self {
@@ -37,17 +37,17 @@ impl Span {
         }
     }
 
-    /// The beginning as a time that is before all others where it is open.
+    /// The start, or `i64::MIN` if it is open.
     pub fn low(self) -> i64 {
         self.from_us.unwrap_or(i64::MIN)
     }
 
-    /// The end as a time that is after all others where it is open.
+    /// The end, or `i64::MAX` if it is open.
     pub fn high(self) -> i64 {
         self.to_us.unwrap_or(i64::MAX)
     }
 
-    /// The least interval that holds all of them.
+    /// The smallest interval that contains all of them.
     pub fn hull(spans: impl IntoIterator<Item = Self>) -> Option<Self> {
         let join = |all: Self, one: Self| Self {
             from_us: all.from_us.zip(one.from_us).map(|(all, one)| all.min(one)),
@@ -69,7 +69,7 @@ impl Span {
 /// One fact with its number.
 #[derive(Clone, Debug)]
 pub(super) struct Row<'a> {
-    /// As in the list of words, from 1.
+    /// Its number in the list of facts, from 1.
     pub number: usize,
     /// The fact.
     pub fact: &'a Fact,
@@ -77,20 +77,20 @@ pub(super) struct Row<'a> {
     pub shown: Span,
     /// When it may have taken effect.
     pub allowed: Vec<Span>,
-    /// What is drawn of the cuts that are allowed to it.
+    /// How to draw the instants at which it can have been read.
     pub cuts: Cuts,
-    /// Whether it is one of the facts that the contradiction is marked at.
+    /// Whether it is highlighted as part of the contradiction.
     pub culprit: bool,
 }
 
-/// What is drawn of the cuts that are allowed to what a read shows.
+/// How to draw the instants at which a value can have been read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cuts {
-    /// Nothing: the contradiction does not ask for them.
+    /// Not drawn: they are irrelevant to the contradiction.
     Unasked,
-    /// They are allowed.
+    /// Drawn as allowed.
     Allowed,
-    /// They are where it was read, and explain nothing.
+    /// Drawn as contradicted: none of them explains the value.
     Contradicted,
     /// There are none.
     Impossible,
@@ -105,18 +105,18 @@ pub(super) struct Lane<'a> {
     pub artefact: bool,
     /// Its facts.
     pub rows: Vec<Row<'a>>,
-    /// The calls that asked for the artefact.
+    /// The calls that requested the artefact.
     pub calls: Vec<Span>,
-    /// The anchors of the artefact.
+    /// The times that the artefact represents.
     pub anchors_us: Vec<i64>,
-    /// What all cuts of the artefact's items lie in.
+    /// The interval in which the artefact's items may have been read.
     pub band: Option<Span>,
 }
 
 /// A fault or a move of the clock.
 #[derive(Clone, Debug)]
 pub(super) struct Mark<'a> {
-    /// Where the mark is named: a letter, or the number of a fact.
+    /// The label: a letter, or the number of a fact.
     pub name: String,
     /// What happened.
     pub fact: &'a Fact,
@@ -131,20 +131,20 @@ pub(super) struct Scene<'a> {
     pub lanes: Vec<Lane<'a>>,
     /// Faults and moves of the clock, in the order of time.
     pub marks: Vec<Mark<'a>>,
-    /// How many more there were.
+    /// How many marks were omitted.
     pub marks_left_out: usize,
-    /// The cuts that all reads allow, where one is asked for: that there are none is the contradiction.
+    /// The instants common to all reads, if the rule requires one. An empty list is the contradiction.
     pub common: Option<Vec<Span>>,
-    /// What makes the contradiction visible.
+    /// The arrows that measure the contradiction.
     pub distances: Vec<Distance>,
-    /// The times that have a place of their own, in order.
+    /// The times that need distinct coordinates, ascending.
     pub events_us: Vec<i64>,
-    /// How times are written.
+    /// How times are formatted.
     pub clock: Clock,
 }
 
 impl<'a> Scene<'a> {
-    /// What there is to draw of a violation.
+    /// Builds the scene of a violation.
     pub fn of(violation: &'a Violation) -> Self {
         let mut lanes: Vec<Lane<'a>> = Vec::new();
         let mut marks = Vec::new();
@@ -205,7 +205,7 @@ impl<'a> Scene<'a> {
         self.rows().any(|row| row.fact.role == role)
     }
 
-    /// Whether cuts of this sort are drawn.
+    /// Whether any row uses this style.
     pub fn draws(&self, cuts: Cuts) -> bool {
         self.rows().any(|row| row.cuts == cuts)
     }
@@ -214,8 +214,8 @@ impl<'a> Scene<'a> {
         self.lanes.iter().flat_map(|lane| &lane.rows)
     }
 
-    /// The times worth a label on the axis, the most important first: what makes the contradiction, anchors, edges of
-    /// bands, then everything else.
+    /// The candidates for axis labels, by priority: the ends of arrows, artefact times, the edges of permitted intervals,
+    /// then all other events.
     pub fn ticks_us(&self) -> Vec<i64> {
         let distances = self
             .distances
@@ -275,7 +275,7 @@ impl<'a> Lane<'a> {
         self.anchors_us.dedup();
         let allowed = Span::hull(self.rows.iter().flat_map(|row| row.allowed.iter().copied()));
         let shown = Span::hull(self.rows.iter().map(|row| row.shown));
-        // What is shown of an artefact is its call, or its band where nobody called.
+        // An artefact shows its call, or its permitted interval if it has no call.
         let shows_band = shown
             .zip(allowed)
             .is_none_or(|(shown, allowed)| shown.holds(allowed));
@@ -294,7 +294,7 @@ impl<'a> Lane<'a> {
     /// All times of the lane.
     fn times(&self) -> impl Iterator<Item = i64> {
         let spans = self.rows.iter().flat_map(|row| {
-            // When a call took effect is no more than its own interval, unless it is drawn: not worth a place.
+            // Allowed instants need coordinates only if they are drawn.
             let allowed: &[Span] = if row.cuts == Cuts::Unasked {
                 &[]
             } else {

@@ -6,7 +6,7 @@ mod lanes;
 
 use maud::{Markup, PreEscaped, Render, html};
 
-use super::scale::{Room, Scale};
+use super::scale::{Scale, ScaleExtent};
 use super::scene::{Lane, Scene, Span};
 use super::wording::{self, visible};
 use crate::verdict::Violation;
@@ -148,7 +148,7 @@ fn heading(lane: &Lane<'_>) -> f64 {
 
 impl<'a> Figure<'a> {
     fn new(scene: &'a Scene<'a>, top: f64) -> Self {
-        let room = Room {
+        let room = ScaleExtent {
             left: PLOT_FROM,
             from: PLOT_FROM + 14.0,
             to: PLOT_TO - 40.0,

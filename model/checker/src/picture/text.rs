@@ -5,14 +5,14 @@ mod line;
 
 use textwrap::core::display_width;
 
-use super::scale::{Room, Scale};
+use super::scale::{Scale, ScaleExtent};
 use super::scene::{Cuts, Distance, Lane, Row, Scene, Span};
 use super::wording::{self, fit};
 use crate::verdict::{Fact, Role, Violation};
 pub use line::Glyphs;
 use line::Line;
 
-/// Indent of the words below the picture, and of the rows in a lane.
+/// The indentation of the descriptions below the picture, and of the rows in a lane.
 const INDENT: usize = 2;
 
 pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> String {
@@ -34,7 +34,7 @@ pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> Str
 
     let indent = display_width(&witness.facts.len().to_string()) + INDENT;
     for (number, fact) in (1..).zip(&witness.facts) {
-        told(
+        describe_fact(
             &mut out,
             columns,
             &format!("{number:>indent$}"),
@@ -47,7 +47,7 @@ pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> Str
         .iter()
         .filter(|mark| mark.name.parse::<usize>().is_err())
     {
-        told(
+        describe_fact(
             &mut out,
             columns,
             &format!("{:>indent$}", mark.name),
@@ -65,7 +65,7 @@ pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> Str
     out
 }
 
-fn told(out: &mut String, columns: usize, name: &str, fact: &Fact, glyphs: Glyphs) {
+fn describe_fact(out: &mut String, columns: usize, name: &str, fact: &Fact, glyphs: Glyphs) {
     paragraph(
         out,
         columns,
@@ -108,7 +108,7 @@ impl<'a> Drawing<'a> {
             .clamp(12, columns * 2 / 5)
             + 1;
         let width = columns - gutter;
-        let room = Room {
+        let room = ScaleExtent {
             left: 0.0,
             from: 1.0,
             to: (width - 5) as f64,
@@ -193,7 +193,7 @@ impl<'a> Drawing<'a> {
         (self.column(span.low()), self.column(span.high()))
     }
 
-    /// A line with the guides of all bands: their edges and anchors.
+    /// A line with only the vertical guides: each artefact's time and the edges of its permitted interval.
     fn empty(&self) -> Line {
         let mut line = Line::new(self.width);
         for lane in &self.scene.lanes {
@@ -214,7 +214,7 @@ impl<'a> Drawing<'a> {
         line
     }
 
-    /// The band, the anchor, and the call that asked for the artefact.
+    /// The heading of a lane: the artefact's permitted interval, its time and its call.
     fn heading(&self, lane: &Lane<'_>, distance: Option<&Distance>) -> Line {
         let mut line = self.empty();
         self.band(&mut line, lane);
@@ -255,7 +255,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    /// The cuts that are allowed to what a read shows.
+    /// Draws the instants at which a value can have been read.
     fn cuts(&self, line: &mut Line, row: &Row<'_>) {
         match row.cuts {
             Cuts::Unasked => {}
@@ -272,7 +272,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    /// An arrow; its words follow in a line of their own.
+    /// Draws an arrow; its label follows on the next line.
     fn measure(&self, line: &mut Line, distance: Option<&Distance>) {
         let Some(distance) = distance else { return };
         let (from, to) = (self.column(distance.from_us), self.column(distance.to_us));

@@ -1,14 +1,14 @@
-//! How times and names are written: times of day, lengths of time, and names that no terminal and no parser trips over.
+//! Formats times and durations, and escapes names for terminals and markup.
 
 use crate::contract::Grade;
 use lookback_files::is_hidden;
 
-/// Times of 2000-01-01 and later, and before 2100, are taken for Unix times.
+/// Timestamps in the years 2000 to 2099 are treated as Unix times.
 const UNIX_US: std::ops::Range<i64> = 946_684_800_000_000..4_102_444_800_000_000;
-/// Below this length of the whole picture, times are written to the microsecond.
+/// A picture that spans less than this shows microseconds.
 const FINE_US: u64 = 20_000;
 
-/// How the times of a picture are written.
+/// The time format of a picture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Clock {
     /// Times of day (UTC), or seconds of the recorder's clock.
@@ -17,7 +17,7 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    /// The way of writing that suits these times.
+    /// Chooses a format that suits these times.
     pub fn of(times: &[i64]) -> Self {
         let first = times.iter().copied().min().unwrap_or_default();
         let last = times.iter().copied().max().unwrap_or_default();
@@ -27,7 +27,7 @@ impl Clock {
         }
     }
 
-    /// The way of writing a single time, to the millisecond.
+    /// The format for a single time, with milliseconds.
     pub fn at(us: i64) -> Self {
         Self {
             unix: UNIX_US.contains(&us),
@@ -52,7 +52,7 @@ impl Clock {
         }
     }
 
-    /// What the times are, for the axis.
+    /// The title of the axis.
     pub fn name(self) -> &'static str {
         if self.unix {
             "UTC"
@@ -62,7 +62,7 @@ impl Clock {
     }
 }
 
-/// A length of time to three digits: `2 ms`, `61.2 s`, `35 days`.
+/// A duration with three significant digits: `2 ms`, `61.2 s`, `35 days`.
 pub(crate) fn duration(us: u64) -> String {
     let (unit_us, name) = match us {
         0..1_000_000 => (1e3, "ms"),
@@ -93,7 +93,7 @@ pub(super) fn grade(grade: Grade) -> &'static str {
     }
 }
 
-/// How many more items are in the same state.
+/// Says how many more items have the same violation.
 pub(super) fn also(more: u64) -> String {
     let items = if more == 1 {
         "item breaks"
@@ -103,13 +103,12 @@ pub(super) fn also(more: u64) -> String {
     format!("{more} more {items} it in the same way")
 }
 
-/// The text with everything invisible written out (`\n`, `\u{1b}`): control characters, characters that turn the
-/// direction of the text, and those that XML does not allow.
+/// Escapes control characters, bidirectional overrides and characters that XML forbids (`\n`, `\u{1b}`).
 pub(super) fn visible(text: &str) -> String {
     escaped(text, is_hidden)
 }
 
-/// As [`visible`], and everything that is not ASCII is written out too.
+/// Like [`visible`], and also escapes all non-ASCII characters.
 pub(super) fn visible_ascii(text: &str) -> String {
     escaped(text, |letter| !letter.is_ascii() || is_hidden(letter))
 }
@@ -126,7 +125,7 @@ fn escaped(text: &str, hide: impl Fn(char) -> bool) -> String {
     out
 }
 
-/// The text cut to a number of columns, with an ellipsis where something was left out.
+/// Truncates the text to a number of columns, with an ellipsis.
 pub(super) fn fit(text: &str, columns: usize, ellipsis: &str) -> String {
     if textwrap::core::display_width(text) <= columns {
         return text.to_owned();
@@ -171,7 +170,7 @@ mod tests {
 
     #[test]
     fn lengths_have_three_digits_at_most() {
-        let told = [
+        let formatted = [
             0,
             350,
             2_000,
@@ -182,12 +181,15 @@ mod tests {
         ]
         .map(duration)
         .join(", ");
-        assert_eq!(told, "0 ms, 0.35 ms, 2 ms, 61.2 s, 120 s, 10 min, 24 h");
+        assert_eq!(
+            formatted,
+            "0 ms, 0.35 ms, 2 ms, 61.2 s, 120 s, 10 min, 24 h"
+        );
         assert_eq!(duration(3_024_000_000_000), "35 days");
     }
 
     #[test]
-    fn what_cannot_be_seen_is_written_out() {
+    fn invisible_characters_are_escaped() {
         assert_eq!(
             visible("a\n\u{1b}[31m\u{202e}\u{ffff}é"),
             "a\\n\\u{1b}[31m\\u{202e}\\u{ffff}é"

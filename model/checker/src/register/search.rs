@@ -1,72 +1,79 @@
 //! The search: for counters, conditions, repeated values and expiry.
 //!
-//! Time is walked through from one beginning or end of an operation to the next. A *situation* is what the item's value
-//! is, and which of the open operations have taken effect. An operation takes effect no sooner than needed: when one
-//! ends and has not taken effect yet, the situation is followed through all orders of open writes that let it
-//! (just-in-time linearization, after Lowe). Reads change nothing, so a read takes effect as soon as it can.
+//! The search visits the starts and ends of operations in time order. A *state* is the item's value and the set of pending
+//! operations that have taken effect. Writes take effect as late as possible: when an operation ends without having taken
+//! effect, the search branches over the orders of the pending writes (just-in-time linearization, after Lowe). Reads change
+//! nothing, so they take effect as early as possible.
 //!
-//! What keeps it short:
+//! Three optimisations keep it fast:
 //!
-//! - the problem is made smaller first ([`shorten`]): reads that say no more than others, values that nobody can tell
-//!   apart, writes that nobody needs;
-//! - writes that need not have happened are tried last: the situation that has come farthest with the fewest of them is
-//!   followed first ([`walk`]), and of equal ones only the earliest is tried;
-//! - a situation that another one covers is not followed again ([`known`]): same place, same value, same necessary
-//!   writes, no read less, no other write more.
+//! - `simplify` first removes redundant reads and irrelevant writes, and merges indistinguishable values.
+//! - Optional writes (those with an unknown outcome) are tried last. `walk` expands the state that got farthest with the
+//!   fewest of them, and tries only the earliest of identical ones.
+//! - `visited` prunes a state if an earlier one had the same step, value and required writes, a superset of its reads and a
+//!   subset of its optional writes.
 
-mod known;
 mod layout;
-mod shorten;
+mod simplify;
+mod visited;
 mod walk;
 
 use self::layout::Layout;
-pub(crate) use self::walk::Tactic;
+pub(crate) use self::walk::SearchStrategy;
 use self::walk::Walk;
 use super::{Changes, Op, Order, ValueId};
 
-/// What a search has shown.
+#[allow(deprecated)]
+pub use crate::compat::Searched;
+
+/// The result of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Searched {
+pub struct SearchResult {
     /// Whether there is an order.
     pub order: Order,
-    /// The farthest instant that any order came to, in microseconds: what can happen only later did not matter.
+    /// The latest instant that any partial order reached, in microseconds. Later operations did not affect the result.
     pub farthest_us: i64,
     /// How many steps it took.
     pub steps: u64,
 }
 
-/// Whether there is an order, or the search was given up.
+/// Searches for a valid order within the step limit.
 pub fn order(initial: ValueId, ops: &[Op], changes: &mut dyn Changes, steps_max: u64) -> Order {
     search(initial, ops, changes, steps_max).order
 }
 
-/// The same, and how far it came.
-pub fn search(initial: ValueId, ops: &[Op], changes: &mut dyn Changes, steps_max: u64) -> Searched {
-    let farthest_first = Tactic {
+/// Like [`order`], and also reports how far the search got.
+pub fn search(
+    initial: ValueId,
+    ops: &[Op],
+    changes: &mut dyn Changes,
+    steps_max: u64,
+) -> SearchResult {
+    let farthest_first = SearchStrategy {
         reach: usize::MAX,
         penalty: 0,
     };
     search_by(initial, ops, changes, steps_max, farthest_first)
 }
 
-/// The same with a given tactic.
+/// Like [`search`], with a given strategy for optional writes.
 pub(crate) fn search_by(
     initial: ValueId,
     ops: &[Op],
     changes: &mut dyn Changes,
     steps_max: u64,
-    tactic: Tactic,
-) -> Searched {
-    let shortened = shorten::shorten(initial, ops, changes);
-    if let Some(never) = shortened.ops.iter().find(|op| op.lo_us > op.hi_us) {
-        return Searched {
+    strategy: SearchStrategy,
+) -> SearchResult {
+    let simplified = simplify::simplify(initial, ops, changes);
+    if let Some(never) = simplified.ops.iter().find(|op| op.lo_us > op.hi_us) {
+        return SearchResult {
             order: Order::Impossible,
             farthest_us: never.lo_us,
             steps: 0,
         };
     }
-    let layout = Layout::new(&shortened.ops, changes);
-    Walk::new(&layout, &shortened, changes, steps_max, tactic).go(initial)
+    let layout = Layout::new(&simplified.ops, changes);
+    Walk::new(&layout, &simplified, changes, steps_max, strategy).run(initial)
 }
 
 /// Whether an operation leaves the item as it is.

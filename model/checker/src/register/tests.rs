@@ -1,12 +1,12 @@
-//! The direct path and the search against a judge that tries everything.
+//! Compares the zone algorithm and the search with a brute-force oracle.
 
 use proptest::prelude::*;
 
 use super::windows::{Windows, intersection};
 use super::*;
 
-/// Counters and conditions over small values: change 0 is a put of 5 if absent, change 1 its refusal, change 2 a put of 4
-/// over 5, change 3 a look that finds at most 2, change 4 adds one, from 10 on they add as much less 8.
+/// Counters and conditions over small values. Change 0 puts 5 if the item is absent; 1 is the failure of that condition; 2
+/// replaces 5 by 4; 3 reads a value of at most 2; 4 adds one; each n from 10 on adds n - 8.
 struct Arithmetic {
     expires: Option<(ValueId, i64)>,
 }
@@ -45,9 +45,13 @@ impl Changes for Arithmetic {
     }
 }
 
-/// Tries every order: the next operation is any that is left, at the earliest instant it can have. An expiry may come
-/// between any two.
-fn tried(value: ValueId, at_us: i64, left: &mut Vec<Op>, changes: &mut Arithmetic) -> bool {
+/// Tries every order, applying each operation as early as possible. An expiry may come between any two.
+fn try_all_orders(
+    value: ValueId,
+    at_us: i64,
+    left: &mut Vec<Op>,
+    changes: &mut Arithmetic,
+) -> bool {
     if left.iter().all(|op| !op.must) {
         return true;
     }
@@ -64,7 +68,7 @@ fn tried(value: ValueId, at_us: i64, left: &mut Vec<Op>, changes: &mut Arithmeti
         };
         let Some(after) = after else { continue };
         left.swap_remove(index);
-        let found = tried(after, instant_us, left, changes);
+        let found = try_all_orders(after, instant_us, left, changes);
         left.push(op);
         let last = left.len() - 1;
         left.swap(index, last);
@@ -73,7 +77,7 @@ fn tried(value: ValueId, at_us: i64, left: &mut Vec<Op>, changes: &mut Arithmeti
         }
     }
     match changes.expires_us(value) {
-        Some(expires_us) => tried(ABSENT, at_us.max(expires_us), left, changes),
+        Some(expires_us) => try_all_orders(ABSENT, at_us.max(expires_us), left, changes),
         None => false,
     }
 }
@@ -123,8 +127,8 @@ fn op_or_change() -> impl Strategy<Value = Effect> {
     ]
 }
 
-fn truth(initial: ValueId, ops: &[Op], changes: &mut Arithmetic) -> Order {
-    if tried(initial, i64::MIN, &mut ops.to_vec(), changes) {
+fn brute_force(initial: ValueId, ops: &[Op], changes: &mut Arithmetic) -> Order {
+    if try_all_orders(initial, i64::MIN, &mut ops.to_vec(), changes) {
         Order::Possible
     } else {
         Order::Impossible
@@ -135,12 +139,12 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 40_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn plain_reads_and_writes_are_judged_as_by_trying_every_order(
+    fn plain_reads_and_writes_match_brute_force(
         initial in 0_u32..3,
         ops in prop::collection::vec(op(), 0..7),
     ) {
         let mut none = Arithmetic { expires: None };
-        let expected = truth(initial, &ops, &mut none);
+        let expected = brute_force(initial, &ops, &mut none);
         prop_assert_eq!(search::order(initial, &ops, &mut none, 1_000_000), expected);
         if let Some(possible) = zones::Zones::default().order(initial, &ops) {
             prop_assert_eq!(possible, expected == Order::Possible);
@@ -149,13 +153,13 @@ proptest! {
     }
 
     #[test]
-    fn counters_conditions_and_expiry_are_judged_as_by_trying_every_order(
+    fn counters_conditions_and_expiry_match_brute_force(
         initial in 0_u32..3,
         ops in changing_ops(),
         expires in prop::option::of((1_u32..5, 0_i64..16)),
     ) {
         let mut changes = Arithmetic { expires };
-        let expected = truth(initial, &ops, &mut changes);
+        let expected = brute_force(initial, &ops, &mut changes);
         let order = Solver::new(1_000_000).order(initial, &ops, &mut changes, expires.is_some());
         prop_assert_eq!(order, expected);
     }
@@ -167,14 +171,14 @@ proptest! {
         value in 0_u32..4,
     ) {
         let mut none = Arithmetic { expires: None };
-        if truth(initial, &ops, &mut none) != Order::Possible {
+        if brute_force(initial, &ops, &mut none) != Order::Possible {
             return Ok(());
         }
         let instants = Windows::new(initial, &ops, &mut none).of_value(|it| it == value);
         for at_us in -1_i64..22 {
             let mut with = ops.clone();
             with.push(Op { lo_us: at_us, hi_us: at_us, effect: Effect::Sees(value), must: true });
-            let fits = truth(initial, &with, &mut none) == Order::Possible;
+            let fits = brute_force(initial, &with, &mut none) == Order::Possible;
             let inside = !intersection(&instants, &[(at_us, at_us)]).is_empty();
             prop_assert!(inside || !fits, "{value} fits at {at_us}, outside {instants:?}");
             let direct = zones::Zones::default().order(initial, &with).is_some();
@@ -192,7 +196,7 @@ proptest! {
         ops in prop::collection::vec(op(), 1..6),
     ) {
         let mut none = Arithmetic { expires: None };
-        if truth(initial, &ops, &mut none) != Order::Possible {
+        if brute_force(initial, &ops, &mut none) != Order::Possible {
             return Ok(());
         }
         let windows = Windows::new(initial, &ops, &mut none);
@@ -205,7 +209,7 @@ proptest! {
                 let mut with = ops.clone();
                 let inside_call = ops[index].lo_us <= at_us && at_us <= ops[index].hi_us;
                 (with[index].lo_us, with[index].hi_us) = (at_us, at_us);
-                let fits = inside_call && truth(initial, &with, &mut none) == Order::Possible;
+                let fits = inside_call && brute_force(initial, &with, &mut none) == Order::Possible;
                 let inside = !intersection(&instants, &[(at_us, at_us)]).is_empty();
                 prop_assert!(inside || !fits, "fits at {at_us}, outside {instants:?}");
             }
@@ -217,7 +221,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 10_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn many_writes_that_need_not_have_happened_are_judged_as_by_trying_every_order(
+    fn optional_writes_match_brute_force(
         reads in prop::collection::vec((0_u32..7, 0_i64..12, 0_i64..4), 1..3),
         writes in prop::collection::vec((op_or_change(), 0_i64..12), 0..5),
     ) {
@@ -229,7 +233,7 @@ proptest! {
             .map(|(effect, lo_us)| Op { lo_us, hi_us: OPEN, effect, must: false });
         let ops: Vec<Op> = reads.chain(writes).collect();
         let mut changes = Arithmetic { expires: None };
-        let expected = truth(ABSENT, &ops, &mut changes);
+        let expected = brute_force(ABSENT, &ops, &mut changes);
         prop_assert_eq!(search::order(ABSENT, &ops, &mut changes, 1_000_000), expected);
     }
 
@@ -246,7 +250,7 @@ proptest! {
         let read = |op: &Op| matches!(op.effect, Effect::Sees(_) | Effect::Changes(1 | 3));
         let near = ops.iter().filter(|op| !read(op) || op.lo_us <= searched.farthest_us);
         let near: Vec<Op> = near.copied().collect();
-        prop_assert_eq!(truth(initial, &near, &mut changes), Order::Impossible);
+        prop_assert_eq!(brute_force(initial, &near, &mut changes), Order::Impossible);
     }
 }
 
@@ -268,7 +272,7 @@ fn a_search_that_takes_too_many_steps_is_unknown_and_never_possible() {
 }
 
 #[test]
-fn hundreds_of_unanswered_writes_are_no_burden() {
+fn hundreds_of_unanswered_writes_stay_within_the_step_limit() {
     let mut ops = Vec::new();
     for at in 0..500_i64 {
         let lost = |effect| Op {
@@ -278,7 +282,7 @@ fn hundreds_of_unanswered_writes_are_no_burden() {
             must: false,
         };
         let value = 1_000 + 10 * at as ValueId;
-        // Every fourth one took effect, and is counted on: the read shows it.
+        // Every fourth put took effect and was then incremented, as the read shows.
         ops.push(lost(Effect::Writes(value)));
         ops.push(lost(Effect::Changes(4)));
         if at % 4 == 0 {

@@ -1,21 +1,20 @@
-//! When could a value have been there?
+//! Computes when an item can have had a value.
 //!
-//! For one item whose operations have an order, [`Windows`] gives the instants at which a value can have been there, as
-//! a union of intervals. Outside them it cannot have been, whatever the order; what lies inside is possible where
-//! each value that was read has one source, and may promise too much elsewhere. So an empty intersection over several
-//! items proves that they share no instant.
+//! For an item with a valid order, [`Windows`] returns these instants as a union of intervals. The result is exact if each
+//! value that was read has one source, and an over-approximation otherwise. An empty intersection over several items
+//! therefore proves that they share no instant.
 
 use super::{Changes, Effect, OPEN, Op, ValueId};
 
-/// A set of instants, as intervals with both ends, in ascending order.
+/// A set of instants, as closed intervals in ascending order.
 pub type Instants = Vec<(i64, i64)>;
 
-/// A source of a value with the reads that can only be of it.
+/// A source of a value, with the bounds from the reads that only it can explain.
 #[derive(Clone, Copy, Debug)]
 struct Source {
-    /// The operation that wrote it; `None`: what was there before, or an expiry.
+    /// The operation that wrote it; `None` for the initial value or an expiry.
     op: Option<usize>,
-    /// What it writes; `None`: nobody knows.
+    /// The value written; `None` if it is unknown.
     value: Option<ValueId>,
     begin_us: i64,
     first_end_us: i64,
@@ -23,25 +22,25 @@ struct Source {
     happened: bool,
 }
 
-/// An item's sources, ready to be asked.
+/// The sources of an item's values, indexed for queries.
 #[derive(Debug)]
 pub struct Windows {
-    /// What was there before, the writes, and then expiries.
+    /// The initial value, then the writes, then the expiries.
     sources: Vec<Source>,
     writes_to: usize,
     /// By `first_end_us`, with the largest and second largest `last_begin_us` so far, each with its source.
     by_end: Vec<(i64, Best, Best)>,
     /// By `last_begin_us` descending, with the smallest and second smallest `first_end_us` so far.
     by_begin: Vec<(i64, Best, Best)>,
-    /// Open stretches in which a value must be there: `(after, before, source)`, disjoint, ascending.
-    stretches: Vec<(i64, i64, usize)>,
+    /// Open intervals in which the item must have a source's value: `(after, before, source)`, disjoint and ascending.
+    forced_intervals: Vec<(i64, i64, usize)>,
 }
 
-/// An extreme and whose it is.
+/// An extreme time and the index of its source.
 type Best = Option<(i64, usize)>;
 
 impl Windows {
-    /// Prepares an item: the value before its operations, and these.
+    /// Indexes an item's initial value and operations.
     pub fn new(initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> Self {
         let mut sources = sources(initial, ops, changes);
         let writes = sources.iter().filter(|source| source.op.is_some());
@@ -59,25 +58,25 @@ impl Windows {
             .collect();
         by_end.sort_unstable();
         by_begin.sort_unstable_by_key(|(begin, ..)| std::cmp::Reverse(*begin));
-        let stretches = by_end
+        let forced_intervals = by_end
             .iter()
             .filter(|(end, begin, _)| end < begin)
             .copied()
             .collect();
         Self {
-            by_end: running(&by_end, |new, best| new > best),
-            by_begin: running(&by_begin, |new, best| new < best),
-            stretches,
+            by_end: prefix_extremes(&by_end, |new, best| new > best),
+            by_begin: prefix_extremes(&by_begin, |new, best| new < best),
+            forced_intervals,
             writes_to,
             sources,
         }
     }
 
-    /// The instants at which the item can have had one of the values that `is_it` names.
-    pub fn of_value(&self, is_it: impl Fn(ValueId) -> bool) -> Instants {
+    /// The instants at which the item can have had a value that satisfies the predicate.
+    pub fn of_value(&self, is_match: impl Fn(ValueId) -> bool) -> Instants {
         let mut instants = Vec::new();
         for (index, source) in self.sources.iter().enumerate() {
-            if source.value.is_none_or(&is_it) {
+            if source.value.is_none_or(&is_match) {
                 instants.extend(self.of_source(index));
             }
         }
@@ -86,7 +85,7 @@ impl Windows {
 
     /// The instants at which the write `op`, which did happen, can have taken effect.
     pub fn of_write(&self, op: usize) -> Instants {
-        // Writes stand in the order of the operations, after what was there before them.
+        // The writes follow the initial value, in operation order.
         let writes = self.sources.get(..self.writes_to).unwrap_or_default();
         let index = writes.partition_point(|source| source.op < Some(op));
         let Some(source) = writes.get(index).filter(|source| source.op == Some(op)) else {
@@ -103,7 +102,7 @@ impl Windows {
             return Vec::new();
         };
         let mut from = source.begin_us;
-        // What must come before it was still there at its own last beginning.
+        // A source that must precede this one was still current at its own latest start.
         let before = self
             .by_end
             .partition_point(|(end, ..)| *end < source.last_begin_us);
@@ -112,7 +111,7 @@ impl Windows {
         {
             from = from.max(begin);
         }
-        // What must come after it has taken effect by its own first end.
+        // A source that must follow this one has taken effect by its own earliest end.
         let mut to = OPEN;
         let after = self
             .by_begin
@@ -122,21 +121,21 @@ impl Windows {
         {
             to = to.min(end);
         }
-        self.outside_stretches(from, to, index)
+        self.outside_forced_intervals(from, to, index)
     }
 
-    /// `from..=to` without the stretches in which another value must be there.
-    fn outside_stretches(&self, from: i64, to: i64, own: usize) -> Instants {
+    /// `from..=to` without the intervals in which the item must have another value.
+    fn outside_forced_intervals(&self, from: i64, to: i64, own: usize) -> Instants {
         let mut instants = Vec::new();
         let mut from = from;
         let first = self
-            .stretches
+            .forced_intervals
             .partition_point(|(_, before, _)| *before <= from);
-        for (after, before, whose) in self.stretches.iter().skip(first) {
+        for (after, before, owner) in self.forced_intervals.iter().skip(first) {
             if *after >= to {
                 break;
             }
-            if *whose == own {
+            if *owner == own {
                 continue;
             }
             if from <= *after {
@@ -193,7 +192,7 @@ fn sources(initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> Vec<Sourc
     sources
 }
 
-/// Gives each read to its source where there is only one that can be it.
+/// Assigns each read to its source, if that is unique.
 fn assign_reads(sources: &mut [Source], ops: &[Op]) {
     if sources.iter().any(|source| source.value.is_none()) {
         return;
@@ -220,8 +219,8 @@ fn assign_reads(sources: &mut [Source], ops: &[Op]) {
     }
 }
 
-/// For each prefix of `sorted`, its two best second members.
-fn running(
+/// For each prefix of `sorted`, the two best values of the second tuple field.
+fn prefix_extremes(
     sorted: &[(i64, i64, usize)],
     better: impl Fn(i64, i64) -> bool,
 ) -> Vec<(i64, Best, Best)> {
@@ -239,11 +238,11 @@ fn running(
     prefixes
 }
 
-/// The best of the first `count` that is not `own`'s.
+/// The best of the first `count` entries that does not belong to source `own`.
 fn best_of_others(prefixes: &[(i64, Best, Best)], count: usize, own: usize) -> Best {
     let (_, first, second) = prefixes.get(count.checked_sub(1)?)?;
     match first {
-        Some((_, whose)) if *whose == own => *second,
+        Some((_, owner)) if *owner == own => *second,
         _ => *first,
     }
 }

@@ -1,10 +1,9 @@
-//! The direct path: each value that was read has exactly one source.
+//! The fast path, for items where each value that was read has exactly one source.
 //!
-//! A write and the reads of its value form a *cluster*. In an order that explains everything, clusters follow one
-//! another whole. Let `first_end` be the earliest end of a cluster's operations and `last_begin` the latest beginning:
-//! cluster a must come before cluster b exactly if a's first end is before b's last begin. There is an order unless two
-//! clusters must come before each other (Gibbons and Korach, *Testing shared memories*), which shows in the
-//! order of `first_end` alone.
+//! A write and the reads of its value form a *cluster*. In a valid order, clusters do not interleave. Let `first_end` be
+//! the earliest end of a cluster's operations and `last_begin` the latest start. Cluster a must precede cluster b exactly
+//! if a's `first_end` is before b's `last_begin`. A valid order exists unless two clusters must precede each other (Gibbons
+//! and Korach, *Testing shared memories*). Sorting by `first_end` is enough to detect that.
 
 use super::{Effect, OPEN, Op, ValueId};
 
@@ -15,39 +14,39 @@ pub(super) struct Cluster {
     pub begin_us: i64,
     /// The earliest end of its operations: by then the write has taken effect.
     pub first_end_us: i64,
-    /// The latest beginning of its operations: from then on, at some instant, its value is still there.
+    /// The latest start of its operations: its value is still current at or after this time.
     pub last_begin_us: i64,
     /// Whether the write did take effect: it was acknowledged, or its value was read.
     pub happened: bool,
 }
 
-/// What a value's source is.
+/// The cluster that wrote a value.
 #[derive(Clone, Copy, Debug)]
-enum SourceOf {
+enum ValueSource {
     None,
     Cluster(u32),
     Several,
 }
 
-/// Buffers, used for one item after the other.
+/// Buffers that are reused across items.
 #[derive(Debug, Default)]
 pub struct Zones {
     clusters: Vec<Cluster>,
-    /// By value: its source. Only the values of the item at hand differ from `None`.
-    sources: Vec<SourceOf>,
+    /// The source of each value. Only the entries of the current item differ from `None`.
+    sources: Vec<ValueSource>,
 }
 
 impl Zones {
     /// Whether there is an order; `None` if a value that was read has several sources, or an operation is neither a
     /// plain read nor a plain write.
     pub fn order(&mut self, initial: ValueId, ops: &[Op]) -> Option<bool> {
-        let direct = self.gather(initial, ops);
-        self.forget(initial, ops);
-        direct.map(|explained| explained && fit(&mut self.clusters))
+        let direct = self.build_clusters(initial, ops);
+        self.clear_sources(initial, ops);
+        direct.map(|explained| explained && clusters_can_be_ordered(&mut self.clusters))
     }
 
-    /// Makes the clusters; the first is what was there before. `false`: a read has no write that can explain it.
-    fn gather(&mut self, initial: ValueId, ops: &[Op]) -> Option<bool> {
+    /// Builds the clusters; the first is the initial value. Returns `false` if no write can explain some read.
+    fn build_clusters(&mut self, initial: ValueId, ops: &[Op]) -> Option<bool> {
         self.clusters.clear();
         self.clusters.push(Cluster {
             begin_us: i64::MIN,
@@ -55,14 +54,14 @@ impl Zones {
             last_begin_us: i64::MIN,
             happened: true,
         });
-        self.set(initial, SourceOf::Cluster(0));
+        self.set(initial, ValueSource::Cluster(0));
         for op in ops {
             match op.effect {
                 Effect::Writes(value) => {
                     let cluster = u32::try_from(self.clusters.len()).ok()?;
                     let source = match self.get(value) {
-                        SourceOf::None => SourceOf::Cluster(cluster),
-                        _ => SourceOf::Several,
+                        ValueSource::None => ValueSource::Cluster(cluster),
+                        _ => ValueSource::Several,
                     };
                     self.set(value, source);
                     self.clusters.push(Cluster {
@@ -82,12 +81,12 @@ impl Zones {
                 continue;
             };
             let cluster = match self.get(value) {
-                SourceOf::None => {
+                ValueSource::None => {
                     explained = false;
                     continue;
                 }
-                SourceOf::Several => return None,
-                SourceOf::Cluster(cluster) => self.clusters.get_mut(cluster as usize)?,
+                ValueSource::Several => return None,
+                ValueSource::Cluster(cluster) => self.clusters.get_mut(cluster as usize)?,
             };
             explained &= op.hi_us >= cluster.begin_us;
             cluster.first_end_us = cluster.first_end_us.min(op.hi_us);
@@ -97,47 +96,47 @@ impl Zones {
         Some(explained)
     }
 
-    fn get(&self, value: ValueId) -> SourceOf {
+    fn get(&self, value: ValueId) -> ValueSource {
         let source = self.sources.get(value as usize);
-        source.copied().unwrap_or(SourceOf::None)
+        source.copied().unwrap_or(ValueSource::None)
     }
 
-    fn set(&mut self, value: ValueId, source: SourceOf) {
+    fn set(&mut self, value: ValueId, source: ValueSource) {
         let index = value as usize;
         if self.sources.len() <= index {
-            self.sources.resize(index + 1, SourceOf::None);
+            self.sources.resize(index + 1, ValueSource::None);
         }
         if let Some(slot) = self.sources.get_mut(index) {
             *slot = source;
         }
     }
 
-    fn forget(&mut self, initial: ValueId, ops: &[Op]) {
-        self.set(initial, SourceOf::None);
+    fn clear_sources(&mut self, initial: ValueId, ops: &[Op]) {
+        self.set(initial, ValueSource::None);
         for op in ops {
             if let Effect::Writes(value) = op.effect {
-                self.set(value, SourceOf::None);
+                self.set(value, ValueSource::None);
             }
         }
     }
 }
 
 /// Whether no two clusters must come before each other.
-fn fit(clusters: &mut Vec<Cluster>) -> bool {
+fn clusters_can_be_ordered(clusters: &mut Vec<Cluster>) -> bool {
     clusters.retain(|cluster| cluster.happened);
-    // Clusters whose value must be there over a stretch of time, by its beginning.
+    // Visit the clusters whose value must persist over an interval, in order of its start.
     clusters.sort_unstable_by_key(|cluster| cluster.first_end_us);
-    let mut last_stretch: Option<Cluster> = None;
+    let mut last_forced: Option<Cluster> = None;
     for (index, cluster) in clusters.iter().enumerate() {
         if cluster.first_end_us >= cluster.last_begin_us {
             continue;
         }
-        // Two stretches overlap: each cluster must come before the other.
-        if last_stretch.is_some_and(|last| cluster.first_end_us < last.last_begin_us) {
+        // Two such intervals overlap: each cluster must precede the other.
+        if last_forced.is_some_and(|last| cluster.first_end_us < last.last_begin_us) {
             return false;
         }
-        last_stretch = Some(*cluster);
-        // A cluster whose operations all lie strictly inside the stretch. Its first end is inside, so it follows.
+        last_forced = Some(*cluster);
+        // Look for a cluster strictly inside the interval. Its first end is inside, so it sorts after this one.
         let inside = clusters.iter().skip(index + 1);
         let mut inside = inside.take_while(|other| other.first_end_us < cluster.last_begin_us);
         if inside.any(|other| {

@@ -1,4 +1,4 @@
-//! Artefacts, and the calls that make and delete tables.
+//! Records artefacts (backups, restores and exports) and the calls that create and configure tables.
 
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 use lookback_protocol::wire::import::ImportTableInput;
@@ -11,64 +11,64 @@ use lookback_protocol::wire::ttl::{
 };
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
-use super::builder::{Builder, Ended, Outcome};
+use super::builder::{Builder, CompletedCall, Outcome};
 use super::duplicates::{DuplicateSource, repeated_key};
-use super::index::IndexTaken;
+use super::index::TracedIndex;
 use super::tables::rules;
 use crate::history::Artefact;
 use crate::register::{ABSENT, OPEN, ValueId};
 
-/// What came back from an artefact.
+/// The metadata of a backup, restore or export whose content was read.
 #[derive(Clone, Debug)]
-pub struct Taken {
+pub struct TracedArtefact {
     /// Its id in the history.
     pub id: u64,
-    /// What it is, a name of the contract.
+    /// Its kind, as the contract names it.
     pub kind: String,
-    /// What a person calls it.
+    /// Its name in reports.
     pub name: Option<String>,
-    /// The table that it was taken of, in [`super::Trace::tables`]; `None`: nobody knows which.
+    /// The source table, in [`super::Trace::tables`]; `None` if it cannot be determined.
     pub table: Option<u32>,
-    /// From the beginning to the end of the call that asked for it, in microseconds.
+    /// The start and end of the call that requested it, in microseconds.
     pub call_us: Option<(i64, i64)>,
-    /// The time that the call asked for, on the target's clock, in microseconds; `None`: it asked for none.
+    /// The requested time, if any, in microseconds on the target's clock.
     pub asked_us: Option<i64>,
-    /// Its anchor on the target's clock, in microseconds.
+    /// The time that it represents, in microseconds on the target's clock.
     pub anchor_us: Option<i64>,
-    /// Its anchor as a position in the target's log.
+    /// The position in the target's log that it represents.
     pub position: Option<u64>,
-    /// Artefacts with one group were taken together.
+    /// Artefacts with the same group were taken together.
     pub group: Option<u64>,
     /// What the indexes of the restored table held.
-    pub indexes: Vec<IndexTaken>,
-    /// Items that cannot be an item of the table.
+    pub indexes: Vec<TracedIndex>,
+    /// The number of items that are malformed or lack the table's key.
     pub unreadable: u64,
 }
 
-/// A call that artefacts may name.
+/// A call that an artefact may refer to.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Asked {
+pub(super) struct ArtefactRequest {
     /// From its beginning to its end, in microseconds on the recorder's clock.
     pub interval_us: (i64, i64),
-    /// The time that it asked for, in microseconds on the target's clock.
+    /// The requested time, in microseconds on the target's clock.
     pub time_us: Option<i64>,
 }
 
-/// An artefact, before it is known which table of that name it was taken of.
+/// An artefact whose table name is not yet resolved: a name may have been used for several tables.
 #[derive(Debug)]
-pub(super) struct Unplaced {
-    pub taken: Taken,
+pub(super) struct UnresolvedArtefact {
+    pub artefact_info: TracedArtefact,
     pub name: u32,
-    /// The items, by the number of their key.
+    /// The items, sorted by key id.
     pub items: Vec<(u32, ValueId)>,
-    /// The call that its line names.
+    /// The call that its history entry refers to.
     pub call: Option<u64>,
     /// Whether an item that is not listed was absent. Otherwise it was not read.
     pub complete: bool,
 }
 
-impl Unplaced {
-    /// What it shows of an item.
+impl UnresolvedArtefact {
+    /// The value of an item in this artefact, if known.
     pub fn shows(&self, key: u32) -> Option<ValueId> {
         match self.items.binary_search_by_key(&key, |(key, _)| *key) {
             Ok(found) => self.items.get(found).map(|(_, value)| *value),
@@ -80,7 +80,7 @@ impl Unplaced {
 impl Builder {
     pub(super) fn artefact(&mut self, artefact: &Artefact) {
         let name = self.tables.name(&artefact.table);
-        self.makers.extend(artefact.call);
+        self.artefact_calls.extend(artefact.call);
         let mut items = Vec::with_capacity(artefact.items.len());
         let mut unreadable = 0;
         let mut whole = Vec::new();
@@ -106,12 +106,12 @@ impl Builder {
             self.in_place.push(self.artefacts.len());
         }
         let asked = artefact.call.and_then(|call| self.asked.get(&call));
-        self.artefacts.push(Unplaced {
+        self.artefacts.push(UnresolvedArtefact {
             name,
             items,
             call: artefact.call,
             complete: true,
-            taken: Taken {
+            artefact_info: TracedArtefact {
                 id: artefact.id,
                 kind: artefact.kind.clone(),
                 name: artefact.name.clone(),
@@ -124,7 +124,7 @@ impl Builder {
                 indexes: artefact
                     .indexes
                     .iter()
-                    .map(|index| IndexTaken::new(index, &whole))
+                    .map(|index| TracedIndex::new(index, &whole))
                     .collect(),
                 unreadable,
             },
@@ -132,25 +132,25 @@ impl Builder {
     }
 
     /// A call that is about tables or artefacts rather than items.
-    pub(super) fn table_call(&mut self, ended: &Ended<'_>) {
-        self.requests_data |=
-            ended.call.op.starts_with("RestoreTable") || ended.call.op.starts_with("ExportTable");
-        self.track_system_backups(ended);
-        let restored_rules = self.follow_backups(ended);
-        if matches!(ended.outcome, Outcome::Refused(..)) {
+    pub(super) fn table_call(&mut self, completed: &CompletedCall<'_>) {
+        self.requests_data |= completed.call.op.starts_with("RestoreTable")
+            || completed.call.op.starts_with("ExportTable");
+        self.track_system_backups(completed);
+        let restored_rules = self.track_backups(completed);
+        if matches!(completed.outcome, Outcome::Rejected(..)) {
             return;
         }
-        let interval = match ended.outcome {
-            Outcome::Uncertain => (ended.call.at_us, OPEN),
-            _ => (ended.call.at_us, ended.at_us),
+        let interval = match completed.outcome {
+            Outcome::Uncertain => (completed.call.at_us, OPEN),
+            _ => (completed.call.at_us, completed.at_us),
         };
-        let mut asked = Asked {
+        let mut asked = ArtefactRequest {
             interval_us: interval,
             time_us: None,
         };
-        match ended.call.op.as_str() {
+        match completed.call.op.as_str() {
             "CreateTable" => {
-                if let Some(input) = ended.input::<CreateTableInput>() {
+                if let Some(input) = completed.input::<CreateTableInput>() {
                     let key_schema = input.key_schema.unwrap_or_default();
                     let definitions = input.attribute_definitions.unwrap_or_default();
                     let rules = rules(&key_schema, &definitions);
@@ -159,22 +159,22 @@ impl Builder {
                 }
             }
             "RestoreTableFromBackup" => {
-                if let Some(input) = ended.input::<RestoreTableFromBackupInput>() {
+                if let Some(input) = completed.input::<RestoreTableFromBackupInput>() {
                     let name = self.tables.name(&input.target_table_name);
                     self.tables
                         .create(name, interval.0, interval.1, restored_rules);
                 }
             }
-            // What an import brings was written by no call of the history.
+            // No call of the history wrote the imported items, so the content is unknown.
             "ImportTable" => {
-                if let Some(input) = ended.input::<ImportTableInput>() {
+                if let Some(input) = completed.input::<ImportTableInput>() {
                     let name = &input.table_creation_parameters.table_name;
                     let name = self.tables.name(name);
                     self.tables.create(name, interval.0, interval.1, None);
                 }
             }
             "RestoreTableToPointInTime" => {
-                if let Some(input) = ended.input::<RestoreTableToPointInTimeInput>() {
+                if let Some(input) = completed.input::<RestoreTableToPointInTimeInput>() {
                     let name = self.tables.name(&input.target_table_name);
                     self.tables
                         .create(name, interval.0, interval.1, restored_rules);
@@ -182,12 +182,12 @@ impl Builder {
                 }
             }
             "ExportTableToPointInTime" => {
-                if let Some(input) = ended.input::<ExportTableToPointInTimeInput>() {
+                if let Some(input) = completed.input::<ExportTableToPointInTimeInput>() {
                     asked.time_us = input.export_time.map(|time| time.0);
                 }
             }
             "UpdateTimeToLive" => {
-                if let Some(input) = ended.input::<UpdateTimeToLiveInput>()
+                if let Some(input) = completed.input::<UpdateTimeToLiveInput>()
                     && input.time_to_live_specification.enabled
                 {
                     let name = self.tables.name(&input.table_name);
@@ -195,11 +195,11 @@ impl Builder {
                     self.tables.enable_ttl(name, &attribute);
                 }
             }
-            // Of a table that was there before the first call, nothing else says it.
+            // For a table that predates the history, this is the only evidence of time to live.
             "DescribeTimeToLive" => {
-                if let Outcome::Answered(body) = ended.outcome
-                    && let Some(input) = ended.input::<DescribeTimeToLiveInput>()
-                    && let Some(output) = ended.output::<DescribeTimeToLiveOutput>(body)
+                if let Outcome::Answered(body) = completed.outcome
+                    && let Some(input) = completed.input::<DescribeTimeToLiveInput>()
+                    && let Some(output) = completed.output::<DescribeTimeToLiveOutput>(body)
                     && let Some(described) = output.time_to_live_description
                     && let Some(attribute) = described.attribute_name
                 {
@@ -207,8 +207,8 @@ impl Builder {
                     self.tables.enable_ttl(name, &attribute);
                 }
             }
-            _ => self.other_call(ended),
+            _ => self.other_call(completed),
         }
-        self.asked.insert(ended.call.id, asked);
+        self.asked.insert(completed.call.id, asked);
     }
 }

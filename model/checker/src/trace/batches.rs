@@ -1,4 +1,4 @@
-//! BatchWriteItem and BatchGetItem: each item by itself.
+//! BatchWriteItem and BatchGetItem: their items are independent operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,53 +7,53 @@ use lookback_protocol::wire::batch::{
 };
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 
-use super::builder::{Builder, Ended, Outcome, Raw};
+use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use crate::register::{ABSENT, Effect, OPEN};
 
 impl Builder {
-    pub(super) fn batch_write_item(&mut self, ended: &Ended<'_>) {
-        let Some(input) = ended.input::<BatchWriteItemInput>() else {
-            return self.unjudged_call(ended, "its request cannot be read");
+    pub(super) fn batch_write_item(&mut self, completed: &CompletedCall<'_>) {
+        let Some(input) = completed.input::<BatchWriteItemInput>() else {
+            return self.unjudged_call(completed, "its request cannot be read");
         };
-        let unprocessed = match ended.outcome {
-            Outcome::Answered(body) => match ended.output::<BatchWriteItemOutput>(body) {
+        let unprocessed = match completed.outcome {
+            Outcome::Answered(body) => match completed.output::<BatchWriteItemOutput>(body) {
                 Some(output) => output.unprocessed_items.unwrap_or_default(),
-                None => return self.unjudged_call(ended, "its answer cannot be read"),
+                None => return self.unjudged_call(completed, "its answer cannot be read"),
             },
-            Outcome::Refused(..) => return,
+            Outcome::Rejected(..) => return,
             Outcome::Uncertain => BTreeMap::new(),
         };
-        // By their keys: the answer may name a table, and write a number or a set, otherwise than the request.
-        let mut left_out = BTreeSet::new();
+        // Match by key: the response may spell table names, numbers and sets differently from the request.
+        let mut unprocessed_writes = BTreeSet::new();
         for (table, requests) in unprocessed {
             for request in requests {
                 let write = self.batch_write(&table, request);
-                left_out.extend(write.map(|(key, _)| key));
+                unprocessed_writes.extend(write.map(|(key, _)| key));
             }
         }
-        let must = !matches!(ended.outcome, Outcome::Uncertain);
-        let source = self.source(ended);
+        let must = !matches!(completed.outcome, Outcome::Uncertain);
+        let source = self.source(completed);
         for (table, requests) in input.request_items {
             for request in requests {
                 let Some((key, effect)) = self.batch_write(&table, request) else {
                     let name = self.tables.name(&table);
-                    self.without_key(ended, name);
+                    self.without_key(completed, name);
                     continue;
                 };
-                let raw = Raw {
+                let raw = UnresolvedOp {
                     key,
-                    lo_us: ended.call.at_us,
-                    hi_us: if must { ended.at_us } else { OPEN },
+                    lo_us: completed.call.at_us,
+                    hi_us: if must { completed.at_us } else { OPEN },
                     effect,
                     must,
                     eventual: false,
                     tie: 0,
                     source,
                 };
-                if left_out.contains(&key) {
-                    self.left_out.push(raw);
+                if unprocessed_writes.contains(&key) {
+                    self.unprocessed_writes.push(raw);
                 } else {
-                    self.raws.push(raw);
+                    self.unresolved_ops.push(raw);
                 }
             }
         }
@@ -70,33 +70,33 @@ impl Builder {
         Some((key, Effect::Writes(ABSENT)))
     }
 
-    pub(super) fn batch_get_item(&mut self, ended: &Ended<'_>) {
-        let Outcome::Answered(body) = ended.outcome else {
+    pub(super) fn batch_get_item(&mut self, completed: &CompletedCall<'_>) {
+        let Outcome::Answered(body) = completed.outcome else {
             return;
         };
         let (Some(input), Some(output)) = (
-            ended.input::<BatchGetItemInput>(),
-            ended.output::<BatchGetItemOutput>(body),
+            completed.input::<BatchGetItemInput>(),
+            completed.output::<BatchGetItemOutput>(body),
         ) else {
-            return self.unread("BatchGetItem that cannot be read");
+            return self.skip_unchecked("BatchGetItem that cannot be read");
         };
-        let source = self.source(ended);
-        // The answer may name a table otherwise than the request, and write the number of a key otherwise.
+        let source = self.source(completed);
+        // The response may spell table names and numeric keys differently from the request.
         let mut responses: BTreeMap<u32, Vec<AnswerItem>> = BTreeMap::new();
         for (table, items) in output.responses.into_iter().flatten() {
             let name = self.tables.name(&table);
             responses.entry(name).or_default().extend(items);
         }
-        let mut left_out = BTreeSet::new();
+        let mut unprocessed_writes = BTreeSet::new();
         for (table, rest) in output.unprocessed_keys.into_iter().flatten() {
             let name = self.tables.name(&table);
             for key in rest.keys {
-                left_out.extend(self.key_of_argument(name, key));
+                unprocessed_writes.extend(self.key_of_argument(name, key));
             }
         }
         for (table, asked) in input.request_items {
             if asked.attributes_to_get.is_some() || asked.projection_expression.is_some() {
-                self.unread("BatchGetItem with a projection");
+                self.skip_unchecked("BatchGetItem with a projection");
                 continue;
             }
             let name = self.tables.name(&table);
@@ -106,20 +106,20 @@ impl Builder {
                     Some(key) => {
                         shown.insert(key, self.values.intern(item));
                     }
-                    None => self.unknown_item(ended),
+                    None => self.unknown_item(completed),
                 }
             }
             let eventual = !asked.consistent_read.unwrap_or(false);
             for key in asked.keys {
                 let Some(key) = self.key_of_argument(name, key) else {
-                    self.unknown_item(ended);
+                    self.unknown_item(completed);
                     continue;
                 };
-                if left_out.contains(&key) {
+                if unprocessed_writes.contains(&key) {
                     continue;
                 }
                 let value = shown.get(&key).copied().unwrap_or(ABSENT);
-                self.read(ended, key, Effect::Sees(value), eventual, 0, source);
+                self.read(completed, key, Effect::Sees(value), eventual, 0, source);
             }
         }
     }

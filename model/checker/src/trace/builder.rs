@@ -1,4 +1,4 @@
-//! Takes the entries of a history one by one.
+//! Builds a trace incrementally.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -11,56 +11,57 @@ use lookback_protocol::wire::{Operation, WireItem, item_from_wire};
 use rustc_hash::FxBuildHasher;
 use serde::Deserialize;
 
-use super::artefacts::{Asked, Unplaced};
+use super::artefacts::{ArtefactRequest, UnresolvedArtefact};
 use super::duplicates::DuplicateItem;
-use super::pages::Chain;
+use super::pages::Pagination;
 use super::restores::Restores;
 use super::system_backups::SystemBackups;
 use super::tables::{Tables, rules};
 use super::transactions::Attempt;
 use super::{
-    Act, CallOf, Change, Clock, Expressions, Observed, Pool, SourceOf, Tie, Trace, Unjudged, Values,
+    Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, Tie, Trace,
+    TracedCall, UnknownWrites, Values,
 };
 use crate::history::{Call, Entry, Fault, Header, Return, Table};
 use crate::register::{Effect, OPEN, ValueId};
 use crate::verdict::Rule;
 
-/// Takes the entries of a history one by one, and makes a [`Trace`] of them.
+/// Builds a [`Trace`] from the entries of a history, one at a time.
 #[derive(Debug, Default)]
 pub struct Builder {
     pub(super) header: Header,
     pub(super) tables: Tables,
-    /// Name of the table and key.
+    /// Interned pairs of table name id and key.
     pub(super) keys: IndexSet<(u32, Key), FxBuildHasher>,
     pub(super) values: Values,
-    pub(super) raws: Vec<Raw>,
-    /// The writes that batches left unprocessed: they happened only where the call went through once more.
-    pub(super) left_out: Vec<Raw>,
-    pub(super) seen_sets: Vec<SeenSet>,
-    pub(super) calls: Vec<CallOf>,
+    pub(super) unresolved_ops: Vec<UnresolvedOp>,
+    /// Unprocessed writes of batches. They can have happened only if the request was duplicated.
+    pub(super) unprocessed_writes: Vec<UnresolvedOp>,
+    pub(super) range_reads: Vec<RangeRead>,
+    pub(super) calls: Vec<TracedCall>,
     pub(super) ties: Vec<Tie>,
     pub(super) changes: IndexSet<Change, FxBuildHasher>,
-    pub(super) expressions: Pool,
-    pub(super) artefacts: Vec<Unplaced>,
+    pub(super) expressions: ExpressionPool,
+    pub(super) artefacts: Vec<UnresolvedArtefact>,
     /// The artefacts that replaced their table, and the kinds that do.
     pub(super) in_place: Vec<usize>,
     pub(super) in_place_kinds: BTreeSet<String>,
     pub(super) clock: Clock,
     pub(super) faults: Vec<Fault>,
-    /// Items of tables that were there: name, number of the span, key, value.
+    /// The initial items of declared tables: table name id, time of the declaration, key id and value.
     pub(super) initial: Vec<(u32, i64, u32, ValueId)>,
-    /// Calls that may have taken effect once more.
+    /// Calls whose request was duplicated, and may have taken effect twice.
     pub(super) duplicated: BTreeSet<u64>,
-    /// The calls that artefacts may name.
-    pub(super) asked: BTreeMap<u64, Asked>,
-    /// Scans and queries that go on with another page, by client.
-    pub(super) chains: BTreeMap<u32, Chain>,
+    /// The calls that artefacts may refer to.
+    pub(super) asked: BTreeMap<u64, ArtefactRequest>,
+    /// The unfinished paginated Scan or Query of each client.
+    pub(super) paginations: BTreeMap<u32, Pagination>,
     /// The first attempts of transactions, by their client token.
     pub(super) tokens: BTreeMap<String, Attempt>,
     pub(super) unread: BTreeMap<String, u64>,
-    pub(super) unjudged: Unjudged,
-    /// The calls that artefacts name.
-    pub(super) makers: BTreeSet<u64>,
+    pub(super) unjudged: UnknownWrites,
+    /// The calls that artefacts refer to.
+    pub(super) artefact_calls: BTreeSet<u64>,
     pub(super) requests_data: bool,
     pub(super) system_backups: SystemBackups,
     pub(super) duplicate_items: Vec<DuplicateItem>,
@@ -68,45 +69,44 @@ pub struct Builder {
     pub(super) end_us: i64,
     last_us: i64,
     open: IndexMap<u64, Call, FxBuildHasher>,
-    /// Calls that were refused of late: one of them may turn out to have gone through twice.
-    refused: VecDeque<(i64, Call)>,
-    /// Calls that went through twice and were refused once: what became of the other is not known.
-    refused_once: Vec<Call>,
+    /// Recently rejected calls. A later entry may reveal that one was duplicated.
+    recently_rejected: VecDeque<(i64, Call)>,
+    /// Duplicated calls of which one copy was rejected; the outcome of the other is unknown.
+    rejected_duplicates: Vec<Call>,
 }
 
-/// How long after its return a call may be said to have gone through twice, in microseconds: entries may be written
-/// late.
+/// How long after a call's return the entry about its duplication may arrive.
 const LATE_US_MAX: i64 = 20_000_000;
 
-/// An operation on a key, before it is known which table of that name it met.
+/// An operation whose table name is not yet resolved: a name may have been used for several tables.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Raw {
+pub(super) struct UnresolvedOp {
     pub key: u32,
     pub lo_us: i64,
     pub hi_us: i64,
     pub effect: Effect,
     pub must: bool,
-    /// Whether it may look back to the table's creation.
+    /// Whether it is eventually consistent, and so may return any state since the table's creation.
     pub eventual: bool,
     pub tie: u32,
-    pub source: SourceOf,
+    pub source: OpSource,
 }
 
-/// A read of a whole stretch of keys: what was not among the items was not there.
+/// A complete read of a key range: keys that it did not return were absent.
 #[derive(Debug)]
-pub(super) struct SeenSet {
+pub(super) struct RangeRead {
     pub name: u32,
     pub lo_us: i64,
     pub hi_us: i64,
     pub eventual: bool,
-    pub source: SourceOf,
-    /// The keys that were there, ascending.
+    pub source: OpSource,
+    /// The returned keys, ascending.
     pub present: Vec<u32>,
-    /// The stretch; `None`: the whole table.
+    /// The key range; `None` for the whole table.
     pub range: Option<KeyRange>,
 }
 
-impl SeenSet {
+impl RangeRead {
     /// Whether the read covers a key and did not show it.
     pub fn lacks(&self, builder: &Builder, key: u32) -> bool {
         let covers = |range: &KeyRange| {
@@ -120,17 +120,17 @@ impl SeenSet {
 /// How a call ended.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Outcome<'a> {
-    /// It was answered.
+    /// It succeeded, with this body.
     Answered(&'a str),
-    /// It was refused: the error's name, and the body where there is one.
-    Refused(&'a str, Option<&'a str>),
-    /// Nobody knows.
+    /// It was rejected, with this error name and optional body.
+    Rejected(&'a str, Option<&'a str>),
+    /// The outcome is unknown.
     Uncertain,
 }
 
 /// A call that has ended.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Ended<'a> {
+pub(super) struct CompletedCall<'a> {
     pub call: &'a Call,
     pub at_us: i64,
     pub outcome: Outcome<'a>,
@@ -140,7 +140,7 @@ pub(super) struct Ended<'a> {
     pub position: Option<u64>,
 }
 
-impl<'a> Ended<'a> {
+impl<'a> CompletedCall<'a> {
     /// The body of the request.
     pub fn input<T: Deserialize<'a>>(&self) -> Option<T> {
         serde_json::from_str(self.call.input.get()).ok()
@@ -153,7 +153,7 @@ impl<'a> Ended<'a> {
 }
 
 impl Builder {
-    /// A builder for a history with this header. Artefacts of `in_place_kinds` replace the table that they were taken of.
+    /// Creates a builder. Artefacts of `in_place_kinds` replace their source table.
     pub fn new(header: Header, in_place_kinds: BTreeSet<String>) -> Self {
         let none = Tie {
             rule: Rule::ItemOrder,
@@ -167,7 +167,7 @@ impl Builder {
         }
     }
 
-    /// Takes the next entry.
+    /// Adds the next entry.
     pub fn push(&mut self, entry: &Entry) {
         match entry {
             Entry::History(header) => self.header = header.clone(),
@@ -184,9 +184,13 @@ impl Builder {
                     && let Some(call) = fault.call
                 {
                     self.duplicated.insert(call);
-                    if let Some(index) = self.refused.iter().position(|(_, it)| it.id == call) {
-                        self.refused_once
-                            .extend(self.refused.remove(index).map(|(_, call)| call));
+                    if let Some(index) = self
+                        .recently_rejected
+                        .iter()
+                        .position(|(_, it)| it.id == call)
+                    {
+                        self.rejected_duplicates
+                            .extend(self.recently_rejected.remove(index).map(|(_, call)| call));
                     }
                 }
                 self.faults.push(fault.clone());
@@ -205,12 +209,12 @@ impl Builder {
         }
     }
 
-    /// All entries were taken.
+    /// Completes the trace. Calls without a return get an unknown outcome.
     pub fn finish(mut self) -> Trace {
         let mut open = std::mem::take(&mut self.open);
         open.sort_unstable_keys();
         for (_, call) in open {
-            self.ended(&Ended {
+            self.completed(&CompletedCall {
                 call: &call,
                 at_us: OPEN,
                 outcome: Outcome::Uncertain,
@@ -218,9 +222,9 @@ impl Builder {
                 position: None,
             });
         }
-        for call in std::mem::take(&mut self.refused_once) {
+        for call in std::mem::take(&mut self.rejected_duplicates) {
             self.duplicated.remove(&call.id);
-            self.ended(&Ended {
+            self.completed(&CompletedCall {
                 call: &call,
                 at_us: OPEN,
                 outcome: Outcome::Uncertain,
@@ -244,7 +248,7 @@ impl Builder {
             _ => None,
         };
         if rules.is_none() {
-            self.unread("a table whose key cannot be read");
+            self.skip_unchecked("a table whose key cannot be read");
         }
         self.tables.create(name, table.at_us, table.at_us, rules);
         for item in &table.items {
@@ -269,62 +273,62 @@ impl Builder {
     fn returned(&mut self, returned: &Return) {
         self.last_us = self.last_us.max(returned.at_us);
         let Some(call) = self.open.swap_remove(&returned.id) else {
-            return self.unread("a return without a call");
+            return self.skip_unchecked("a return without a call");
         };
         let output = returned.output.as_deref().map(|body| body.get());
         let error = returned.error.as_deref().map(without_namespace);
         let outcome = match (error, &returned.uncertain) {
             (_, Some(_)) => Outcome::Uncertain,
-            (Some(error), None) if leaves_doubt(error) => Outcome::Uncertain,
-            (Some(error), None) => Outcome::Refused(error, output),
+            (Some(error), None) if is_indeterminate(error) => Outcome::Uncertain,
+            (Some(error), None) => Outcome::Rejected(error, output),
             (None, None) => Outcome::Answered(output.unwrap_or("{}")),
         };
-        self.ended(&Ended {
+        self.completed(&CompletedCall {
             call: &call,
             at_us: returned.at_us,
             outcome,
             error,
             position: returned.position,
         });
-        if matches!(outcome, Outcome::Refused(..)) {
-            self.remember_refused(call, returned.at_us);
+        if matches!(outcome, Outcome::Rejected(..)) {
+            self.remember_rejected(call, returned.at_us);
         }
     }
 
-    /// A call that was refused had no effect, unless it went through once more.
-    fn remember_refused(&mut self, call: Call, at_us: i64) {
+    /// A rejected call had no effect, unless its request was duplicated.
+    fn remember_rejected(&mut self, call: Call, at_us: i64) {
         if self.duplicated.contains(&call.id) {
-            return self.refused_once.push(call);
+            return self.rejected_duplicates.push(call);
         }
         let long_ago_us = self.last_us.saturating_sub(LATE_US_MAX);
         while self
-            .refused
+            .recently_rejected
             .front()
             .is_some_and(|(at_us, _)| *at_us < long_ago_us)
         {
-            self.refused.pop_front();
+            self.recently_rejected.pop_front();
         }
-        self.refused.push_back((at_us, call));
+        self.recently_rejected.push_back((at_us, call));
     }
 
-    fn ended(&mut self, ended: &Ended<'_>) {
-        match ended.call.op.as_str() {
-            "PutItem" => self.put_item(ended),
-            "UpdateItem" => self.update_item(ended),
-            "DeleteItem" => self.delete_item(ended),
-            "GetItem" => self.get_item(ended),
-            "BatchWriteItem" => self.batch_write_item(ended),
-            "BatchGetItem" => self.batch_get_item(ended),
-            "TransactWriteItems" => self.transact_write_items(ended),
-            "TransactGetItems" => self.transact_get_items(ended),
-            "Scan" => self.scan(ended),
-            "Query" => self.query(ended),
-            _ => self.table_call(ended),
+    fn completed(&mut self, completed: &CompletedCall<'_>) {
+        match completed.call.op.as_str() {
+            "PutItem" => self.put_item(completed),
+            "UpdateItem" => self.update_item(completed),
+            "DeleteItem" => self.delete_item(completed),
+            "GetItem" => self.get_item(completed),
+            "BatchWriteItem" => self.batch_write_item(completed),
+            "BatchGetItem" => self.batch_get_item(completed),
+            "TransactWriteItems" => self.transact_write_items(completed),
+            "TransactGetItems" => self.transact_get_items(completed),
+            "Scan" => self.scan(completed),
+            "Query" => self.query(completed),
+            _ => self.table_call(completed),
         }
     }
 
-    /// Puts down that something could not be taken in.
-    pub(super) fn unread(&mut self, reason: &str) {
+    /// Counts an entry that cannot be checked.
+    pub(super) fn skip_unchecked(&mut self, reason: &str) {
         match self.unread.get_mut(reason) {
             Some(count) => *count += 1,
             None => {
@@ -334,11 +338,11 @@ impl Builder {
     }
 
     /// Notes a successful call whose item cannot be identified.
-    pub(super) fn unknown_item(&mut self, ended: &Ended<'_>) {
-        if matches!(ended.outcome, Outcome::Answered(_)) {
-            self.unread(&format!(
+    pub(super) fn unknown_item(&mut self, completed: &CompletedCall<'_>) {
+        if matches!(completed.outcome, Outcome::Answered(_)) {
+            self.skip_unchecked(&format!(
                 "a call on {}, whose key or first content is not known; check the name, or add a `table` line",
-                ended.call.tables().join(", ")
+                completed.call.tables().join(", ")
             ));
         }
     }
@@ -348,7 +352,7 @@ impl Builder {
         self.tables.all_rules(name).next()
     }
 
-    /// The number of the key of a whole item.
+    /// The key id of an item.
     pub(super) fn key_of(&mut self, name: u32, item: &Item) -> Option<u32> {
         let key = {
             let mut rules = self.tables.all_rules(name);
@@ -357,7 +361,7 @@ impl Builder {
         Some(self.key(name, key))
     }
 
-    /// The number of the key that a Key argument names.
+    /// The key id of a `Key` parameter.
     pub(super) fn key_of_argument(&mut self, name: u32, key: WireItem) -> Option<u32> {
         let key: Result<Item, ServiceError> = item_from_wire(key);
         let key = key.ok()?;
@@ -372,41 +376,41 @@ impl Builder {
         number(self.keys.insert_full((name, key)).0)
     }
 
-    /// Puts down a call that operations come from.
-    pub(super) fn source(&mut self, ended: &Ended<'_>) -> SourceOf {
-        self.calls.push(CallOf {
-            id: ended.call.id,
-            at_us: ended.call.at_us,
-            answered_us: match ended.outcome {
+    /// Records a call as the source of operations.
+    pub(super) fn source(&mut self, completed: &CompletedCall<'_>) -> OpSource {
+        self.calls.push(TracedCall {
+            id: completed.call.id,
+            at_us: completed.call.at_us,
+            answered_us: match completed.outcome {
                 Outcome::Uncertain => OPEN,
-                _ => ended.at_us,
+                _ => completed.at_us,
             },
-            client: ended.call.client,
-            operation: Operation::from_name(&ended.call.op),
-            position: ended.position,
+            client: completed.call.client,
+            operation: Operation::from_name(&completed.call.op),
+            position: completed.position,
         });
-        SourceOf::Call(number(self.calls.len() - 1))
+        OpSource::Call(number(self.calls.len() - 1))
     }
 
-    /// A tie between the operations of a call.
-    pub(super) fn tie(&mut self, rule: Rule, source: SourceOf) -> u32 {
-        let SourceOf::Call(call) = source else {
+    /// Creates a group for the operations of a call that must happen at one instant.
+    pub(super) fn tie(&mut self, rule: Rule, source: OpSource) -> u32 {
+        let OpSource::Call(call) = source else {
             return 0;
         };
         self.ties.push(Tie { rule, call });
         number(self.ties.len() - 1)
     }
 
-    /// Puts down what an operation other than a plain read or write does.
+    /// Interns an operation that is neither a plain read nor a plain write.
     pub(super) fn change(
         &mut self,
-        act: Act,
+        action: ItemAction,
         expressions: Expressions,
         observed: Observed,
     ) -> Effect {
         let expressions = self.expressions.number(expressions);
         let change = Change {
-            act,
+            action,
             expressions,
             observed,
         };
@@ -414,14 +418,13 @@ impl Builder {
     }
 }
 
-/// The name of an error as clients know it: answers may have a namespace and `#` before it.
+/// Strips the optional `namespace#` prefix from an error name.
 fn without_namespace(error: &str) -> &str {
     error.rsplit_once('#').map_or(error, |(_, name)| name)
 }
 
-/// Errors after which a write may have taken effect all the same. Some clients give the status of an answer without a
-/// name.
-fn leaves_doubt(error: &str) -> bool {
+/// Whether a write may have taken effect despite this error. Some clients log the HTTP status if the error has no name.
+fn is_indeterminate(error: &str) -> bool {
     let is_status = error.len() == 3 && error.bytes().all(|byte| byte.is_ascii_digit());
     if is_status {
         return error.starts_with('5');
@@ -438,7 +441,7 @@ fn leaves_doubt(error: &str) -> bool {
     )
 }
 
-/// A number for a place in a list. A history of four thousand million operations does not fit into memory.
+/// Converts an index to an id. A trace with more than `u32::MAX` operations would not fit into memory.
 pub(super) fn number(index: usize) -> u32 {
     u32::try_from(index).unwrap_or(u32::MAX)
 }

@@ -1,5 +1,5 @@
-//! What operations do that are neither plain reads nor plain writes: updates, conditions, answers that tell the item,
-//! reads of a part.
+//! Evaluates the operations that are neither plain reads nor plain writes: updates, conditions, writes with `ReturnValues`,
+//! and partial reads.
 
 mod attributes;
 
@@ -11,18 +11,18 @@ use lookback_protocol::item_op::ReturnValues;
 use lookback_protocol::value::{AttributeValue, Item};
 use rustc_hash::FxBuildHasher;
 
-pub(crate) use self::attributes::Leaves;
-use super::expressions::{Parsed, by_presence};
-use super::texts::Texts;
+pub(crate) use self::attributes::AttributeResult;
+use super::expressions::{Parsed, evaluate_existence};
+use super::interner::StringInterner;
 use super::values::{read_text, write_text};
-use super::{ItemOf, Trace};
+use super::{Trace, TracedItem};
 use crate::register::{ABSENT, Changes, ValueId};
 
-/// An operation with what was observed of it. Equal ones are one: on one item it does not matter which of them it is.
+/// An operation and its observed outcome. Equal ones are interchangeable, so they are interned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Change {
-    pub act: Act,
-    /// Its expressions, in the trace's.
+    pub action: ItemAction,
+    /// The id of its expressions in the trace.
     pub expressions: u32,
     pub observed: Observed,
 }
@@ -30,64 +30,64 @@ pub(crate) struct Change {
 impl Change {
     /// Whether it leaves the item as it is.
     pub fn is_read(&self) -> bool {
-        let told = matches!(
+        let reported = matches!(
             self.observed,
-            Observed::Refused { .. } | Observed::Shown(_) | Observed::Holds(_)
+            Observed::Rejected { .. } | Observed::Shown(_) | Observed::Holds(_)
         );
-        told || matches!(self.act, Act::Look)
+        reported || matches!(self.action, ItemAction::Read)
     }
 
-    /// Whether the item may have this value, which is not absence, by it.
+    /// Whether it can produce this value, which must not be [`ABSENT`].
     pub fn may_write(&self, value: ValueId) -> bool {
-        match self.act {
-            Act::Put(written) => written == value && !self.is_read(),
-            Act::Update(_) => !self.is_read(),
-            Act::Delete | Act::Look => false,
+        match self.action {
+            ItemAction::Put(written) => written == value && !self.is_read(),
+            ItemAction::Update(_) => !self.is_read(),
+            ItemAction::Delete | ItemAction::Read => false,
         }
     }
 
-    /// The value that it leaves behind whatever it meets, if it takes effect at all.
+    /// The resulting value if it takes effect; `None` if that depends on the previous value.
     pub fn writes(&self) -> Option<ValueId> {
-        match self.act {
-            Act::Put(value) => Some(value),
-            Act::Delete => Some(ABSENT),
-            // An answer that tells the whole item tells what was left, whatever was met.
-            Act::Update(_) => match self.observed {
+        match self.action {
+            ItemAction::Put(value) => Some(value),
+            ItemAction::Delete => Some(ABSENT),
+            // With ALL_NEW the response states the result, whatever the previous value was.
+            ItemAction::Update(_) => match self.observed {
                 Observed::Done {
                     returned: ReturnValues::AllNew,
                     attributes,
                 } => attributes,
                 _ => None,
             },
-            Act::Look => None,
+            ItemAction::Read => None,
         }
     }
 }
 
 /// What is done to the item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Act {
+pub(crate) enum ItemAction {
     /// It is replaced.
     Put(ValueId),
-    /// It goes.
+    /// It is deleted.
     Delete,
-    /// It is updated; what an absent item starts from.
+    /// It is updated. The value holds the key attributes, from which a missing item is created.
     Update(ValueId),
-    /// Nothing.
-    Look,
+    /// It is only read.
+    Read,
 }
 
-/// What was observed of an operation. Parts of items have numbers among the values.
+/// The observed outcome of an operation. Partial items are interned like whole ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Observed {
-    /// It was done: what was asked back, and what came.
+    /// It succeeded, with these `ReturnValues` and returned attributes.
     Done {
         returned: ReturnValues,
         attributes: Option<ValueId>,
     },
-    /// Its condition did not hold: the item that came with the refusal, where it was asked for.
-    Refused { item: Option<ValueId> },
-    /// Nobody knows.
+    /// Its condition failed. `item` is the item in the error, if it was requested.
+    Rejected { item: Option<ValueId> },
+    /// The outcome is unknown.
     Unknown,
     /// A projection of the item.
     Shown(Option<ValueId>),
@@ -95,81 +95,85 @@ pub(crate) enum Observed {
     Holds(ValueId),
 }
 
-/// What the changes of one item do, with the values that they make.
+/// Evaluates the operations on one item, and caches the results.
 #[derive(Debug)]
 pub struct ItemChanges<'t> {
     trace: &'t Trace,
     table: u32,
     ttl_attributes: &'t [String],
-    /// Values that the history does not show, numbered from the trace's on.
-    made: Texts,
+    /// Computed values that do not occur in the history. Their ids follow those of the trace.
+    computed: StringInterner,
     applied: IndexMap<(u32, ValueId), Option<ValueId>, FxBuildHasher>,
     read: IndexMap<ValueId, Option<Arc<Item>>, FxBuildHasher>,
     expiries: IndexMap<ValueId, Option<i64>, FxBuildHasher>,
-    /// By number of the expressions: they are the same for all items.
+    /// Parsed expressions by id, shared by all items.
     parsed: IndexMap<u32, Arc<Parsed<'t>>, FxBuildHasher>,
     buffer: Vec<u8>,
 }
 
 impl<'t> ItemChanges<'t> {
-    /// For an item of a trace.
-    pub fn new(trace: &'t Trace, item: &ItemOf) -> Self {
+    /// Creates an evaluator for one item of a trace.
+    pub fn new(trace: &'t Trace, item: &TracedItem) -> Self {
         let mut changes = Self {
             trace,
             table: 0,
             ttl_attributes: &[],
-            made: Texts::default(),
+            computed: StringInterner::default(),
             applied: IndexMap::default(),
             read: IndexMap::default(),
             expiries: IndexMap::default(),
             parsed: IndexMap::default(),
             buffer: Vec::new(),
         };
-        changes.turn_to(item);
+        changes.select_item(item);
         changes
     }
 
-    /// For another item of the same trace from now on.
-    pub fn turn_to(&mut self, item: &ItemOf) {
+    /// Switches to another item of the same trace.
+    pub fn select_item(&mut self, item: &TracedItem) {
         let table = self.trace.table_of(item);
         self.table = item.table;
         self.ttl_attributes = table.map_or(&[], |table| &table.ttl_attributes);
         self.applied.clear();
         self.read.clear();
         self.expiries.clear();
-        if self.made.len() > 0 {
-            self.made = Texts::default();
+        if self.computed.len() > 0 {
+            self.computed = StringInterner::default();
         }
     }
 
-    /// Whether values of this item can vanish by themselves.
+    /// Whether time to live applies to this item.
     pub fn may_expire(&self) -> bool {
         !self.ttl_attributes.is_empty()
     }
 
-    /// What a change is, in words, with the values by their names.
-    pub(crate) fn words(&self, change: u32, name_of: &dyn Fn(ValueId) -> String) -> String {
+    /// Describes a change for a report; `name_of` formats values.
+    pub(crate) fn describe(&self, change: u32, name_of: &dyn Fn(ValueId) -> String) -> String {
         let Some(change) = self.trace.changes.get(change as usize) else {
             return String::new();
         };
         let expressions = self.trace.expressions.get(change.expressions);
         let condition = expressions.and_then(|it| it.condition.as_deref());
         let mut words = Vec::new();
-        match change.act {
-            Act::Put(value) => words.push(name_of(value)),
-            Act::Delete => words.push("deletes".to_owned()),
-            Act::Update(_) => words.extend(expressions.and_then(|it| it.other.clone())),
-            Act::Look => {}
+        match change.action {
+            ItemAction::Put(value) => words.push(name_of(value)),
+            ItemAction::Delete => words.push("deletes".to_owned()),
+            ItemAction::Update(_) => {
+                words.extend(expressions.and_then(|it| it.update_or_projection.clone()))
+            }
+            ItemAction::Read => {}
         }
         words.extend(condition.map(|it| format!("if {it}")));
-        let named = |told: Option<ValueId>| told.map_or("nothing".to_owned(), name_of);
+        let named = |reported: Option<ValueId>| reported.map_or("nothing".to_owned(), name_of);
         match change.observed {
-            Observed::Refused { item: None } => {
+            Observed::Rejected { item: None } => {
                 words.push("(its condition did not hold)".to_owned());
             }
-            Observed::Refused { item: Some(item) } => {
-                let told = named(Some(item));
-                words.push(format!("(its condition did not hold: there was {told})"));
+            Observed::Rejected { item: Some(item) } => {
+                let reported = named(Some(item));
+                words.push(format!(
+                    "(its condition did not hold: there was {reported})"
+                ));
             }
             Observed::Shown(part) => words.push(format!("shows {}", named(part))),
             Observed::Holds(part) => {
@@ -196,7 +200,7 @@ impl<'t> ItemChanges<'t> {
         let known = self.trace.values.len();
         match (value as usize).checked_sub(known) {
             None => self.trace.values.text(value),
-            Some(made) => self.made.get(super::builder::number(made)),
+            Some(computed) => self.computed.get(super::builder::number(computed)),
         }
     }
 
@@ -209,23 +213,23 @@ impl<'t> ItemChanges<'t> {
         item
     }
 
-    /// Whether an update can leave this value behind, for all that the value itself and the update's answer show. It may
-    /// be wrong only by saying yes.
-    pub(crate) fn may_make(&mut self, change: u32, value: ValueId) -> bool {
+    /// Whether an update can produce this value, judging by the value and the response alone. It may give false positives,
+    /// but no false negatives.
+    pub(crate) fn may_produce(&mut self, change: u32, value: ValueId) -> bool {
         let trace = self.trace;
         let Some(change) = trace.changes.get(change as usize) else {
             return true;
         };
-        // An update takes no item away.
-        let (Some(item), Act::Update(_)) = (self.item(value), change.act) else {
+        // An update never deletes an item.
+        let (Some(item), ItemAction::Update(_)) = (self.item(value), change.action) else {
             return false;
         };
         if let Observed::Done {
             returned: ReturnValues::AllNew,
-            attributes: Some(told),
+            attributes: Some(reported),
         } = change.observed
         {
-            return told == value;
+            return reported == value;
         }
         let Some(parsed) = self.parsed(change.expressions) else {
             return true;
@@ -259,24 +263,24 @@ impl<'t> ItemChanges<'t> {
         write_text(&item, &mut self.buffer);
         let text = std::str::from_utf8(&self.buffer).unwrap_or_default();
         let number = self.trace.values.find(text).unwrap_or_else(|| {
-            let made = self.made.insert(text);
-            super::builder::number(self.trace.values.len()).saturating_add(made)
+            let computed = self.computed.insert(text);
+            super::builder::number(self.trace.values.len()).saturating_add(computed)
         });
-        // What comes next meets it.
+        // Cache it: the next operation is applied to this value.
         self.read
             .entry(number)
             .or_insert_with(|| Some(Arc::new(item)));
         number
     }
 
-    /// Whether an answer told this item, or no item.
-    fn is_told(&mut self, told: Option<ValueId>, item: Option<&Item>) -> bool {
-        match (told, item) {
+    /// Whether the value in a response equals this item; `None` is absence.
+    fn equals_returned(&mut self, reported: Option<ValueId>, item: Option<&Item>) -> bool {
+        match (reported, item) {
             (None, None) => true,
-            (Some(told), Some(item)) => {
+            (Some(reported), Some(item)) => {
                 write_text(item, &mut self.buffer);
-                let told = self.trace.values.text(told);
-                told.is_some_and(|told| told.as_bytes() == self.buffer)
+                let reported = self.trace.values.text(reported);
+                reported.is_some_and(|reported| reported.as_bytes() == self.buffer)
             }
             _ => false,
         }
@@ -296,24 +300,24 @@ impl<'t> ItemChanges<'t> {
             let projection = parsed.projection.as_ref().ok()?;
             let existing = self.item(value);
             let part = existing.map(|item| projection.project(&item));
-            return self.is_told(shown, part.as_ref()).then_some(value);
+            return self.equals_returned(shown, part.as_ref()).then_some(value);
         }
         let holds = match parsed.condition.as_ref().ok()? {
             Some(condition) => self.holds(condition, value),
             None => true,
         };
-        if let Observed::Refused { item } = change.observed {
-            let told = item.is_none_or(|item| item == value);
-            return (!holds && told).then_some(value);
+        if let Observed::Rejected { item } = change.observed {
+            let reported = item.is_none_or(|item| item == value);
+            return (!holds && reported).then_some(value);
         }
         if !holds {
             return None;
         }
-        let after = match change.act {
-            Act::Put(written) => written,
-            Act::Delete => ABSENT,
-            Act::Look => value,
-            Act::Update(key) => {
+        let after = match change.action {
+            ItemAction::Put(written) => written,
+            ItemAction::Delete => ABSENT,
+            ItemAction::Read => value,
+            ItemAction::Update(key) => {
                 let update = parsed.update.as_ref().ok()?;
                 match self.item(value) {
                     None if update.only_takes_away() => ABSENT,
@@ -343,13 +347,13 @@ impl<'t> ItemChanges<'t> {
     ) -> bool {
         let table = self.trace.tables.get(self.table as usize);
         let rules = table.and_then(|table| table.rules.as_ref());
-        match rules.and_then(|rules| by_presence(condition, &rules.key, value != ABSENT)) {
+        match rules.and_then(|rules| evaluate_existence(condition, &rules.key, value != ABSENT)) {
             Some(holds) => holds,
             None => condition.holds(self.item(value).as_deref()),
         }
     }
 
-    /// Whether what a write gave back can be of the item before and after it.
+    /// Whether the attributes that a write returned match the item before and after it.
     fn agrees(
         &mut self,
         change: &Change,
@@ -359,8 +363,8 @@ impl<'t> ItemChanges<'t> {
     ) -> bool {
         let (existing, item) = (self.item(before), self.item(after));
         let none = lookback_protocol::expression::Update::default();
-        let update = match change.act {
-            Act::Update(_) => parsed.update.as_ref().unwrap_or(&none),
+        let update = match change.action {
+            ItemAction::Update(_) => parsed.update.as_ref().unwrap_or(&none),
             _ => &none,
         };
         let part = match &item {
@@ -371,28 +375,32 @@ impl<'t> ItemChanges<'t> {
             ReturnValues::AllNew | ReturnValues::UpdatedNew => item.as_deref(),
             _ => existing.as_deref(),
         };
-        let whole_is_told = matches!(returned, ReturnValues::AllOld | ReturnValues::AllNew);
-        let told = attributes.and_then(|told| self.item(told));
-        is_of(told.as_deref(), part.as_ref(), whole, whole_is_told)
+        let expects_whole_item = matches!(returned, ReturnValues::AllOld | ReturnValues::AllNew);
+        let reported = attributes.and_then(|reported| self.item(reported));
+        returned_attributes_match(
+            reported.as_deref(),
+            part.as_ref(),
+            whole,
+            expects_whole_item,
+        )
     }
 }
 
-/// Whether what a write gave back can be of this item: each attribute that is told is the item's, and where the whole item
-/// was asked for none is missing. How much else an answer tells (its key besides, only what has changed, an empty map for
-/// nothing) is a matter of the answer's form, not of order.
-fn is_of(
-    told: Option<&Item>,
+/// Whether each returned attribute belongs to the item, and none is missing if the whole item was requested. Other
+/// variations (an added key, only the changed attributes, an empty map) concern the response format, not the order.
+fn returned_attributes_match(
+    reported: Option<&Item>,
     part: Option<&Item>,
     whole: Option<&Item>,
-    whole_is_told: bool,
+    expects_whole_item: bool,
 ) -> bool {
     let of = |item: Option<&Item>, name: &str, value: &AttributeValue| {
         item.and_then(|item| item.get(name)) == Some(value)
     };
     let mut wanted = part.into_iter().flat_map(Item::iter);
-    let asked_for = !whole_is_told || wanted.all(|(name, value)| of(told, name, value));
-    let mut told = told.into_iter().flat_map(Item::iter);
-    asked_for && told.all(|(name, value)| of(part, name, value) || of(whole, name, value))
+    let asked_for = !expects_whole_item || wanted.all(|(name, value)| of(reported, name, value));
+    let mut reported = reported.into_iter().flat_map(Item::iter);
+    asked_for && reported.all(|(name, value)| of(part, name, value) || of(whole, name, value))
 }
 
 impl Changes for ItemChanges<'_> {
@@ -441,7 +449,7 @@ impl Changes for ItemChanges<'_> {
             });
             seconds.fold(f64::INFINITY, f64::min)
         });
-        // What does not fit into the calendar never expires.
+        // A timestamp out of range never expires.
         let clock = &self.trace.clock;
         let expires_us = (earliest.is_finite() && earliest.abs() < 9e12).then(|| {
             let expires_us = (earliest * 1e6) as i64;

@@ -2,8 +2,7 @@
 
 use crate::history::Estimate;
 
-/// September 2001 in microseconds since 1970: no service tells an earlier time, and no clock that starts with its machine gets
-/// so far.
+/// September 2001 as a Unix time. No service reports an earlier time, and no clock that starts at boot gets this far.
 const SINCE_1970_US: i64 = 1_000_000_000_000_000;
 
 /// The estimates of a history, in the order of time.
@@ -23,15 +22,14 @@ impl Clock {
         self.last_us = last_us;
     }
 
-    /// Whether it is known when a time of the target's clock was. It is not where the target counts from 1970, the recorder
-    /// does not, and no estimate tells the difference.
+    /// Whether a time on the target's clock can be converted. It cannot if the target counts from 1970, the recorder does
+    /// not, and there is no estimate of the offset.
     pub fn knows(&self, target_us: i64) -> bool {
         !self.estimates.is_empty() || target_us < SINCE_1970_US || self.last_us >= SINCE_1970_US
     }
 
-    /// The instants of the recorder's clock that a time of the target's clock can be, in microseconds. Clocks drift, so
-    /// the estimates before and after that time count, and none that is farther away. Without any estimate the two
-    /// clocks are one.
+    /// Converts a time on the target's clock to an interval on the recorder's, in microseconds. Clocks drift, so only the
+    /// nearest estimates before and after that time are used. Without estimates the clocks are assumed equal.
     pub fn on_recorder_us(&self, target_us: i64) -> (i64, i64) {
         let around = |estimate: &Estimate| {
             let middle = midpoint(estimate.offset_us_min, estimate.offset_us_max);
@@ -39,7 +37,7 @@ impl Clock {
         };
         let middle = self.estimates.partition_point(around);
         let (before, after) = self.estimates.split_at(middle);
-        // An estimate that may lie on either side of the time does not bound it: the next one counts as well.
+        // An estimate that may lie on either side of the time does not bound it, so the next one is used as well.
         let surely_before = |it: &Estimate| it.at_us.saturating_add(it.offset_us_max) <= target_us;
         let surely_after = |it: &Estimate| it.at_us.saturating_add(it.offset_us_min) >= target_us;
         let from = before.iter().rposition(surely_before).unwrap_or(0);
@@ -83,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn without_an_estimate_the_clocks_are_one() {
+    fn without_an_estimate_the_clocks_are_equal() {
         assert_eq!(clock(&[]).on_recorder_us(17), (17, 17));
     }
 
@@ -100,7 +98,7 @@ mod tests {
 
     #[test]
     fn an_estimate_that_may_lie_on_either_side_bounds_nothing_alone() {
-        // By the second one alone, 1,005 on the target's clock were 935 to 1,025 on the recorder's.
+        // The second estimate alone would map 1,005 on the target's clock to 935..=1,025.
         let unsure = clock(&[(0, 90, 100), (1_000, -20, 70), (2_000, 110, 120)]);
         assert_eq!(unsure.on_recorder_us(1_005), (885, 1_025));
     }
@@ -114,7 +112,7 @@ mod tests {
                 .into_iter()
                 .map(|(after_us, drift_us, below_us, above_us)| {
                     at_us += after_us;
-                    // No clock goes back.
+                    // Clocks never run backwards.
                     offset_us += drift_us.max(1 - after_us);
                     (at_us, offset_us, below_us, above_us)
                 });
@@ -124,7 +122,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_instant_is_among_those_that_its_time_on_the_target_can_be(
+        fn the_converted_interval_contains_the_true_instant(
             drift in drift(),
             share in 0_i64..=1_000,
         ) {

@@ -1,7 +1,7 @@
 //! Finds items that an artefact, or one pass of a Scan or Query, returned twice.
 
 use super::builder::Builder;
-use super::restores::Made;
+use super::restores::CallSummary;
 use crate::register::ValueId;
 
 /// One key that occurs twice.
@@ -18,10 +18,10 @@ pub(crate) struct DuplicateItem {
 pub(crate) enum DuplicateSource {
     /// The artefact with this index.
     Artefact(usize),
-    Page(Made),
+    Page(CallSummary),
     /// Two pages of one pass, which may reflect the table at any time from `from_us` on.
     Pages {
-        last: Made,
+        last: CallSummary,
         from_us: i64,
     },
 }

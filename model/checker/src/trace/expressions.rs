@@ -1,4 +1,4 @@
-//! The expressions of requests, each once: clients send the same ones over and over.
+//! Interns and parses the expressions of requests, which clients repeat many times.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -9,17 +9,17 @@ use lookback_protocol::value::AttributeValue;
 use lookback_protocol::wire::WireItem;
 
 use super::Legacy;
-use super::texts::Texts;
+use super::interner::StringInterner;
 
-/// The expressions of a request, or what stands for them.
+/// The expressions of a request, or the equivalent legacy parameters.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Expressions {
     pub condition: Option<String>,
     /// An update, or a projection.
-    pub other: Option<String>,
+    pub update_or_projection: Option<String>,
     pub names: Option<BTreeMap<String, String>>,
     pub values: Option<BTreeMap<String, AttributeValue>>,
-    /// Where the request speaks as before expressions: then the texts only tell what it says.
+    /// Set if the request uses legacy parameters. The expression texts are then only for display.
     pub legacy: Option<Box<Legacy>>,
 }
 
@@ -27,7 +27,7 @@ impl Expressions {
     /// The expressions of a request. `other` is its update or its projection.
     pub fn new(
         condition: Option<String>,
-        other: Option<String>,
+        update_or_projection: Option<String>,
         names: Option<BTreeMap<String, String>>,
         values: Option<WireItem>,
     ) -> Self {
@@ -39,14 +39,14 @@ impl Expressions {
         });
         Self {
             condition,
-            other,
+            update_or_projection,
             names,
             values,
             legacy: None,
         }
     }
 
-    /// Writes a text that only equal expressions have.
+    /// Writes an unambiguous encoding, used as the interning key.
     fn write(&self, text: &mut String) {
         let mut push = |part: &str| {
             // Writing to a string does not fail.
@@ -56,7 +56,7 @@ impl Expressions {
         if let Some(legacy) = &self.legacy {
             push(legacy.kind());
         }
-        for part in [&self.condition, &self.other] {
+        for part in [&self.condition, &self.update_or_projection] {
             match part {
                 Some(part) => {
                     push("+");
@@ -88,21 +88,21 @@ impl Expressions {
 
     /// Whether there is neither a condition nor another expression.
     pub fn is_empty(&self) -> bool {
-        self.condition.is_none() && self.other.is_none() && self.legacy.is_none()
+        self.condition.is_none() && self.update_or_projection.is_none() && self.legacy.is_none()
     }
 }
 
-/// Expressions by number.
+/// Interned expressions.
 #[derive(Debug, Default)]
-pub(crate) struct Pool {
-    /// The same as texts: equal ones have one number.
-    texts: Texts,
+pub(crate) struct ExpressionPool {
+    /// Their encodings, with the same ids.
+    texts: StringInterner,
     all: Vec<Expressions>,
     buffer: String,
 }
 
-impl Pool {
-    /// The number of some expressions, a new one where they are new.
+impl ExpressionPool {
+    /// Returns the id of these expressions, adding them if they are new.
     pub fn number(&mut self, expressions: Expressions) -> u32 {
         self.buffer.clear();
         expressions.write(&mut self.buffer);
@@ -113,13 +113,13 @@ impl Pool {
         number
     }
 
-    /// The expressions of a number.
+    /// The expressions with this id.
     pub fn get(&self, number: u32) -> Option<&Expressions> {
         self.all.get(number as usize)
     }
 }
 
-/// Expressions, read. An error: they are not to be read, and what they belong to cannot have happened.
+/// Parsed expressions. `Err` marks an invalid one, whose operation cannot have taken effect.
 #[derive(Debug)]
 pub(super) struct Parsed<'t> {
     pub condition: Result<Option<Condition<'t>>, ()>,
@@ -134,7 +134,7 @@ impl<'t> Parsed<'t> {
         }
         let (names, values) = (expressions.names.as_ref(), expressions.values.as_ref());
         let placeholders = || Placeholders::new(names, values).map_err(|_| ());
-        let other = expressions.other.as_deref();
+        let update_or_projection = expressions.update_or_projection.as_deref();
         Self {
             condition: placeholders().and_then(|mut placeholders| {
                 let text = expressions.condition.as_deref();
@@ -143,11 +143,11 @@ impl<'t> Parsed<'t> {
                 });
                 parsed.transpose().map_err(|_| ())
             }),
-            update: placeholders().and_then(|mut placeholders| match other {
+            update: placeholders().and_then(|mut placeholders| match update_or_projection {
                 Some(text) => Update::parse(text, &mut placeholders).map_err(|_| ()),
                 None => Ok(Update::default()),
             }),
-            projection: placeholders().and_then(|mut placeholders| match other {
+            projection: placeholders().and_then(|mut placeholders| match update_or_projection {
                 Some(text) => Projection::parse(text, &mut placeholders).map_err(|_| ()),
                 None => Err(()),
             }),
@@ -155,14 +155,18 @@ impl<'t> Parsed<'t> {
     }
 }
 
-/// Whether a condition that asks only whether there is an item holds: its key is there exactly if the item is. `None`:
-/// it asks for more.
-pub(super) fn by_presence(condition: &Condition<'_>, key: &KeySchema, there: bool) -> Option<bool> {
-    let of = |condition| by_presence(condition, key, there);
+/// Evaluates a condition that only tests whether key attributes exist, and thus whether the item does. `None` for any other
+/// condition.
+pub(super) fn evaluate_existence(
+    condition: &Condition<'_>,
+    key: &KeySchema,
+    exists: bool,
+) -> Option<bool> {
+    let of = |condition| evaluate_existence(condition, key, exists);
     match condition {
-        Condition::Exists(path) if path.steps.is_empty() && key.contains(path.root) => Some(there),
+        Condition::Exists(path) if path.steps.is_empty() && key.contains(path.root) => Some(exists),
         Condition::NotExists(path) if path.steps.is_empty() && key.contains(path.root) => {
-            Some(!there)
+            Some(!exists)
         }
         Condition::Not(inner) => of(inner).map(|holds| !holds),
         Condition::And(both) => both

@@ -1,4 +1,4 @@
-//! Sorts what was gathered by item, once it is known which tables there were.
+//! Resolves table names and groups the operations by item, once all tables are known.
 
 mod duplicates;
 mod restored;
@@ -8,74 +8,75 @@ use std::collections::BTreeMap;
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
-use super::builder::{Builder, Raw, SeenSet, number};
+use super::builder::{Builder, RangeRead, UnresolvedOp, number};
 use super::{
-    Change, ItemOf, Observed, Placed, READ_DURING_REPLACEMENT, SourceOf, TableSpan, Taken, Trace,
+    Change, Observed, OpSource, READ_DURING_REPLACEMENT, TableSpan, Trace, TracedArtefact,
+    TracedItem, TracedOp,
 };
 use crate::register::{ABSENT, Effect, OPEN, Op, ValueId};
 
 /// An operation on an item.
 #[derive(Clone, Copy, Debug)]
-struct OnItem {
+struct ItemOp {
     item: u32,
-    placed: Placed,
+    traced: TracedOp,
 }
 
-/// What is known while sorting.
-struct Sorting {
+/// The state while operations are assigned to items.
+struct Resolver {
     tables: Vec<TableSpan>,
-    /// By the number of a name: its tables.
+    /// The tables that had each name, by name id.
     of_name: Vec<Vec<u32>>,
-    /// Table and key to the number of the item.
+    /// The initial value by table and key. The index in this map is the item's index.
     items: IndexMap<(u32, u32), ValueId, FxBuildHasher>,
-    ops: Vec<OnItem>,
+    ops: Vec<ItemOp>,
     unread: BTreeMap<&'static str, u64>,
 }
 
 pub(super) fn finish(mut builder: Builder) -> Trace {
     let in_place = std::mem::take(&mut builder.in_place);
-    let mut sorting = Sorting::new(&mut builder);
-    sorting.split_in_place(&in_place, &builder);
+    let mut resolver = Resolver::new(&mut builder);
+    resolver.split_in_place(&in_place, &builder);
     for (name, at_us, key, value) in &builder.initial {
-        if let Some(table) = sorting.only_table(*name, *at_us, *at_us) {
-            sorting.items.insert((table, *key), *value);
+        if let Some(table) = resolver.only_table(*name, *at_us, *at_us) {
+            resolver.items.insert((table, *key), *value);
         }
     }
-    duplicate(&mut builder);
-    let raws = std::mem::take(&mut builder.raws);
-    sorting.ops.reserve(raws.len());
-    for raw in raws {
-        sorting.place(&builder, raw);
+    add_duplicated_requests(&mut builder);
+    let unresolved_ops = std::mem::take(&mut builder.unresolved_ops);
+    resolver.ops.reserve(unresolved_ops.len());
+    for raw in unresolved_ops {
+        resolver.assign(&builder, raw);
     }
     let has_faults = builder
         .faults
         .iter()
         .any(|fault| fault.kind != "clock-moved");
-    builder.restores.finish(&builder.makers, has_faults);
+    builder.restores.finish(&builder.artefact_calls, has_faults);
     let missing_system_backups = builder.missing_system_backups();
     if builder.restores.has_unrestored_backup(has_faults) {
-        builder.unread("every restore of a backup failed, so its items were not compared");
+        builder.skip_unchecked("every restore of a backup failed, so its items were not compared");
     }
-    let unknown = sorting.derive_artefacts(&mut builder);
-    let artefacts = sorting.artefacts(&mut builder);
-    let duplicate_items = sorting.confirm_duplicates(&mut builder, &artefacts);
-    for seen in std::mem::take(&mut builder.seen_sets) {
-        sorting.absences(&builder, &seen);
+    let unknown = resolver.derive_artefacts(&mut builder);
+    let artefacts = resolver.artefacts(&mut builder);
+    let duplicate_items = resolver.confirm_duplicates(&mut builder, &artefacts);
+    for seen in std::mem::take(&mut builder.range_reads) {
+        resolver.add_absences(&builder, &seen);
     }
     if !unknown.is_empty() {
-        sorting.ops.retain(|op| !unknown.contains(&op.item));
+        resolver.ops.retain(|op| !unknown.contains(&op.item));
     }
-    for (reason, times) in std::mem::take(&mut sorting.unread) {
+    for (reason, times) in std::mem::take(&mut resolver.unread) {
         *builder.unread.entry(reason.to_owned()).or_default() += times;
     }
-    let (items, mut ops) = sorting.sorted(&builder);
+    let (items, mut ops) = resolver.sorted(&builder);
     let unjudged = builder.take_unjudged();
     let mut changes: Vec<Change> = builder.changes.into_iter().collect();
-    distrust_refusals(&mut changes);
+    ignore_unsupported_failure_items(&mut changes);
     confirm_transactions(&items, &mut ops, builder.ties.len(), &changes);
     Trace {
         header: builder.header,
-        tables: sorting.tables,
+        tables: resolver.tables,
         items,
         values: builder.values,
         ops,
@@ -89,22 +90,26 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         requests_data: builder.requests_data,
         duplicate_items,
         missing_system_backups,
-        vanished: builder.restores.vanished(),
+        unrestorable_backups: builder.restores.unrestorable_backups(),
         unjudged,
         changes,
         expressions: builder.expressions,
     }
 }
 
-/// A call that went through twice may have taken effect once more, at any later time. What its answer says was left out
-/// may have happened then.
-fn duplicate(builder: &mut Builder) {
+/// A duplicated request may take effect again at any later time, including the writes that its response listed as
+/// unprocessed.
+fn add_duplicated_requests(builder: &mut Builder) {
     if builder.duplicated.is_empty() {
         return;
     }
     let mut copies = Vec::new();
-    for raw in builder.raws.iter().chain(&builder.left_out) {
-        let SourceOf::Call(call) = raw.source else {
+    for raw in builder
+        .unresolved_ops
+        .iter()
+        .chain(&builder.unprocessed_writes)
+    {
+        let OpSource::Call(call) = raw.source else {
             continue;
         };
         let id = builder.calls.get(call as usize).map(|call| call.id);
@@ -125,7 +130,7 @@ fn duplicate(builder: &mut Builder) {
                 Effect::Changes(number(builder.changes.insert_full(copy).0))
             }
         };
-        copies.push(Raw {
+        copies.push(UnresolvedOp {
             effect,
             hi_us: OPEN,
             must: false,
@@ -133,7 +138,7 @@ fn duplicate(builder: &mut Builder) {
             ..*raw
         });
     }
-    builder.raws.extend(copies);
+    builder.unresolved_ops.extend(copies);
 }
 
 fn is_read(builder: &Builder, effect: Effect) -> bool {
@@ -147,7 +152,7 @@ fn is_read(builder: &Builder, effect: Effect) -> bool {
     }
 }
 
-impl Sorting {
+impl Resolver {
     fn new(builder: &mut Builder) -> Self {
         let spans = std::mem::take(&mut builder.tables).into_spans();
         let mut tables = Vec::new();
@@ -170,17 +175,17 @@ impl Sorting {
         }
     }
 
-    /// A restore in place begins a new table under the same name: what is in flight meets both.
+    /// An in-place restore starts a new table under the same name. Calls in flight may affect either.
     fn split_in_place(&mut self, in_place: &[usize], builder: &Builder) {
         for artefact in in_place {
             let Some(artefact) = builder.artefacts.get(*artefact) else {
                 continue;
             };
-            let Some((from_us, to_us)) = artefact.taken.call_us else {
+            let Some((from_us, to_us)) = artefact.artefact_info.call_us else {
                 continue;
             };
             let Some(old) = self
-                .tables_met(artefact.name, from_us, from_us)
+                .overlapping_tables(artefact.name, from_us, from_us)
                 .last()
                 .copied()
             else {
@@ -206,28 +211,28 @@ impl Sorting {
         }
     }
 
-    /// The tables of a name that something can have met, which lasted so long.
-    fn tables_met(&self, name: u32, from_us: i64, to_us: i64) -> Vec<u32> {
+    /// The tables of this name whose lifetime overlaps the interval.
+    fn overlapping_tables(&self, name: u32, from_us: i64, to_us: i64) -> Vec<u32> {
         let tables = self.of_name.get(name as usize).into_iter().flatten();
-        let met = tables.copied().filter(|table| {
+        let overlapping = tables.copied().filter(|table| {
             let span = self.tables.get(*table as usize);
-            span.is_some_and(|span| span.meets(from_us, to_us))
+            span.is_some_and(|span| span.overlaps(from_us, to_us))
         });
-        met.collect()
+        overlapping.collect()
     }
 
     fn only_table(&self, name: u32, from_us: i64, to_us: i64) -> Option<u32> {
-        match *self.tables_met(name, from_us, to_us) {
+        match *self.overlapping_tables(name, from_us, to_us) {
             [only] => Some(only),
             _ => None,
         }
     }
 
-    fn unread(&mut self, reason: &'static str) {
+    fn skip_unchecked(&mut self, reason: &'static str) {
         *self.unread.entry(reason).or_default() += 1;
     }
 
-    /// The number of an item.
+    /// The index of an item, which is added if it is new.
     fn item(&mut self, table: u32, key: u32) -> u32 {
         let entry = self.items.entry((table, key));
         let index = entry.index();
@@ -235,25 +240,25 @@ impl Sorting {
         number(index)
     }
 
-    /// Puts an operation to its item.
-    fn place(&mut self, builder: &Builder, raw: Raw) {
+    /// Assigns an operation to its item.
+    fn assign(&mut self, builder: &Builder, raw: UnresolvedOp) {
         let Some((name, _)) = builder.keys.get_index(raw.key as usize) else {
             return;
         };
-        let met = self.tables_met(*name, raw.lo_us, raw.hi_us);
-        let ambiguous = met.len() > 1;
-        if met.is_empty() {
-            return self.unread("a call on a table before its creation");
+        let overlapping = self.overlapping_tables(*name, raw.lo_us, raw.hi_us);
+        let ambiguous = overlapping.len() > 1;
+        if overlapping.is_empty() {
+            return self.skip_unchecked("a call on a table before its creation");
         }
         if ambiguous && is_read(builder, raw.effect) {
-            return self.unread(READ_DURING_REPLACEMENT);
+            return self.skip_unchecked(READ_DURING_REPLACEMENT);
         }
-        for table in met {
+        for table in overlapping {
             let Some(span) = self.tables.get(table as usize) else {
                 continue;
             };
             if span.rules.is_none() {
-                self.unread("a call on a table that was restored or imported");
+                self.skip_unchecked("a call on a table that was restored or imported");
                 continue;
             }
             let lo_us = if raw.eventual {
@@ -263,9 +268,9 @@ impl Sorting {
             };
             let must = raw.must && !ambiguous;
             let item = self.item(table, raw.key);
-            self.ops.push(OnItem {
+            self.ops.push(ItemOp {
                 item,
-                placed: Placed {
+                traced: TracedOp {
                     op: Op {
                         lo_us,
                         hi_us: if must { raw.hi_us } else { OPEN },
@@ -279,37 +284,38 @@ impl Sorting {
         }
     }
 
-    /// What artefacts show: each item of their table, there or not. The judge lays the band.
-    fn artefacts(&mut self, builder: &mut Builder) -> Vec<Taken> {
-        let unplaced = std::mem::take(&mut builder.artefacts);
-        let mut artefacts = Vec::with_capacity(unplaced.len());
-        let mut placed = Vec::new();
-        for artefact in unplaced {
-            let mut taken = artefact.taken.clone();
-            let (from_us, to_us) = taken
+    /// Adds a read by each artefact for every item of its table, present or absent. The intervals are set later, from the
+    /// contract.
+    fn artefacts(&mut self, builder: &mut Builder) -> Vec<TracedArtefact> {
+        let unresolved = std::mem::take(&mut builder.artefacts);
+        let mut artefacts = Vec::with_capacity(unresolved.len());
+        let mut traced = Vec::new();
+        for artefact in unresolved {
+            let mut artefact_info = artefact.artefact_info.clone();
+            let (from_us, to_us) = artefact_info
                 .call_us
-                .or_else(|| Some(builder.clock.on_recorder_us(taken.anchor_us?)))
+                .or_else(|| Some(builder.clock.on_recorder_us(artefact_info.anchor_us?)))
                 .unwrap_or((i64::MIN, OPEN));
-            let mut met = self.tables_met(artefact.name, from_us, to_us);
-            met.retain(|table| {
+            let mut overlapping = self.overlapping_tables(artefact.name, from_us, to_us);
+            overlapping.retain(|table| {
                 let span = self.tables.get(*table as usize);
                 span.is_some_and(|span| span.rules.is_some())
             });
-            // A restore in place meets the table that it replaces and the one that it makes: it was taken of the first.
-            taken.table = match *met {
+            // An in-place restore overlaps the old table and the new one; its source is the old one.
+            artefact_info.table = match *overlapping {
                 [only] => Some(only),
-                [first, ..] if builder.in_place_kinds.contains(&taken.kind) => Some(first),
+                [first, ..] if builder.in_place_kinds.contains(&artefact_info.kind) => Some(first),
                 _ => None,
             };
-            if let Some(table) = taken.table {
+            if let Some(table) = artefact_info.table {
                 for (key, _) in &artefact.items {
                     self.item(table, *key);
                 }
-                placed.push((number(artefacts.len()), table, artefact));
+                traced.push((number(artefacts.len()), table, artefact));
             }
-            artefacts.push(taken);
+            artefacts.push(artefact_info);
         }
-        for (artefact, table, shown) in placed {
+        for (artefact, table, shown) in traced {
             let mut ops = Vec::new();
             for (index, (of, key)) in self.items.keys().enumerate() {
                 if *of != table {
@@ -318,16 +324,16 @@ impl Sorting {
                 let Some(value) = shown.shows(*key) else {
                     continue;
                 };
-                ops.push(OnItem {
+                ops.push(ItemOp {
                     item: number(index),
-                    placed: Placed {
+                    traced: TracedOp {
                         op: Op {
                             lo_us: i64::MIN,
                             hi_us: OPEN,
                             effect: Effect::Sees(value),
                             must: true,
                         },
-                        source: SourceOf::Artefact(artefact),
+                        source: OpSource::Artefact(artefact),
                         tie: 0,
                     },
                 });
@@ -337,10 +343,10 @@ impl Sorting {
         artefacts
     }
 
-    /// What a read of a whole stretch did not show was not there.
-    fn absences(&mut self, builder: &Builder, seen: &SeenSet) {
+    /// Adds a read of absence for each key that a complete range read did not return.
+    fn add_absences(&mut self, builder: &Builder, seen: &RangeRead) {
         let Some(table) = self.only_table(seen.name, seen.lo_us, seen.hi_us) else {
-            return self.unread(READ_DURING_REPLACEMENT);
+            return self.skip_unchecked(READ_DURING_REPLACEMENT);
         };
         let Some(span) = self.tables.get(table as usize) else {
             return;
@@ -351,14 +357,14 @@ impl Sorting {
             seen.lo_us
         };
         for (index, ((of, key), initial)) in self.items.iter().enumerate() {
-            // Before the first write there was nothing: an old look always fits.
+            // An eventually consistent read may always show an initially absent item as absent.
             if *of != table || (seen.eventual && *initial == ABSENT) {
                 continue;
             }
             if seen.lacks(builder, *key) {
-                self.ops.push(OnItem {
+                self.ops.push(ItemOp {
                     item: number(index),
-                    placed: Placed {
+                    traced: TracedOp {
                         op: Op {
                             lo_us,
                             hi_us: seen.hi_us,
@@ -374,9 +380,9 @@ impl Sorting {
     }
 
     /// The items, and their operations sorted by item and beginning.
-    fn sorted(&mut self, builder: &Builder) -> (Vec<ItemOf>, Vec<Placed>) {
+    fn sorted(&mut self, builder: &Builder) -> (Vec<TracedItem>, Vec<TracedOp>) {
         let mut ops = std::mem::take(&mut self.ops);
-        ops.sort_by_key(|op| (op.item, op.placed.op.lo_us));
+        ops.sort_by_key(|op| (op.item, op.traced.op.lo_us));
         let mut items = Vec::with_capacity(self.items.len());
         let mut from = 0;
         for (index, ((table, key), initial)) in self.items.iter().enumerate() {
@@ -386,7 +392,7 @@ impl Sorting {
                 .partition_point(|op| op.item as usize <= index);
             let to = from + after;
             if let Some((_, key)) = builder.keys.get_index(*key as usize) {
-                items.push(ItemOf {
+                items.push(TracedItem {
                     table: *table,
                     key: key.clone(),
                     initial: *initial,
@@ -396,37 +402,42 @@ impl Sorting {
             }
             from = to;
         }
-        (items, ops.into_iter().map(|op| op.placed).collect())
+        (items, ops.into_iter().map(|op| op.traced).collect())
     }
 }
 
-/// A service that never tells the item of a failed condition does not know how to: its silence is no item that was absent.
-fn distrust_refusals(changes: &mut [Change]) {
-    let tells = |change: &Change| match change.observed {
-        Observed::Refused { item } => item.is_some_and(|item| item != ABSENT),
+/// A service that never returns the item of a failed condition lacks that feature, so a missing item does not mean absence.
+fn ignore_unsupported_failure_items(changes: &mut [Change]) {
+    let returns_item = |change: &Change| match change.observed {
+        Observed::Rejected { item } => item.is_some_and(|item| item != ABSENT),
         _ => false,
     };
-    if changes.iter().any(tells) {
+    if changes.iter().any(returns_item) {
         return;
     }
     for change in changes {
-        if let Observed::Refused { item } = &mut change.observed {
+        if let Observed::Rejected { item } = &mut change.observed {
             *item = None;
         }
     }
 }
 
-/// Of a transaction that nobody answered all members took effect when one of them was seen.
-fn confirm_transactions(items: &[ItemOf], ops: &mut [Placed], ties: usize, changes: &[Change]) {
+/// If one write of an unanswered transaction was read, all of its writes took effect.
+fn confirm_transactions(
+    items: &[TracedItem],
+    ops: &mut [TracedOp],
+    ties: usize,
+    changes: &[Change],
+) {
     let mut confirmed_us = vec![OPEN; ties];
     for item in items {
         let range = item.ops_from as usize..item.ops_to as usize;
         let ops = ops.get(range).unwrap_or_default();
-        for placed in ops {
-            let Effect::Writes(value) = placed.op.effect else {
+        for traced in ops {
+            let Effect::Writes(value) = traced.op.effect else {
                 continue;
             };
-            if placed.op.must || placed.tie == 0 || value == item.initial || value == ABSENT {
+            if traced.op.must || traced.tie == 0 || value == item.initial || value == ABSENT {
                 continue;
             }
             let writes = ops.iter().filter(|other| match other.op.effect {
@@ -437,21 +448,21 @@ fn confirm_transactions(items: &[ItemOf], ops: &mut [Placed], ties: usize, chang
                 Effect::Sees(_) => false,
             });
             let reads = ops.iter().filter(|other| {
-                other.op.effect == Effect::Sees(value) && matches!(other.source, SourceOf::Call(_))
+                other.op.effect == Effect::Sees(value) && matches!(other.source, OpSource::Call(_))
             });
             if writes.count() == 1
                 && let Some(seen_us) = reads.map(|read| read.op.hi_us).min()
-                && let Some(confirmed_us) = confirmed_us.get_mut(placed.tie as usize)
+                && let Some(confirmed_us) = confirmed_us.get_mut(traced.tie as usize)
             {
                 *confirmed_us = (*confirmed_us).min(seen_us);
             }
         }
     }
-    for placed in ops {
-        let confirmed_us = confirmed_us.get(placed.tie as usize).copied();
-        if let Some(confirmed_us) = confirmed_us.filter(|it| placed.tie != 0 && *it < OPEN) {
-            placed.op.must = true;
-            placed.op.hi_us = placed.op.hi_us.min(confirmed_us);
+    for traced in ops {
+        let confirmed_us = confirmed_us.get(traced.tie as usize).copied();
+        if let Some(confirmed_us) = confirmed_us.filter(|it| traced.tie != 0 && *it < OPEN) {
+            traced.op.must = true;
+            traced.op.hi_us = traced.op.hi_us.min(confirmed_us);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What an index of a restored table should hold, and what it held.
+//! Compares the indexes of a restored table with its items.
 
 use std::collections::BTreeMap;
 
@@ -13,20 +13,19 @@ use crate::history::IndexContents;
 
 /// An index of a restored table, compared with the table's items.
 #[derive(Clone, Debug)]
-pub struct IndexTaken {
+pub struct TracedIndex {
     /// Its name.
     pub name: String,
     /// Whether it is a global one.
     pub global: bool,
-    /// Whether it had the time to settle.
+    /// Whether it had time to catch up with the table.
     pub settled: bool,
-    /// How its entries differ from what the items ask for; `None`: not at all.
+    /// How its entries differ from those that the items imply; `None` if they match.
     pub difference: Option<String>,
 }
 
-impl IndexTaken {
-    /// Compares an index with the items of its table. What the index has in no projection of theirs is not compared:
-    /// an entry may lack attributes that nobody asked for, never have wrong ones.
+impl TracedIndex {
+    /// Compares an index with the items of its table. Unless it projects all attributes, only index keys are compared.
     pub(super) fn new(contents: &IndexContents, items: &[Item]) -> Self {
         Self {
             name: contents.name.clone(),
@@ -79,7 +78,7 @@ fn is_in(schema: &KeySchema, item: &Item) -> bool {
     schema.index_key_of_item(item).is_some()
 }
 
-/// The entries as texts with how often each is there: whole, or by the key of the index.
+/// Counts the occurrences of each entry, serialised in full or as its index key.
 fn counted<'i>(
     items: impl Iterator<Item = &'i Item>,
     whole: bool,

@@ -1,4 +1,4 @@
-//! Parameters from before expressions, in the place of expressions.
+//! Treats DynamoDB's legacy parameters like the expressions that replaced them.
 
 use std::collections::BTreeMap;
 
@@ -11,28 +11,28 @@ use serde::Serialize;
 use super::Expressions;
 use super::expressions::Parsed;
 
-/// What a request says in the notation from before expressions.
+/// The legacy parameters of a request.
 #[derive(Clone, Debug)]
 pub(crate) enum Legacy {
     /// AttributeUpdates, Expected and ConditionalOperator of a write.
     Write(LegacyWrite),
     /// AttributesToGet of a read.
     Attributes(Vec<String>),
-    /// Parameters that no service accepts, by themselves or beside expressions.
-    Unfit,
+    /// Parameters that are invalid, or mixed with expressions.
+    Invalid,
 }
 
 impl Legacy {
-    /// A name that each kind has alone.
+    /// A distinct tag for each variant.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Write(_) => "write",
             Self::Attributes(_) => "attributes",
-            Self::Unfit => "unfit",
+            Self::Invalid => "unfit",
         }
     }
 
-    /// The trees that expressions would be read to.
+    /// The equivalent parsed expressions.
     pub(super) fn parsed(&self) -> Parsed<'_> {
         let mut parsed = Parsed {
             condition: Err(()),
@@ -48,14 +48,14 @@ impl Legacy {
                 let projection = attributes_to_get(Some(names)).ok().flatten();
                 parsed.projection = projection.ok_or(());
             }
-            Self::Unfit => {}
+            Self::Invalid => {}
         }
         parsed
     }
 }
 
 impl Expressions {
-    /// What a write does and depends on, in either notation.
+    /// The update and condition of a write, in either notation.
     pub fn of_write(
         condition: Option<String>,
         update: Option<String>,
@@ -66,16 +66,16 @@ impl Expressions {
         if !legacy.is_given() {
             return Self::new(condition, update, names, values);
         }
-        let told = Told::of(&legacy);
+        let display = DisplayText::of(&legacy);
         match legacy.read(update.as_deref(), condition.as_deref()) {
-            // Empty maps ask for nothing.
+            // Empty maps have no effect.
             Ok(write) if write == LegacyWrite::default() => Self::default(),
-            Ok(write) => told.expressions(Legacy::Write(write)),
-            Err(_) => told.expressions(Legacy::Unfit),
+            Ok(write) => display.expressions(Legacy::Write(write)),
+            Err(_) => display.expressions(Legacy::Invalid),
         }
     }
 
-    /// What a read asks for, in either notation.
+    /// The projection of a read, in either notation.
     pub fn of_read(
         projection: Option<String>,
         names: Option<BTreeMap<String, String>>,
@@ -84,52 +84,53 @@ impl Expressions {
         let Some(attributes) = attributes else {
             return Self::new(None, projection, names, None);
         };
-        let told = Told {
+        let display = DisplayText {
             condition: None,
-            other: Some(in_words("AttributesToGet", &attributes)),
+            update_or_projection: Some(display_parameter("AttributesToGet", &attributes)),
         };
         let mixed = check_not_mixed(
             &[("AttributesToGet", true)],
             &[("ProjectionExpression", projection.is_some())],
         );
-        told.expressions(match mixed {
+        display.expressions(match mixed {
             Ok(()) => Legacy::Attributes(attributes),
-            Err(_) => Legacy::Unfit,
+            Err(_) => Legacy::Invalid,
         })
     }
 }
 
-/// The parameters as a witness tells them.
-struct Told {
+/// The parameters, formatted for a report.
+struct DisplayText {
     condition: Option<String>,
-    other: Option<String>,
+    update_or_projection: Option<String>,
 }
 
-impl Told {
+impl DisplayText {
     fn of(legacy: &WriteParameters) -> Self {
         let expected = legacy.expected.as_ref();
-        let expected = expected.map(|expected| in_words("Expected", expected));
+        let expected = expected.map(|expected| display_parameter("Expected", expected));
         let operator = legacy.conditional_operator.as_ref();
         let operator = operator.map(|operator| format!("ConditionalOperator {operator}"));
         let condition: Vec<String> = expected.into_iter().chain(operator).collect();
         let updates = legacy.attribute_updates.as_ref();
         Self {
             condition: (!condition.is_empty()).then(|| condition.join(" with ")),
-            other: updates.map(|updates| in_words("AttributeUpdates", updates)),
+            update_or_projection: updates
+                .map(|updates| display_parameter("AttributeUpdates", updates)),
         }
     }
 
     fn expressions(self, legacy: Legacy) -> Expressions {
         Expressions {
             condition: self.condition,
-            other: self.other,
+            update_or_projection: self.update_or_projection,
             legacy: Some(Box::new(legacy)),
             ..Expressions::default()
         }
     }
 }
 
-fn in_words(member: &str, value: &impl Serialize) -> String {
+fn display_parameter(member: &str, value: &impl Serialize) -> String {
     // Names and values that were read from JSON can be written as JSON.
     let value = serde_json::to_string(value).unwrap_or_default();
     format!("{member} {value}")

@@ -1,4 +1,4 @@
-//! Scan and Query: each page shows the items on it; all pages together show which items were not there.
+//! Scan and Query. Each page is a read of its items; all pages together also show which items were absent.
 
 use std::collections::BTreeSet;
 
@@ -8,49 +8,50 @@ use lookback_protocol::key::KeyRange;
 use lookback_protocol::wire::query::{QueryInput, QueryOutput, ScanInput, ScanOutput};
 use lookback_protocol::wire::{AnswerItem, WireItem};
 
-use super::builder::{Builder, Ended, Outcome, SeenSet};
+use super::builder::{Builder, CompletedCall, Outcome, RangeRead};
 use super::duplicates::{DuplicateSource, repeated_key};
-use super::restores::made;
-use super::{Act, Expressions, Observed, SourceOf};
+use super::restores::summarise;
+use super::{Expressions, ItemAction, Observed, OpSource};
 use crate::register::Effect;
 
-/// Pages that a client has read one after the other.
+/// The pages of one Scan or Query that a client has read so far.
 #[derive(Debug)]
-pub(super) struct Chain {
+pub(super) struct Pagination {
     name: u32,
-    /// What the next page must begin after.
+    /// The `ExclusiveStartKey` of the next page.
     cursor: WireItem,
-    seen: SeenSet,
+    seen: RangeRead,
     keys: BTreeSet<u32>,
     ascending: bool,
     /// How many tables had been created under this name at the previous page.
     incarnation: usize,
 }
 
-/// What is told of one page of either operation.
+/// One page of a Scan or Query.
 struct Page {
     table: String,
     index: bool,
     ascending: bool,
     consistent: bool,
-    /// Whether the page shows whole items, and all of them.
+    /// Whether the request has neither a filter nor a projection.
     whole: bool,
     start: Option<WireItem>,
     items: Vec<AnswerItem>,
     next: Option<AnswerItem>,
-    /// The stretch of keys; `None`: all.
+    /// The key range; `None` for the whole table.
     range: Option<KeyRange>,
 }
 
 impl Builder {
-    pub(super) fn scan(&mut self, ended: &Ended<'_>) {
-        let Outcome::Answered(body) = ended.outcome else {
+    pub(super) fn scan(&mut self, completed: &CompletedCall<'_>) {
+        let Outcome::Answered(body) = completed.outcome else {
             return;
         };
-        let (Some(input), Some(output)) =
-            (ended.input::<ScanInput>(), ended.output::<ScanOutput>(body))
-        else {
-            return self.unread("Scan that cannot be read");
+        let (Some(input), Some(output)) = (
+            completed.input::<ScanInput>(),
+            completed.output::<ScanOutput>(body),
+        ) else {
+            return self.skip_unchecked("Scan that cannot be read");
         };
         let selective = input.scan_filter.is_some()
             || input.filter_expression.is_some()
@@ -72,18 +73,18 @@ impl Builder {
             ascending: true,
         };
         let segmented = input.total_segments.is_some_and(|segments| segments > 1);
-        self.page(ended, page, !segmented);
+        self.page(completed, page, !segmented);
     }
 
-    pub(super) fn query(&mut self, ended: &Ended<'_>) {
-        let Outcome::Answered(body) = ended.outcome else {
+    pub(super) fn query(&mut self, completed: &CompletedCall<'_>) {
+        let Outcome::Answered(body) = completed.outcome else {
             return;
         };
         let (Some(input), Some(output)) = (
-            ended.input::<QueryInput>(),
-            ended.output::<QueryOutput>(body),
+            completed.input::<QueryInput>(),
+            completed.output::<QueryOutput>(body),
         ) else {
-            return self.unread("Query that cannot be read");
+            return self.skip_unchecked("Query that cannot be read");
         };
         let range = self.query_range(&input);
         let selective = input.query_filter.is_some()
@@ -106,10 +107,10 @@ impl Builder {
             range,
             ascending: input.scan_index_forward.unwrap_or(true),
         };
-        self.page(ended, page, complete);
+        self.page(completed, page, complete);
     }
 
-    /// The stretch of keys that a query of a table asks for.
+    /// The key range of a Query on a table.
     fn query_range(&mut self, input: &QueryInput) -> Option<KeyRange> {
         if input.index_name.is_some() {
             return None;
@@ -139,69 +140,73 @@ impl Builder {
             .ok()
     }
 
-    /// Puts a page down. `complete`: the pages up to the last one show everything in their stretch.
-    fn page(&mut self, ended: &Ended<'_>, page: Page, complete: bool) {
+    /// Records a page. `complete` says that all pages together cover the whole key range.
+    fn page(&mut self, completed: &CompletedCall<'_>, page: Page, complete: bool) {
         let name = self.tables.name(&page.table);
         if self.rules_of(name).is_none() {
-            return self.unknown_item(ended);
+            return self.unknown_item(completed);
         }
         if !page.whole {
-            return self.unread("Scan or Query with a filter or a projection");
+            return self.skip_unchecked("Scan or Query with a filter or a projection");
         }
-        let source = self.source(ended);
+        let source = self.source(completed);
         let mut present = Vec::with_capacity(page.items.len());
         for item in &page.items {
             let Some(key) = self.key_of(name, item) else {
-                self.unread("an item without its key");
+                self.skip_unchecked("an item without its key");
                 continue;
             };
             let value = self.values.intern(item);
             present.push((key, value));
             let effect = if page.index {
                 // An index entry holds a subset of the attributes of its item.
-                self.change(Act::Look, Expressions::default(), Observed::Holds(value))
+                self.change(
+                    ItemAction::Read,
+                    Expressions::default(),
+                    Observed::Holds(value),
+                )
             } else {
                 Effect::Sees(value)
             };
-            // Nobody promises when an index shows a write.
+            // Index reads are treated as eventually consistent.
             let eventual = page.index || !page.consistent;
-            self.read(ended, key, effect, eventual, 0, source);
+            self.read(completed, key, effect, eventual, 0, source);
         }
         present.sort_unstable();
         if let Some(key) = repeated_key(&present, page.index) {
-            self.record_duplicate(name, key, DuplicateSource::Page(made(ended)));
+            self.record_duplicate(name, key, DuplicateSource::Page(summarise(completed)));
         }
         if page.index || !complete {
-            self.chains.remove(&ended.call.client);
+            self.paginations.remove(&completed.call.client);
             return;
         }
         let present = present.into_iter().map(|(key, _)| key).collect();
-        self.chain(ended, name, page, present, source);
+        self.append_page(completed, name, page, present, source);
     }
 
-    /// Joins a page to those before it; after the last one it is known what was not there.
-    fn chain(
+    /// Appends a page to the client's earlier pages. After the last one, the absent keys are known.
+    fn append_page(
         &mut self,
-        ended: &Ended<'_>,
+        completed: &CompletedCall<'_>,
         name: u32,
         page: Page,
         present: Vec<u32>,
-        source: SourceOf,
+        source: OpSource,
     ) {
-        let begun = self.chains.remove(&ended.call.client);
+        let previous = self.paginations.remove(&completed.call.client);
         let incarnation = self.tables.incarnations(name);
         // A client may reuse a cursor for another range or to page backwards.
-        let begun = begun.filter(|begun| {
-            begun.seen.range == page.range
-                && begun.ascending == page.ascending
-                && begun.incarnation == incarnation
+        let previous = previous.filter(|previous| {
+            previous.seen.range == page.range
+                && previous.ascending == page.ascending
+                && previous.incarnation == incarnation
         });
-        let (mut seen, mut keys) = match (page.start, begun) {
+        let (mut seen, mut keys) = match (page.start, previous) {
             (None, _) => (
-                SeenSet {
+                RangeRead {
                     name,
-                    lo_us: ended.call.at_us,
-                    hi_us: ended.at_us,
+                    lo_us: completed.call.at_us,
+                    hi_us: completed.at_us,
                     eventual: !page.consistent,
                     source,
                     present: Vec::new(),
@@ -209,13 +214,13 @@ impl Builder {
                 },
                 BTreeSet::new(),
             ),
-            (Some(start), Some(begun)) if begun.name == name && begun.cursor == start => {
-                (begun.seen, begun.keys)
+            (Some(start), Some(previous)) if previous.name == name && previous.cursor == start => {
+                (previous.seen, previous.keys)
             }
-            // Nobody saw where it began.
+            // The earlier pages are not in the history.
             (Some(_), _) => return,
         };
-        seen.hi_us = ended.at_us;
+        seen.hi_us = completed.at_us;
         seen.eventual |= !page.consistent;
         if let Some(key) = present.iter().find(|key| keys.contains(key)) {
             let from_us = if seen.eventual { i64::MIN } else { seen.lo_us };
@@ -223,7 +228,7 @@ impl Builder {
                 name,
                 *key,
                 DuplicateSource::Pages {
-                    last: made(ended),
+                    last: summarise(completed),
                     from_us,
                 },
             );
@@ -232,12 +237,12 @@ impl Builder {
         match page.next {
             None => {
                 seen.present = keys.into_iter().collect();
-                self.seen_sets.push(seen);
+                self.range_reads.push(seen);
             }
             Some(next) => {
                 let text = serde_json::to_string(&next).unwrap_or_default();
                 if let Ok(cursor) = serde_json::from_str::<WireItem>(&text) {
-                    let chain = Chain {
+                    let pagination = Pagination {
                         name,
                         cursor,
                         seen,
@@ -245,7 +250,7 @@ impl Builder {
                         ascending: page.ascending,
                         incarnation,
                     };
-                    self.chains.insert(ended.call.client, chain);
+                    self.paginations.insert(completed.call.client, pagination);
                 }
             }
         }

@@ -4,33 +4,33 @@ use lookback_protocol::wire::item::GetItemInput;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::builder::{Builder, Ended, Outcome, Raw};
+use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use super::values::read_text;
-use super::{Act, Expressions, Observed, SourceOf};
+use super::{Expressions, ItemAction, Observed, OpSource};
 use crate::register::{ABSENT, Effect};
 
-/// The body of an answer that shows an item.
+/// A response body with an optional item.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-pub(super) struct Shown<'a> {
+pub(super) struct ItemBody<'a> {
     #[serde(borrow, default)]
     item: Option<&'a RawValue>,
 }
 
 impl Builder {
-    pub(super) fn get_item(&mut self, ended: &Ended<'_>) {
-        let Outcome::Answered(body) = ended.outcome else {
+    pub(super) fn get_item(&mut self, completed: &CompletedCall<'_>) {
+        let Outcome::Answered(body) = completed.outcome else {
             return;
         };
         let (Some(input), Some(output)) = (
-            ended.input::<GetItemInput>(),
-            ended.output::<Shown<'_>>(body),
+            completed.input::<GetItemInput>(),
+            completed.output::<ItemBody<'_>>(body),
         ) else {
-            return self.unread("GetItem that cannot be read");
+            return self.skip_unchecked("GetItem that cannot be read");
         };
         let name = self.tables.name(&input.table_name);
         let Some(key) = self.key_of_argument(name, input.key) else {
-            return self.unknown_item(ended);
+            return self.unknown_item(completed);
         };
         let projection = Expressions::of_read(
             input.projection_expression,
@@ -38,15 +38,19 @@ impl Builder {
             input.attributes_to_get,
         );
         let Some(effect) = self.shown(&output, projection) else {
-            return self.unread("GetItem that cannot be read");
+            return self.skip_unchecked("GetItem that cannot be read");
         };
-        let source = self.source(ended);
+        let source = self.source(completed);
         let eventual = !input.consistent_read.unwrap_or(false);
-        self.read(ended, key, effect, eventual, 0, source);
+        self.read(completed, key, effect, eventual, 0, source);
     }
 
-    /// What a read shows: the whole item, or a projection of it. `None`: it is no item.
-    pub(super) fn shown(&mut self, shown: &Shown<'_>, projection: Expressions) -> Option<Effect> {
+    /// The effect of a read of a whole item or a projection; `None` if the item is malformed.
+    pub(super) fn shown(
+        &mut self,
+        shown: &ItemBody<'_>,
+        projection: Expressions,
+    ) -> Option<Effect> {
         let text = shown.item.map(RawValue::get);
         if projection.is_empty() {
             let value = match text {
@@ -59,23 +63,23 @@ impl Builder {
             Some(text) => Some(self.values.intern(&read_text(text)?)),
             None => None,
         };
-        Some(self.change(Act::Look, projection, Observed::Shown(part)))
+        Some(self.change(ItemAction::Read, projection, Observed::Shown(part)))
     }
 
-    /// Puts a read down.
+    /// Records a read.
     pub(super) fn read(
         &mut self,
-        ended: &Ended<'_>,
+        completed: &CompletedCall<'_>,
         key: u32,
         effect: Effect,
         eventual: bool,
         tie: u32,
-        source: SourceOf,
+        source: OpSource,
     ) {
-        self.raws.push(Raw {
+        self.unresolved_ops.push(UnresolvedOp {
             key,
-            lo_us: ended.call.at_us,
-            hi_us: ended.at_us,
+            lo_us: completed.call.at_us,
+            hi_us: completed.at_us,
             effect,
             must: true,
             eventual,

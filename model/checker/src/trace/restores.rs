@@ -1,4 +1,5 @@
-//! Backups and restores as a plain log of calls shows them: which table was restored from what, and which backup vanished.
+//! Tracks backups and restores in a plain log of calls: the origin of each restored table, and which backups could not be
+//! restored.
 
 mod attempts;
 
@@ -9,19 +10,19 @@ use lookback_protocol::time::DAY_US;
 use serde_json::Value;
 
 use self::attempts::RestoreAttempts;
-use super::builder::{Builder, Ended, Outcome};
+use super::builder::{Builder, CompletedCall, Outcome};
 use crate::register::OPEN;
 
 /// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004), less a day for clocks that differ.
-pub(super) const SYSTEM_BACKUP_US: i64 = 34 * DAY_US;
+pub(super) const SYSTEM_BACKUP_RETENTION_US: i64 = 34 * DAY_US;
 
-/// The call that fixed what a restore has to bring back.
+/// The call that determines the expected content of a restore.
 #[derive(Clone, Debug)]
 pub(crate) struct Origin {
-    /// The kind of artefact, a name of the contract.
+    /// The kind of artefact, as the contract names it.
     pub kind: &'static str,
-    pub call: Made,
-    /// The number of the source table's name.
+    pub call: CallSummary,
+    /// The id of the source table's name.
     pub table: u32,
     pub rules: Option<ItemRules>,
     pub anchor_us: Option<i64>,
@@ -29,7 +30,7 @@ pub(crate) struct Origin {
 
 /// A call that has returned.
 #[derive(Clone, Debug)]
-pub(crate) struct Made {
+pub(crate) struct CallSummary {
     pub id: u64,
     pub client: u32,
     pub operation: String,
@@ -39,9 +40,9 @@ pub(crate) struct Made {
 /// A restore that the service accepted.
 #[derive(Debug)]
 pub(super) struct Restore {
-    /// The number of the new table's name, and how many tables had that name before.
+    /// The id of the new table's name, and how many tables had that name before.
     pub target: (u32, usize),
-    /// `None`: a backup that the history does not show being taken.
+    /// `None` if the creation of the backup is not in the history.
     pub origin: Option<Origin>,
 }
 
@@ -50,10 +51,10 @@ pub(super) struct Restore {
 pub(crate) struct Backup {
     pub arn: String,
     pub origin: Origin,
-    /// From when on it may be gone: its deletion or its expiry.
+    /// The earliest time at which it may have been deleted or have expired.
     kept_until_us: i64,
     /// The first restore since the last accepted one that did not find it, and the error.
-    not_found: Option<(Made, String)>,
+    not_found: Option<(CallSummary, String)>,
     acknowledged_us: i64,
     attempts: RestoreAttempts,
     first_failure_us: Option<i64>,
@@ -61,13 +62,13 @@ pub(crate) struct Backup {
 
 impl Backup {
     /// The restore that failed through the service's fault while the backup had to exist, and its error.
-    pub fn failed_restore(&self) -> Option<&(Made, String)> {
+    pub fn failed_restore(&self) -> Option<&(CallSummary, String)> {
         let mut failures = self.not_found.iter().chain(self.attempts.failure());
         failures.find(|(call, _)| call.interval_us.1 < self.kept_until_us)
     }
 }
 
-/// What the calls so far say.
+/// The backups and restores seen so far.
 #[derive(Debug, Default)]
 pub(super) struct Restores {
     pub accepted: Vec<Restore>,
@@ -103,7 +104,7 @@ impl Restores {
     }
 
     /// The backups that the service failed to restore although nothing had deleted them.
-    pub fn vanished(self) -> Vec<Backup> {
+    pub fn unrestorable_backups(self) -> Vec<Backup> {
         self.backups
             .into_values()
             .filter(|backup| backup.failed_restore().is_some())
@@ -126,33 +127,38 @@ impl Restores {
 }
 
 impl Builder {
-    /// Follows a call about backups. For an accepted restore, gives the key of the new table where it is known.
-    pub(super) fn follow_backups(&mut self, ended: &Ended<'_>) -> Option<ItemRules> {
-        let input: Value = ended.input()?;
+    /// Tracks a call about backups. For an accepted restore, returns the key schema of the new table if it is known.
+    pub(super) fn track_backups(&mut self, completed: &CompletedCall<'_>) -> Option<ItemRules> {
+        let input: Value = completed.input()?;
         let arn = text(&input, "/BackupArn");
         let backup = arn.and_then(|arn| self.restores.backups.get_mut(resource(arn)));
-        let output = |body| ended.output::<Value>(body).unwrap_or_default();
-        match (ended.call.op.as_str(), ended.outcome) {
+        let output = |body| completed.output::<Value>(body).unwrap_or_default();
+        match (completed.call.op.as_str(), completed.outcome) {
             ("CreateBackup", Outcome::Answered(body)) => {
                 let output = output(body);
                 let anchor_us = time_us(&output, "/BackupDetails/BackupCreationDateTime");
                 let origin = self.origin(
                     "on-demand-backup",
-                    ended,
+                    completed,
                     text(&input, "/TableName")?,
                     anchor_us,
                 );
                 let arn = text(&output, "/BackupDetails/BackupArn")?;
-                self.restores.add(arn, origin, ended.at_us, OPEN);
+                self.restores.add(arn, origin, completed.at_us, OPEN);
             }
             ("DeleteTable", Outcome::Answered(body)) => {
-                let origin = self.origin("system-backup", ended, text(&input, "/TableName")?, None);
+                let origin = self.origin(
+                    "system-backup",
+                    completed,
+                    text(&input, "/TableName")?,
+                    None,
+                );
                 let id = text(&output(body), "/TableDescription/TableId").map(str::to_owned);
                 self.restores.deleted.push((origin, id));
             }
             ("ListBackups", Outcome::Answered(body)) => {
                 for summary in output(body).get("BackupSummaries")?.as_array()? {
-                    self.system_backup(summary, ended.at_us);
+                    self.system_backup(summary, completed.at_us);
                 }
             }
             // A client that retries by itself logs only the second attempt, which finds nothing.
@@ -160,33 +166,33 @@ impl Builder {
                 "DeleteBackup",
                 Outcome::Answered(_)
                 | Outcome::Uncertain
-                | Outcome::Refused("BackupNotFoundException", _),
+                | Outcome::Rejected("BackupNotFoundException", _),
             ) => {
                 let backup = backup?;
-                backup.kept_until_us = backup.kept_until_us.min(ended.call.at_us);
+                backup.kept_until_us = backup.kept_until_us.min(completed.call.at_us);
             }
-            ("RestoreTableFromBackup", Outcome::Refused(..) | Outcome::Uncertain) => {
+            ("RestoreTableFromBackup", Outcome::Rejected(..) | Outcome::Uncertain) => {
                 // The ARN of another region or account names no backup here.
                 let backup = backup.filter(|backup| Some(&*backup.arn) == arn)?;
                 let target = self
                     .tables
                     .name(text(&input, "/TargetTableName").unwrap_or_default());
-                let exists = ended.call.at_us >= backup.acknowledged_us;
+                let exists = completed.call.at_us >= backup.acknowledged_us;
                 // A service may report an existing target with an error of its own.
                 let is_free = self.tables.incarnations(target) == 0;
                 backup
                     .attempts
-                    .record_failure(ended, &input, exists && is_free);
+                    .record_failure(completed, &input, exists && is_free);
                 backup
                     .first_failure_us
-                    .get_or_insert(ended.at_us.min(OPEN - 1));
-                if let Outcome::Refused(error, _) = ended.outcome
+                    .get_or_insert(completed.at_us.min(OPEN - 1));
+                if let Outcome::Rejected(error, _) = completed.outcome
                     && error.ends_with("NotFoundException")
                     && exists
                 {
                     backup
                         .not_found
-                        .get_or_insert((made(ended), error.to_owned()));
+                        .get_or_insert((summarise(completed), error.to_owned()));
                 }
             }
             ("RestoreTableFromBackup", Outcome::Answered(_)) => {
@@ -205,7 +211,7 @@ impl Builder {
                 )
                 .or(time_us(&input, "/RestoreDateTime"));
                 let origin = source
-                    .map(|table| self.origin("point-in-time-restore", ended, table, anchor_us));
+                    .map(|table| self.origin("point-in-time-restore", completed, table, anchor_us));
                 return self.restored(&input, origin);
             }
             _ => {}
@@ -216,14 +222,14 @@ impl Builder {
     fn origin(
         &mut self,
         kind: &'static str,
-        ended: &Ended<'_>,
+        completed: &CompletedCall<'_>,
         table: &str,
         anchor_us: Option<i64>,
     ) -> Origin {
         let table = self.tables.name(table);
         Origin {
             kind,
-            call: made(ended),
+            call: summarise(completed),
             table,
             rules: self.rules_of(table).cloned(),
             anchor_us,
@@ -246,19 +252,23 @@ impl Builder {
         let (origin, _) = deleted
             .find(|(_, known)| known.as_deref() == Some(id))?
             .clone();
-        let expires_us = origin.call.interval_us.0.saturating_add(SYSTEM_BACKUP_US);
+        let expires_us = origin
+            .call
+            .interval_us
+            .0
+            .saturating_add(SYSTEM_BACKUP_RETENTION_US);
         self.restores
             .add(text(summary, "/BackupArn")?, origin, listed_us, expires_us);
         Some(())
     }
 }
 
-pub(super) fn made(ended: &Ended<'_>) -> Made {
-    Made {
-        id: ended.call.id,
-        client: ended.call.client,
-        operation: ended.call.op.clone(),
-        interval_us: (ended.call.at_us, ended.at_us),
+pub(super) fn summarise(completed: &CompletedCall<'_>) -> CallSummary {
+    CallSummary {
+        id: completed.call.id,
+        client: completed.call.client,
+        operation: completed.call.op.clone(),
+        interval_us: (completed.call.at_us, completed.at_us),
     }
 }
 

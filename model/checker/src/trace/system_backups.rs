@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_protocol::time::MINUTE_US;
 use serde_json::Value;
 
-use super::builder::{Builder, Ended, Outcome};
-use super::restores::{Made, SYSTEM_BACKUP_US, made, text};
+use super::builder::{Builder, CompletedCall, Outcome};
+use super::restores::{CallSummary, SYSTEM_BACKUP_RETENTION_US, summarise, text};
 use crate::register::OPEN;
 
 /// How long the backup may stay unlisted. DynamoDB takes 5 to 10 s (SYSTEM-BACKUP-001).
@@ -19,9 +19,9 @@ const PITR_STATUS: &str =
 #[derive(Debug)]
 pub(crate) struct MissingSystemBackup {
     pub table: String,
-    pub enabled: Made,
-    pub deletion: Made,
-    pub listing: Made,
+    pub enabled: CallSummary,
+    pub deletion: CallSummary,
+    pub listing: CallSummary,
 }
 
 /// The relevant calls. They are evaluated at the end, because unanswered calls are known only then.
@@ -34,13 +34,13 @@ pub(super) struct SystemBackups {
     /// When each unfinished listing began, by table filter, backup type and cursor.
     cursors: BTreeMap<(Option<u32>, String, String), i64>,
     /// Each with its table filter. The interval covers all pages.
-    complete_listings: Vec<(Option<u32>, Made)>,
+    complete_listings: Vec<(Option<u32>, CallSummary)>,
 }
 
 #[derive(Debug)]
 struct Event {
     kind: EventKind,
-    call: Made,
+    call: CallSummary,
     /// How many tables had been created under this name when the call ended.
     incarnation: usize,
 }
@@ -65,20 +65,20 @@ struct ListedBackup {
 }
 
 impl Builder {
-    pub(super) fn track_system_backups(&mut self, ended: &Ended<'_>) -> Option<()> {
-        let mut call = made(ended);
-        let output: Value = match ended.outcome {
-            Outcome::Answered(body) => ended.output(body)?,
-            Outcome::Refused(..) => return None,
+    pub(super) fn track_system_backups(&mut self, completed: &CompletedCall<'_>) -> Option<()> {
+        let mut call = summarise(completed);
+        let output: Value = match completed.outcome {
+            Outcome::Answered(body) => completed.output(body)?,
+            Outcome::Rejected(..) => return None,
             Outcome::Uncertain => {
                 call.interval_us.1 = OPEN;
                 Value::Null
             }
         };
-        let input: Value = ended.input()?;
+        let input: Value = completed.input()?;
         let table = text(&input, "/TableName");
         let is_enabled = text(&output, PITR_STATUS).map(|status| status == "ENABLED");
-        let kind = match ended.call.op.as_str() {
+        let kind = match completed.call.op.as_str() {
             "ListBackups" => return self.track_listing(call, &input, &output),
             "UpdateContinuousBackups" => {
                 let enable = input
@@ -114,7 +114,12 @@ impl Builder {
         Some(())
     }
 
-    fn track_listing(&mut self, mut call: Made, input: &Value, output: &Value) -> Option<()> {
+    fn track_listing(
+        &mut self,
+        mut call: CallSummary,
+        input: &Value,
+        output: &Value,
+    ) -> Option<()> {
         let state = &mut self.system_backups;
         let summaries = output
             .as_object()?
@@ -180,7 +185,9 @@ impl Builder {
                 listed.first_listed_us >= from_us && listed.table.is_none_or(|table| table == name)
             }
         };
-        if self.makers.contains(&deletion.call.id) || state.listed.values().any(may_be_its_backup) {
+        if self.artefact_calls.contains(&deletion.call.id)
+            || state.listed.values().any(may_be_its_backup)
+        {
             return None;
         }
         // A service may create the backup only at the end of a slow deletion.
@@ -196,7 +203,7 @@ impl Builder {
         let (_, listing) = state.complete_listings.iter().rfind(|(filter, listing)| {
             filter.is_none_or(|table| table == name)
                 && listing.interval_us.0 >= due_us
-                && listing.interval_us.1 < from_us.saturating_add(SYSTEM_BACKUP_US)
+                && listing.interval_us.1 < from_us.saturating_add(SYSTEM_BACKUP_RETENTION_US)
         })?;
         Some(MissingSystemBackup {
             table: table.clone(),
@@ -212,7 +219,7 @@ fn pitr_evidence<'a>(
     deletion: &Event,
     events: &'a [Event],
     duplicated: &BTreeSet<u64>,
-) -> Option<&'a Made> {
+) -> Option<&'a CallSummary> {
     let (from_us, to_us) = deletion.call.interval_us;
     let is_same_table = |event: &Event| event.incarnation == deletion.incarnation;
     let enabled = events.iter().rfind(|event| {

@@ -1,4 +1,4 @@
-//! Tables: one span for each time that a name was created.
+//! The lifetimes of tables. A name that is reused has several.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +24,8 @@ pub struct TableSpan {
 }
 
 impl TableSpan {
-    /// Whether something that lasted from `from_us` to `to_us` can have met this table.
-    pub fn meets(&self, from_us: i64, to_us: i64) -> bool {
+    /// Whether the table's lifetime overlaps the interval.
+    pub fn overlaps(&self, from_us: i64, to_us: i64) -> bool {
         self.from_us <= to_us && from_us <= self.to_us
     }
 }
@@ -38,7 +38,7 @@ pub(super) struct Tables {
 }
 
 impl Tables {
-    /// The number of a name, whether or not there is such a table.
+    /// Interns a table name, whether or not the table exists.
     pub fn name(&mut self, name: &str) -> u32 {
         // A table can be named by its ARN everywhere.
         let name = match name.rsplit_once(":table/") {
@@ -54,7 +54,7 @@ impl Tables {
         number
     }
 
-    /// A table of this name comes to be.
+    /// Records the creation of a table.
     pub fn create(&mut self, name: u32, from_us: i64, to_us: i64, rules: Option<ItemRules>) {
         let text = self.names.iter().find(|(_, number)| **number == name);
         let Some((text, _)) = text else { return };
@@ -78,7 +78,7 @@ impl Tables {
         self.spans.get(name as usize).map_or(0, Vec::len)
     }
 
-    /// The keys of the tables of this name, the newest first.
+    /// The key schemas of the tables of this name, newest first.
     pub fn all_rules(&self, name: u32) -> impl Iterator<Item = &ItemRules> {
         let spans = self.spans.get(name as usize).into_iter().flatten();
         spans.rev().filter_map(|span| span.rules.as_ref())
@@ -97,13 +97,13 @@ impl Tables {
         }
     }
 
-    /// All spans, by the number of their name.
+    /// All spans, by name id.
     pub fn into_spans(self) -> Vec<Vec<TableSpan>> {
         self.spans
     }
 }
 
-/// The key of a table, from CreateTable's members. Indexes ask nothing here: what they refuse was refused.
+/// The key schema from CreateTable's parameters. Indexes are ignored: the history shows which writes they rejected.
 pub(super) fn rules(
     key_schema: &[KeySchemaElement],
     definitions: &[AttributeDefinition],

@@ -9,22 +9,22 @@ use lookback_protocol::wire::transaction::{
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 use serde::Deserialize;
 
-use super::builder::{Builder, Ended, Outcome, Raw};
-use super::reads::Shown;
+use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
+use super::reads::ItemBody;
 use super::writes::all_old;
-use super::{Act, Expressions, Observed};
+use super::{Expressions, ItemAction, Observed};
 use crate::register::{ABSENT, OPEN};
 use crate::verdict::Rule;
 
-/// How long a token counts, in microseconds (ITEM-019); from when is not documented, so that the earliest is taken.
-const TOKEN_US: i64 = 600_000_000;
+/// How long a client token stays valid (ITEM-019). The start of that period is undocumented, so the earliest is assumed.
+const TOKEN_VALIDITY_US: i64 = 600_000_000;
 
 /// The first attempt of a transaction with a client token.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Attempt {
-    /// What ties its members, in [`super::Trace::ties`].
+    /// The group of its operations, in [`super::Trace::ties`].
     tie: u32,
-    /// How often its tables had been made.
+    /// How many times its tables had been created.
     incarnations: usize,
     /// When it began, in microseconds.
     at_us: i64,
@@ -37,7 +37,7 @@ struct Cancelled {
     cancellation_reasons: Vec<Reason>,
 }
 
-/// Why one member was refused.
+/// The cancellation reason of one action.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 struct Reason {
@@ -45,35 +45,35 @@ struct Reason {
     item: Option<AnswerItem>,
 }
 
-/// The body of an answer that shows some items.
+/// The response body of TransactGetItems.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct AllShown<'a> {
+struct TransactGetBody<'a> {
     #[serde(borrow, default)]
-    responses: Option<Vec<Shown<'a>>>,
+    responses: Option<Vec<ItemBody<'a>>>,
 }
 
-/// A member of a writing transaction, ready to be put down.
+/// One parsed action of TransactWriteItems.
 struct Member {
     key: Option<u32>,
-    act: Act,
+    action: ItemAction,
     expressions: Expressions,
     item_on_failure: bool,
 }
 
 impl Builder {
-    pub(super) fn transact_write_items(&mut self, ended: &Ended<'_>) {
-        let Some(input) = ended.input::<TransactWriteItemsInput>() else {
-            return self.unjudged_call(ended, "its request cannot be read");
+    pub(super) fn transact_write_items(&mut self, completed: &CompletedCall<'_>) {
+        let Some(input) = completed.input::<TransactWriteItemsInput>() else {
+            return self.unjudged_call(completed, "its request cannot be read");
         };
-        match ended.outcome {
-            Outcome::Refused("TransactionCanceledException", body) => {
-                return self.cancelled(ended, input, body);
+        match completed.outcome {
+            Outcome::Rejected("TransactionCanceledException", body) => {
+                return self.cancelled(completed, input, body);
             }
-            Outcome::Refused(..) => return,
+            Outcome::Rejected(..) => return,
             Outcome::Answered(_) | Outcome::Uncertain => {}
         }
-        let must = matches!(ended.outcome, Outcome::Answered(_));
+        let must = matches!(completed.outcome, Outcome::Answered(_));
         let incarnations = self.incarnations(&input.transact_items);
         let token = input.client_request_token.as_ref();
         let must = match token.and_then(|token| self.tokens.get(token).copied()) {
@@ -81,34 +81,38 @@ impl Builder {
                 let same_tables = first.incarnations == incarnations;
                 if same_tables {
                     // It took effect in one of the attempts.
-                    self.attempted_again(ended, first.tie, must);
+                    self.merge_retry(completed, first.tie, must);
                 }
-                let by_us = if must { ended.at_us } else { ended.call.at_us };
-                if same_tables && by_us.saturating_sub(first.at_us) <= TOKEN_US {
+                let by_us = if must {
+                    completed.at_us
+                } else {
+                    completed.call.at_us
+                };
+                if same_tables && by_us.saturating_sub(first.at_us) <= TOKEN_VALIDITY_US {
                     return;
                 }
-                // The token is old, or one of the tables is another one now, and nobody knows whether the token still
-                // counts: this attempt, like each later one, may take effect once more.
+                // The token has expired or a table was recreated, so idempotency is not guaranteed: this attempt and each
+                // later one may take effect again.
                 false
             }
             None => must,
         };
-        let source = self.source(ended);
+        let source = self.source(completed);
         let tie = self.tie(Rule::TransactionInstant, source);
         if let Some(token) = input.client_request_token {
             self.tokens.entry(token).or_insert(Attempt {
                 tie,
                 incarnations,
-                at_us: ended.call.at_us,
+                at_us: completed.call.at_us,
             });
         }
         for member in input.transact_items {
             let Some(member) = self.member(member) else {
-                self.unjudged_call(ended, "a member of its request cannot be read");
+                self.unjudged_call(completed, "a member of its request cannot be read");
                 continue;
             };
             let Some(key) = member.key else {
-                self.unknown_item(ended);
+                self.unknown_item(completed);
                 continue;
             };
             let observed = if must {
@@ -119,14 +123,14 @@ impl Builder {
             } else {
                 Observed::Unknown
             };
-            if !must && matches!(member.act, Act::Look) {
+            if !must && matches!(member.action, ItemAction::Read) {
                 continue;
             }
-            let effect = self.effect(member.act, member.expressions, observed);
-            self.raws.push(Raw {
+            let effect = self.effect(member.action, member.expressions, observed);
+            self.unresolved_ops.push(UnresolvedOp {
                 key,
-                lo_us: ended.call.at_us,
-                hi_us: if must { ended.at_us } else { OPEN },
+                lo_us: completed.call.at_us,
+                hi_us: if must { completed.at_us } else { OPEN },
                 effect,
                 must,
                 eventual: false,
@@ -136,7 +140,7 @@ impl Builder {
         }
     }
 
-    /// How often the tables of a transaction have been made so far.
+    /// How many times the tables of a transaction have been created so far.
     fn incarnations(&mut self, members: &[TransactWriteItem]) -> usize {
         let names = members.iter().filter_map(|member| {
             let put = member.put.as_ref().map(|put| &put.table_name);
@@ -160,20 +164,25 @@ impl Builder {
             .sum()
     }
 
-    /// Another attempt of a transaction: from the first attempt's beginning to the first success. Attempts may overlap,
-    /// and the first one to end need not be the first one to begin.
-    fn attempted_again(&mut self, ended: &Ended<'_>, tie: u32, must: bool) {
-        for raw in self.raws.iter_mut().filter(|raw| raw.tie == tie) {
-            raw.lo_us = raw.lo_us.min(ended.call.at_us);
+    /// Merges a retry: the transaction took effect between the earliest start and the first success. Attempts may overlap,
+    /// and the first to end need not be the first to begin.
+    fn merge_retry(&mut self, completed: &CompletedCall<'_>, tie: u32, must: bool) {
+        for raw in self.unresolved_ops.iter_mut().filter(|raw| raw.tie == tie) {
+            raw.lo_us = raw.lo_us.min(completed.call.at_us);
             if must {
-                raw.hi_us = raw.hi_us.min(ended.at_us);
+                raw.hi_us = raw.hi_us.min(completed.at_us);
                 raw.must = true;
             }
         }
     }
 
-    /// The members whose condition failed saw what did not fulfil it. Of the others nothing is known.
-    fn cancelled(&mut self, ended: &Ended<'_>, input: TransactWriteItemsInput, body: Option<&str>) {
+    /// Each action whose condition failed is a read. The other actions reveal nothing.
+    fn cancelled(
+        &mut self,
+        completed: &CompletedCall<'_>,
+        input: TransactWriteItemsInput,
+        body: Option<&str>,
+    ) {
         let cancelled = body.and_then(|body| serde_json::from_str::<Cancelled>(body).ok());
         let reasons = cancelled.unwrap_or_default().cancellation_reasons;
         let mut source = None;
@@ -189,10 +198,10 @@ impl Builder {
                 Some(item) => self.values.intern(item),
                 None => ABSENT,
             });
-            let source = *source.get_or_insert_with(|| self.source(ended));
-            let observed = Observed::Refused { item };
-            let effect = self.effect(member.act, member.expressions, observed);
-            self.read(ended, key, effect, false, 0, source);
+            let source = *source.get_or_insert_with(|| self.source(completed));
+            let observed = Observed::Rejected { item };
+            let effect = self.effect(member.action, member.expressions, observed);
+            self.read(completed, key, effect, false, 0, source);
         }
     }
 
@@ -202,7 +211,7 @@ impl Builder {
             let name = self.tables.name(&put.table_name);
             return Some(Member {
                 key: self.key_of(name, &item),
-                act: Act::Put(self.values.intern(&item)),
+                action: ItemAction::Put(self.values.intern(&item)),
                 item_on_failure: all_old(&put.return_values_on_condition_check_failure),
                 expressions: Expressions::new(
                     put.condition_expression,
@@ -217,7 +226,7 @@ impl Builder {
             let argument = item_from_wire(update.key.clone()).ok()?;
             return Some(Member {
                 key: self.key_of_argument(name, update.key),
-                act: Act::Update(self.values.intern(&argument)),
+                action: ItemAction::Update(self.values.intern(&argument)),
                 item_on_failure: all_old(&update.return_values_on_condition_check_failure),
                 expressions: Expressions::new(
                     update.condition_expression,
@@ -231,7 +240,7 @@ impl Builder {
             let name = self.tables.name(&delete.table_name);
             return Some(Member {
                 key: self.key_of_argument(name, delete.key),
-                act: Act::Delete,
+                action: ItemAction::Delete,
                 item_on_failure: all_old(&delete.return_values_on_condition_check_failure),
                 expressions: Expressions::new(
                     delete.condition_expression,
@@ -245,7 +254,7 @@ impl Builder {
         let name = self.tables.name(&check.table_name);
         Some(Member {
             key: self.key_of_argument(name, check.key),
-            act: Act::Look,
+            action: ItemAction::Read,
             item_on_failure: all_old(&check.return_values_on_condition_check_failure),
             expressions: Expressions::new(
                 Some(check.condition_expression),
@@ -256,27 +265,27 @@ impl Builder {
         })
     }
 
-    pub(super) fn transact_get_items(&mut self, ended: &Ended<'_>) {
-        let Outcome::Answered(body) = ended.outcome else {
+    pub(super) fn transact_get_items(&mut self, completed: &CompletedCall<'_>) {
+        let Outcome::Answered(body) = completed.outcome else {
             return;
         };
         let (Some(input), Some(output)) = (
-            ended.input::<TransactGetItemsInput>(),
-            ended.output::<AllShown<'_>>(body),
+            completed.input::<TransactGetItemsInput>(),
+            completed.output::<TransactGetBody<'_>>(body),
         ) else {
-            return self.unread("TransactGetItems that cannot be read");
+            return self.skip_unchecked("TransactGetItems that cannot be read");
         };
         let responses = output.responses.unwrap_or_default();
         if responses.len() != input.transact_items.len() {
-            return self.unread("TransactGetItems without an answer for each item");
+            return self.skip_unchecked("TransactGetItems without an answer for each item");
         }
-        let source = self.source(ended);
+        let source = self.source(completed);
         let tie = self.tie(Rule::ReadInstant, source);
         for (member, response) in input.transact_items.into_iter().zip(responses) {
             let get = member.get;
             let name = self.tables.name(&get.table_name);
             let Some(key) = self.key_of_argument(name, get.key) else {
-                self.unknown_item(ended);
+                self.unknown_item(completed);
                 continue;
             };
             let projection = Expressions::new(
@@ -286,10 +295,10 @@ impl Builder {
                 None,
             );
             let Some(effect) = self.shown(&response, projection) else {
-                self.unread("a member of TransactGetItems that cannot be read");
+                self.skip_unchecked("a member of TransactGetItems that cannot be read");
                 continue;
             };
-            self.read(ended, key, effect, false, tie, source);
+            self.read(completed, key, effect, false, tie, source);
         }
     }
 }

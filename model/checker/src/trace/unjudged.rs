@@ -1,4 +1,4 @@
-//! Writes whose effect the history does not say: they may explain whatever is seen after them.
+//! Writes whose effect is unknown. They may explain any later observation.
 
 use std::collections::BTreeMap;
 
@@ -7,30 +7,30 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::Trace;
-use super::builder::{Builder, Ended, Outcome};
+use super::builder::{Builder, CompletedCall, Outcome};
 use crate::verdict::{Rule, Unknown, Violation};
 use crate::witness::time;
 
-/// Writes of which nothing more is known: when each was made, and by which call.
-pub(crate) type Unjudged = BTreeMap<Writers, Vec<(i64, Option<u64>)>>;
+/// The time and call id of each write with an unknown effect, by category.
+pub(crate) type UnknownWrites = BTreeMap<WriteCategory, Vec<(i64, Option<u64>)>>;
 
-/// What such writes have in common.
+/// The category under which such writes are reported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Writers {
+pub(crate) struct WriteCategory {
     /// The operation.
-    who: String,
-    why: String,
+    operation: String,
+    reason: String,
     /// The table that they name; `None`: they may have written anywhere.
     table: Option<String>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Named {
+struct TableParameter {
     table_name: Option<String>,
 }
 
-/// The statements of the operations that have some.
+/// The PartiQL statements of a request.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Statements {
@@ -50,69 +50,77 @@ impl Statements {
 }
 
 impl Builder {
-    /// An operation that nothing here follows: it may write where it has statements, or where the API does not know it.
-    pub(super) fn other_call(&mut self, ended: &Ended<'_>) {
-        let name = &*ended.call.op;
+    /// Handles an operation that the checker does not model. It may write if it has statements or an unknown name.
+    pub(super) fn other_call(&mut self, completed: &CompletedCall<'_>) {
+        let name = &*completed.call.op;
         match name {
             "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => {
-                if ended.input().is_some_and(|it: Statements| it.only_read()) {
-                    self.unread("reads by statements");
+                if completed
+                    .input()
+                    .is_some_and(|it: Statements| it.only_read())
+                {
+                    self.skip_unchecked("reads by statements");
                 } else {
-                    self.unjudged_call(ended, "statements that write are not judged");
+                    self.unjudged_call(completed, "statements that write are not judged");
                 }
             }
             _ if is_known_operation_name(name) => {}
-            // A request without a member names no item: a store's own way to ask for an artefact.
-            _ if ended
+            // A request without parameters names no item. It is a store-specific request for a backup or export.
+            _ if completed
                 .input()
                 .is_some_and(|it: BTreeMap<String, IgnoredAny>| it.is_empty()) => {}
             _ => {
                 let mut all = Operation::ALL.iter().map(|known| known.name());
                 let meant = all.find(|known| known.eq_ignore_ascii_case(name));
                 let meant = meant.map_or_else(String::new, |it| format!("; {it} is written so"));
-                self.unjudged_call(ended, &format!("there is no operation of this name{meant}"));
+                self.unjudged_call(
+                    completed,
+                    &format!("there is no operation of this name{meant}"),
+                );
             }
         }
     }
 
-    /// A call that may have written something that is not known. One that was rejected has not.
-    pub(super) fn unjudged_call(&mut self, ended: &Ended<'_>, why: &str) {
-        if !matches!(ended.outcome, Outcome::Refused(..)) {
-            let table = ended.input().and_then(|it: Named| it.table_name);
-            let call = Some(ended.call.id);
+    /// Records a call with an unknown effect, unless it was rejected.
+    pub(super) fn unjudged_call(&mut self, completed: &CompletedCall<'_>, reason: &str) {
+        if !matches!(completed.outcome, Outcome::Rejected(..)) {
+            let table = completed
+                .input()
+                .and_then(|it: TableParameter| it.table_name);
+            let call = Some(completed.call.id);
             self.unjudged(
-                &ended.call.op,
-                why,
+                &completed.call.op,
+                reason,
                 table.as_deref(),
-                (ended.call.at_us, call),
+                (completed.call.at_us, call),
             );
         }
     }
 
-    /// Something wrote at some time from an instant on what is not known.
+    /// Records an unknown write that may happen at any time after `from`.
     pub(super) fn unjudged(
         &mut self,
-        who: &str,
-        why: &str,
+        operation: &str,
+        reason: &str,
         table: Option<&str>,
         from: (i64, Option<u64>),
     ) {
-        let writers = Writers {
-            who: who.to_owned(),
-            why: why.to_owned(),
+        let category = WriteCategory {
+            operation: operation.to_owned(),
+            reason: reason.to_owned(),
             table: table.map(|name| {
                 let name = name.rsplit_once(":table/").map_or(name, |(_, name)| name);
                 name.to_owned()
             }),
         };
-        self.unjudged.entry(writers).or_default().push(from);
+        self.unjudged.entry(category).or_default().push(from);
     }
 
-    /// Calls that made an artefact did that and nothing else, whatever their names.
-    pub(super) fn take_unjudged(&mut self) -> Unjudged {
+    /// Removes and returns the unknown writes. A call that produced an artefact is not one, whatever its name.
+    pub(super) fn take_unjudged(&mut self) -> UnknownWrites {
         let mut unjudged = std::mem::take(&mut self.unjudged);
         unjudged.retain(|_, writes| {
-            writes.retain(|(_, call)| call.is_none_or(|call| !self.makers.contains(&call)));
+            writes.retain(|(_, call)| call.is_none_or(|call| !self.artefact_calls.contains(&call)));
             writes.sort_unstable();
             !writes.is_empty()
         });
@@ -121,7 +129,7 @@ impl Builder {
 }
 
 impl Trace {
-    /// Whether a write that is not known may explain what looks like a violation.
+    /// Whether an unknown write may explain an apparent violation.
     pub(crate) fn may_explain(&self, violation: &Violation) -> bool {
         match violation.rule {
             Rule::AnchorInCall | Rule::AnchorAsAsked | Rule::IndexEntries => return false,
@@ -132,13 +140,13 @@ impl Trace {
             | Rule::LogPosition => {}
         }
         let facts = &violation.witness.facts;
-        self.unjudged.iter().any(|(writers, writes)| {
+        self.unjudged.iter().any(|(category, writes)| {
             let from_us = writes.first().map_or(i64::MAX, |(from_us, _)| *from_us);
             let later = facts.iter().any(|fact| {
                 let allowed = fact.allowed_us.iter().map(|(_, to_us)| *to_us);
                 allowed.max().unwrap_or(fact.shown_us.1) >= from_us
             });
-            let there = writers.table.as_ref().is_none_or(|table| {
+            let there = category.table.as_ref().is_none_or(|table| {
                 facts.iter().any(|fact| {
                     let of = fact.item.as_ref().and_then(|item| item.split(' ').next());
                     of.is_none_or(|of| of == table)
@@ -148,17 +156,17 @@ impl Trace {
         })
     }
 
-    /// What the verdict says of these writes.
+    /// The verdict's entries for these writes.
     pub(crate) fn unjudged(&self) -> impl Iterator<Item = Unknown> {
-        self.unjudged.iter().map(|(writers, writes)| Unknown {
+        self.unjudged.iter().map(|(category, writes)| Unknown {
             rule: Rule::ItemOrder,
-            subject: match &writers.table {
-                Some(table) => format!("{} of {table}", writers.who),
-                None => writers.who.clone(),
+            subject: match &category.table {
+                Some(table) => format!("{} of {table}", category.operation),
+                None => category.operation.clone(),
             },
             reason: format!(
                 "{} ({} times, first at {}); what it wrote may explain what was seen later",
-                writers.why,
+                category.reason,
                 writes.len(),
                 time(writes.first().map_or(0, |(from_us, _)| *from_us)),
             ),

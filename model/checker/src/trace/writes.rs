@@ -6,26 +6,26 @@ use lookback_protocol::wire::item::{DeleteItemInput, PutItemInput, UpdateItemInp
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 use serde::Deserialize;
 
-use super::builder::{Builder, Ended, Outcome, Raw};
-use super::{Act, Expressions, Observed};
+use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
+use super::{Expressions, ItemAction, Observed};
 use crate::register::{ABSENT, Effect, OPEN};
 
 /// What the writes of single items have in common.
 pub(super) struct Write {
-    /// The number of the table's name.
+    /// The id of the table name.
     pub table: u32,
-    pub act: Act,
+    pub action: ItemAction,
     pub key: Option<u32>,
     pub expressions: Expressions,
     pub returned: ReturnValues,
-    /// Whether a failed condition tells the item.
+    /// Whether a failed condition returns the item.
     pub item_on_failure: bool,
 }
 
 /// The body of an answer to a write.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Written {
+struct WriteBody {
     #[serde(default)]
     attributes: Option<AnswerItem>,
 }
@@ -39,18 +39,18 @@ struct ErrorBody {
 }
 
 impl Builder {
-    pub(super) fn put_item(&mut self, ended: &Ended<'_>) {
-        let Some(input) = ended.input::<PutItemInput>() else {
-            return self.unjudged_call(ended, "its request cannot be read");
+    pub(super) fn put_item(&mut self, completed: &CompletedCall<'_>) {
+        let Some(input) = completed.input::<PutItemInput>() else {
+            return self.unjudged_call(completed, "its request cannot be read");
         };
         let Ok(item) = item_from_wire(input.item) else {
-            return self.unjudged_call(ended, "its request cannot be read");
+            return self.unjudged_call(completed, "its request cannot be read");
         };
         let name = self.tables.name(&input.table_name);
         let write = Write {
             table: name,
             key: self.key_of(name, &item),
-            act: Act::Put(self.values.intern(&item)),
+            action: ItemAction::Put(self.values.intern(&item)),
             expressions: Expressions::of_write(
                 input.condition_expression,
                 None,
@@ -65,21 +65,21 @@ impl Builder {
             returned: return_values(input.return_values.as_deref()),
             item_on_failure: all_old(&input.return_values_on_condition_check_failure),
         };
-        self.write(ended, write);
+        self.write(completed, write);
     }
 
-    pub(super) fn update_item(&mut self, ended: &Ended<'_>) {
-        let Some(input) = ended.input::<UpdateItemInput>() else {
-            return self.unjudged_call(ended, "its request cannot be read");
+    pub(super) fn update_item(&mut self, completed: &CompletedCall<'_>) {
+        let Some(input) = completed.input::<UpdateItemInput>() else {
+            return self.unjudged_call(completed, "its request cannot be read");
         };
         let name = self.tables.name(&input.table_name);
         let Ok(argument) = item_from_wire(input.key.clone()) else {
-            return self.unjudged_call(ended, "its request cannot be read");
+            return self.unjudged_call(completed, "its request cannot be read");
         };
         let write = Write {
             table: name,
             key: self.key_of_argument(name, input.key),
-            act: Act::Update(self.values.intern(&argument)),
+            action: ItemAction::Update(self.values.intern(&argument)),
             expressions: Expressions::of_write(
                 input.condition_expression,
                 input.update_expression,
@@ -94,18 +94,18 @@ impl Builder {
             returned: return_values(input.return_values.as_deref()),
             item_on_failure: all_old(&input.return_values_on_condition_check_failure),
         };
-        self.write(ended, write);
+        self.write(completed, write);
     }
 
-    pub(super) fn delete_item(&mut self, ended: &Ended<'_>) {
-        let Some(input) = ended.input::<DeleteItemInput>() else {
-            return self.unjudged_call(ended, "its request cannot be read");
+    pub(super) fn delete_item(&mut self, completed: &CompletedCall<'_>) {
+        let Some(input) = completed.input::<DeleteItemInput>() else {
+            return self.unjudged_call(completed, "its request cannot be read");
         };
         let name = self.tables.name(&input.table_name);
         let write = Write {
             table: name,
             key: self.key_of_argument(name, input.key),
-            act: Act::Delete,
+            action: ItemAction::Delete,
             expressions: Expressions::of_write(
                 input.condition_expression,
                 None,
@@ -120,41 +120,41 @@ impl Builder {
             returned: return_values(input.return_values.as_deref()),
             item_on_failure: all_old(&input.return_values_on_condition_check_failure),
         };
-        self.write(ended, write);
+        self.write(completed, write);
     }
 
     /// A write of one item.
-    fn write(&mut self, ended: &Ended<'_>, write: Write) {
+    fn write(&mut self, completed: &CompletedCall<'_>, write: Write) {
         let Some(key) = write.key else {
-            return self.without_key(ended, write.table);
+            return self.without_key(completed, write.table);
         };
-        let observed = match ended.outcome {
-            Outcome::Answered(body) => match ended.output::<Written>(body) {
+        let observed = match completed.outcome {
+            Outcome::Answered(body) => match completed.output::<WriteBody>(body) {
                 Some(written) => Observed::Done {
                     returned: write.returned,
                     attributes: written.attributes.map(|item| self.values.intern(&item)),
                 },
                 None => {
-                    self.unread("an answer that cannot be read");
+                    self.skip_unchecked("an answer that cannot be read");
                     Observed::Done {
                         returned: ReturnValues::None,
                         attributes: None,
                     }
                 }
             },
-            Outcome::Refused("ConditionalCheckFailedException", body) => Observed::Refused {
+            Outcome::Rejected("ConditionalCheckFailedException", body) => Observed::Rejected {
                 item: self.item_of_failure(write.item_on_failure, body),
             },
-            Outcome::Refused(..) => return,
+            Outcome::Rejected(..) => return,
             Outcome::Uncertain => Observed::Unknown,
         };
-        let source = self.source(ended);
+        let source = self.source(completed);
         let must = !matches!(observed, Observed::Unknown);
-        let effect = self.effect(write.act, write.expressions, observed);
-        self.raws.push(Raw {
+        let effect = self.effect(write.action, write.expressions, observed);
+        self.unresolved_ops.push(UnresolvedOp {
             key,
-            lo_us: ended.call.at_us,
-            hi_us: if must { ended.at_us } else { OPEN },
+            lo_us: completed.call.at_us,
+            hi_us: if must { completed.at_us } else { OPEN },
             effect,
             must,
             eventual: false,
@@ -163,35 +163,37 @@ impl Builder {
         });
     }
 
-    /// A write whose item is not known. One without a key is rejected, unless the answer says that it was not.
-    pub(super) fn without_key(&mut self, ended: &Ended<'_>, table: u32) {
+    /// Handles a write whose key cannot be determined. Unless it was acknowledged, it is assumed to have been rejected.
+    pub(super) fn without_key(&mut self, completed: &CompletedCall<'_>, table: u32) {
         if self.rules_of(table).is_none() {
-            self.unknown_item(ended);
-        } else if matches!(ended.outcome, Outcome::Answered(_)) {
-            self.unjudged_call(ended, "its key cannot be read");
+            self.unknown_item(completed);
+        } else if matches!(completed.outcome, Outcome::Answered(_)) {
+            self.unjudged_call(completed, "its key cannot be read");
         }
     }
 
-    /// What a write does: plain ones by themselves, the others as changes.
+    /// The effect of a write: a plain value if it is unconditional and returns nothing, else an interned change.
     pub(super) fn effect(
         &mut self,
-        act: Act,
+        action: ItemAction,
         expressions: Expressions,
         observed: Observed,
     ) -> Effect {
-        let told = match &observed {
+        let reveals_item = match &observed {
             Observed::Done { returned, .. } => *returned != ReturnValues::None,
             Observed::Unknown => false,
-            Observed::Refused { .. } | Observed::Shown(_) | Observed::Holds(_) => true,
+            Observed::Rejected { .. } | Observed::Shown(_) | Observed::Holds(_) => true,
         };
-        match act {
-            Act::Put(value) if !told && expressions.is_empty() => Effect::Writes(value),
-            Act::Delete if !told && expressions.is_empty() => Effect::Writes(ABSENT),
-            act => self.change(act, expressions, observed),
+        match action {
+            ItemAction::Put(value) if !reveals_item && expressions.is_empty() => {
+                Effect::Writes(value)
+            }
+            ItemAction::Delete if !reveals_item && expressions.is_empty() => Effect::Writes(ABSENT),
+            action => self.change(action, expressions, observed),
         }
     }
 
-    /// The item that a failed condition told, where it was asked for: absence is told by no item.
+    /// The item in the error of a failed condition, if it was requested. An error without an item means absence.
     fn item_of_failure(&mut self, asked: bool, body: Option<&str>) -> Option<u32> {
         let body: ErrorBody = serde_json::from_str(body.filter(|_| asked)?).ok()?;
         Some(match body.item {

@@ -6,25 +6,25 @@ use lookback_protocol::value::Item;
 
 use super::{VALUE_CHARS_MAX, shortened, text};
 use crate::register::{Effect, ValueId};
-use crate::trace::{Act, ItemChanges, ItemOf, Trace, read_text};
+use crate::trace::{ItemAction, ItemChanges, Trace, TracedItem, read_text};
 
 /// How many attributes are shown with their values.
 const ATTRIBUTES_MAX: usize = 3;
 
-/// A sentence on how a value differs from the most similar write. None where a write has this value but for attributes
-/// that updates change: then the time is wrong, not the content.
-pub(super) fn sentence(trace: &Trace, item: &ItemOf, value: ValueId) -> Option<String> {
+/// Describes how a value differs from the most similar write. `None` if a write matches except for attributes that updates
+/// change: then the time is wrong, not the content.
+pub(super) fn sentence(trace: &Trace, item: &TracedItem, value: ValueId) -> Option<String> {
     let read = |value| read_text(trace.values.text(value)?);
     let shown = read(value)?;
     let mut changes = ItemChanges::new(trace, item);
     let (mut written, mut updated) = (BTreeSet::from([item.initial]), BTreeSet::new());
-    for placed in trace.ops_of(item) {
-        match placed.op.effect {
+    for traced in trace.ops_of(item) {
+        match traced.op.effect {
             Effect::Sees(_) => {}
             Effect::Writes(value) => written.extend([value]),
             Effect::Changes(change) => {
-                if let Act::Put(value) | Act::Update(value) =
-                    trace.changes.get(change as usize)?.act
+                if let ItemAction::Put(value) | ItemAction::Update(value) =
+                    trace.changes.get(change as usize)?.action
                 {
                     written.insert(value);
                 }

@@ -1,107 +1,109 @@
-//! An irreducible core: operations that contradict each other, of which none can be left out.
+//! Shrinks a contradiction to a minimal unsatisfiable core.
 
 use crate::register::{Effect, OPEN, Op, Order, Solver, ValueId};
 use crate::trace::ItemChanges;
 
-/// The most steps of the search to tell whether something can be left out.
+/// The step limit for deciding whether one operation can be omitted.
 const ONE_STEPS_MAX: u64 = 200_000;
 
-/// The most steps for one core: what is left then is kept.
+/// The step limit for the whole core. Operations that remain undecided are kept.
 const STEPS_MAX: u64 = 4_000_000;
 
-/// The most operations of a core: a longer one is cut.
+/// A core with more operations is truncated.
 const CORE_MAX: usize = 30;
 
-/// How many writes a cut core has: those nearest to what its reads show.
+/// A truncated core keeps this many writes: those nearest to its reads.
 const NEAREST: usize = 10;
 
-/// An operation under suspicion.
+/// An operation that may be part of the contradiction.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Suspect {
+pub(crate) struct Candidate {
     /// The operation, at the interval that it was judged with.
     pub op: Op,
-    /// Its place among the operations of its item.
-    pub place: usize,
+    /// Its index among the operations of its item.
+    pub op_index: usize,
 }
 
 /// Operations that contradict each other.
 #[derive(Debug)]
 pub(crate) struct Core {
-    pub suspects: Vec<Suspect>,
-    /// Whether none of them can be left out, for sure.
+    pub candidates: Vec<Candidate>,
+    /// Whether the core is proven minimal.
     pub irreducible: bool,
-    /// Of how many operations these are only the nearest: a core of all of them is too long to be read.
-    pub cut_from: Option<usize>,
+    /// The original number of operations, if the core was truncated for readability.
+    pub truncated_from: Option<usize>,
 }
 
-/// Looks for a core.
-struct Shrink<'a, 'c, 't> {
+/// The state of the minimisation.
+struct Minimiser<'a, 'c, 't> {
     solver: Solver,
     changes: &'a mut ItemChanges<'t>,
     initial: ValueId,
-    suspects: &'c [Suspect],
+    candidates: &'c [Candidate],
     kept: Vec<bool>,
 }
 
-/// Leaves out what can be left out. To leave a read out is to forget it; to leave a write out is to forget when it
-/// happened, and whether it did.
+/// Omits every operation that the contradiction does not need. An omitted read is dropped; an omitted write may have
+/// happened at any time, or never.
 ///
-/// Reads come first: while all writes stay in their places, a few reads contradict them, and the last of these is where
-/// the contradiction shows. Of the writes then those stay that these reads need.
-pub(crate) fn irreducible(
+/// Reads are minimised first, with all writes fixed; the last remaining read is where the contradiction appears. Then only
+/// the writes that these reads need are kept.
+pub(crate) fn minimise(
     solver: &Solver,
     changes: &mut ItemChanges<'_>,
     initial: ValueId,
-    suspects: &[Suspect],
+    candidates: &[Candidate],
 ) -> Core {
-    let (reads, mut writes): (Vec<usize>, Vec<usize>) = (0..suspects.len()).partition(|index| {
-        let suspect = suspects.get(*index);
-        suspect.is_some_and(|suspect| super::is_read(changes, &suspect.op))
+    let (reads, mut writes): (Vec<usize>, Vec<usize>) = (0..candidates.len()).partition(|index| {
+        let candidate = candidates.get(*index);
+        candidate.is_some_and(|candidate| super::is_read(changes, &candidate.op))
     });
-    let mut shrink = Shrink {
+    let mut minimiser = Minimiser {
         solver: Solver::new(solver.steps_max),
         changes,
         initial,
-        suspects,
-        kept: vec![true; suspects.len()],
+        candidates,
+        kept: vec![true; candidates.len()],
     };
-    shrink.leave_out_what_came_later();
-    let few_reads = shrink.keep_needed(&reads);
+    minimiser.omit_later_reads();
+    let few_reads = minimiser.keep_needed(&reads);
     let shown_us = reads
         .iter()
         .rev()
-        .find(|index| shrink.is_kept(**index))
-        .and_then(|index| Some(suspects.get(*index)?.op.lo_us));
+        .find(|index| minimiser.is_kept(**index))
+        .and_then(|index| Some(candidates.get(*index)?.op.lo_us));
     if let Some(shown_us) = shown_us {
         let apart = |index: &usize| {
-            let begun_us = suspects.get(*index).map_or(0, |suspect| suspect.op.lo_us);
+            let begun_us = candidates
+                .get(*index)
+                .map_or(0, |candidate| candidate.op.lo_us);
             (begun_us > shown_us, begun_us.abs_diff(shown_us))
         };
         writes.sort_by_key(apart);
     }
-    if !few_reads || !shrink.keep_needed(&writes) {
-        shrink.keep_nearest(&reads, &writes);
-        return shrink.core(false, Some(suspects.len()));
+    if !few_reads || !minimiser.keep_needed(&writes) {
+        minimiser.keep_nearest(&reads, &writes);
+        return minimiser.core(false, Some(candidates.len()));
     }
     let mut unsure = Vec::new();
-    for index in 0..suspects.len() {
-        if shrink.leave_out(index) == Order::Unknown {
+    for index in 0..candidates.len() {
+        if minimiser.try_omit(index) == Order::Unknown {
             unsure.push(index);
         }
     }
-    // With fewer operations left it may be easier to tell.
-    unsure.retain(|index| shrink.leave_out(*index) == Order::Unknown);
-    shrink.core(unsure.is_empty(), None)
+    // Undecided operations may be decidable now that fewer remain.
+    unsure.retain(|index| minimiser.try_omit(*index) == Order::Unknown);
+    minimiser.core(unsure.is_empty(), None)
 }
 
-impl Shrink<'_, '_, '_> {
-    fn core(&self, irreducible: bool, cut_from: Option<usize>) -> Core {
-        let core = self.suspects.iter().zip(&self.kept);
+impl Minimiser<'_, '_, '_> {
+    fn core(&self, irreducible: bool, truncated_from: Option<usize>) -> Core {
+        let core = self.candidates.iter().zip(&self.kept);
         let core = core.filter(|(_, kept)| **kept);
         Core {
-            suspects: core.map(|(suspect, _)| *suspect).collect(),
+            candidates: core.map(|(candidate, _)| *candidate).collect(),
             irreducible,
-            cut_from,
+            truncated_from,
         }
     }
 
@@ -109,24 +111,24 @@ impl Shrink<'_, '_, '_> {
         self.kept.get(index).copied().unwrap_or_default()
     }
 
-    /// Reads that began after the farthest instant of all orders did not matter.
-    fn leave_out_what_came_later(&mut self) {
+    /// Omits the reads that begin after the latest instant that any partial order reaches.
+    fn omit_later_reads(&mut self) {
         let ops = self.ops();
         let farthest_us = self.solver.farthest_us(self.initial, &ops, self.changes);
         let before = self.kept.clone();
-        for (kept, suspect) in self.kept.iter_mut().zip(self.suspects) {
-            let read = super::is_read(self.changes, &suspect.op);
-            *kept &= !(read && suspect.op.lo_us > farthest_us);
+        for (kept, candidate) in self.kept.iter_mut().zip(self.candidates) {
+            let read = super::is_read(self.changes, &candidate.op);
+            *kept &= !(read && candidate.op.lo_us > farthest_us);
         }
         if self.kept != before && self.order() != Order::Impossible {
             self.kept = before;
         }
     }
 
-    /// Keeps of some operations those that the contradiction needs; `false`: there are too many.
+    /// Keeps only the candidates that the contradiction needs; returns `false` if there are too many.
     ///
-    /// The fewest of them, from the first on, that still contradict the rest end with one that is needed: it stays, and
-    /// the same is asked of those before it.
+    /// Bisection finds the shortest prefix that is still contradictory. Its last element is needed, and the process repeats
+    /// on the elements before it.
     fn keep_needed(&mut self, candidates: &[usize]) -> bool {
         let mut open: Vec<usize> = candidates.to_vec();
         open.retain(|index| self.is_kept(*index));
@@ -155,14 +157,14 @@ impl Shrink<'_, '_, '_> {
     }
 
     fn keep_first(&mut self, open: &[usize], count: usize) {
-        for (place, index) in open.iter().enumerate() {
+        for (op_index, index) in open.iter().enumerate() {
             if let Some(kept) = self.kept.get_mut(*index) {
-                *kept = place < count;
+                *kept = op_index < count;
             }
         }
     }
 
-    /// Keeps what is nearest to where the contradiction shows: the last reads that are kept, and the first writes.
+    /// Keeps the operations nearest to the contradiction: the last remaining reads and the first of `writes`.
     fn keep_nearest(&mut self, reads: &[usize], writes: &[usize]) {
         let shown: Vec<usize> = reads
             .iter()
@@ -179,8 +181,8 @@ impl Shrink<'_, '_, '_> {
         }
     }
 
-    /// Tries to leave out one operation; [`Order::Impossible`]: it is left out.
-    fn leave_out(&mut self, index: usize) -> Order {
+    /// Omits one operation if the rest is still [`Order::Impossible`].
+    fn try_omit(&mut self, index: usize) -> Order {
         if !self.is_kept(index) {
             return Order::Impossible;
         }
@@ -194,7 +196,7 @@ impl Shrink<'_, '_, '_> {
         order
     }
 
-    /// Whether what is kept has an order.
+    /// Whether the remaining operations have a valid order.
     fn order(&mut self) -> Order {
         let left = STEPS_MAX.saturating_sub(self.solver.steps);
         self.solver.steps_max = ONE_STEPS_MAX.min(left);
@@ -204,23 +206,23 @@ impl Shrink<'_, '_, '_> {
             .order(self.initial, &ops, self.changes, may_expire)
     }
 
-    /// What is kept, and writes that were left out.
+    /// The remaining operations, and the omitted writes as optional ones without time bounds.
     fn ops(&self) -> Vec<Op> {
         let mut ops = Vec::new();
         let mut left_out = Vec::new();
-        for (suspect, kept) in self.suspects.iter().zip(&self.kept) {
+        for (candidate, kept) in self.candidates.iter().zip(&self.kept) {
             if *kept {
-                ops.push(suspect.op);
-            } else if !super::is_read(self.changes, &suspect.op) {
+                ops.push(candidate.op);
+            } else if !super::is_read(self.changes, &candidate.op) {
                 left_out.push(Op {
                     lo_us: i64::MIN,
                     hi_us: OPEN,
                     must: false,
-                    ..suspect.op
+                    ..candidate.op
                 });
             }
         }
-        // A plain write that nobody read can be forgotten altogether, unless something meets values in other ways.
+        // An omitted write whose value is never read can be dropped, unless updates, conditions or expiry depend on it.
         let plain = ops
             .iter()
             .chain(&left_out)

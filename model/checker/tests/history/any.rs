@@ -1,4 +1,4 @@
-//! Any history that a recorder could have written.
+//! A proptest strategy for valid histories.
 
 use lookback_checker::history::{
     Artefact, Call, ClockMove, End, Entry, Estimate, Fault, Header, History, IndexContents, Return,
@@ -7,21 +7,21 @@ use lookback_checker::history::{
 use proptest::prelude::*;
 use serde_json::value::RawValue;
 
-/// What happens next, and what is said of it.
+/// The random inputs for one entry.
 #[derive(Clone, Debug)]
 struct Step {
-    what: u8,
+    entry_kind: u8,
     passed_us: i64,
     late_us: i64,
     client: u32,
     text: String,
     number: u64,
     body: Box<RawValue>,
-    has: bool,
-    of: prop::sample::Index,
+    flag: bool,
+    call_choice: prop::sample::Index,
 }
 
-/// A body, with whatever a JSON text may hold.
+/// An arbitrary JSON body.
 fn body() -> impl Strategy<Value = Box<RawValue>> {
     let text = prop_oneof![
         Just("{}".to_owned()),
@@ -44,16 +44,18 @@ fn step() -> impl Strategy<Value = Step> {
         any::<prop::sample::Index>(),
     );
     (numbers, rest).prop_map(
-        |((what, passed_us, late_us, client), (text, number, body, has, of))| Step {
-            what,
-            passed_us,
-            late_us,
-            client,
-            text,
-            number,
-            body,
-            has,
-            of,
+        |((entry_kind, passed_us, late_us, client), (text, number, body, flag, call_choice))| {
+            Step {
+                entry_kind,
+                passed_us,
+                late_us,
+                client,
+                text,
+                number,
+                body,
+                flag,
+                call_choice,
+            }
         },
     )
 }
@@ -61,14 +63,16 @@ fn step() -> impl Strategy<Value = Step> {
 /// Any history that a recorder could have written.
 pub fn history() -> impl Strategy<Value = History> {
     (prop::collection::vec(step(), 0..24), any::<bool>()).prop_map(|(steps, ends)| {
-        let mut made = Made::default();
+        let mut builder = HistoryBuilder::default();
         for step in steps {
-            made.take(step);
+            builder.push(step);
         }
-        let mut history = made.history;
+        let mut history = builder.history;
         history.header.version = VERSION;
         if ends {
-            let end = End { at_us: made.now_us };
+            let end = End {
+                at_us: builder.now_us,
+            };
             history.entries.push(Entry::End(end));
         }
         history
@@ -76,7 +80,7 @@ pub fn history() -> impl Strategy<Value = History> {
 }
 
 #[derive(Default)]
-struct Made {
+struct HistoryBuilder {
     history: History,
     now_us: i64,
     open: Vec<(u64, i64)>,
@@ -84,21 +88,22 @@ struct Made {
     artefacts: u64,
 }
 
-impl Made {
-    fn take(&mut self, step: Step) {
+impl HistoryBuilder {
+    fn push(&mut self, step: Step) {
         self.now_us += step.passed_us;
         let at_us = self.now_us - step.late_us;
         let some = |yes: bool| yes.then(|| step.text.clone());
-        let named = (step.has && !self.calls.is_empty()).then(|| *step.of.get(&self.calls));
-        let entry = match step.what {
+        let named =
+            (step.flag && !self.calls.is_empty()).then(|| *step.call_choice.get(&self.calls));
+        let entry = match step.entry_kind {
             0 => {
                 self.history.header = Header {
                     version: VERSION,
-                    lookback: some(step.has),
-                    target: some(!step.has),
-                    seed: step.has.then_some(step.number),
-                    contract: some(step.has),
-                    command: some(step.has),
+                    lookback: some(step.flag),
+                    target: some(!step.flag),
+                    seed: step.flag.then_some(step.number),
+                    contract: some(step.flag),
+                    command: some(step.flag),
                 };
                 return;
             }
@@ -107,7 +112,7 @@ impl Made {
                 at_us,
                 key_schema: step.body.clone(),
                 attribute_definitions: step.body.clone(),
-                items: vec![step.body; usize::from(step.has)],
+                items: vec![step.body; usize::from(step.flag)],
             }),
             2..=4 => {
                 let id = self
@@ -129,22 +134,24 @@ impl Made {
                 if self.open.is_empty() {
                     return;
                 }
-                let (id, called_us) = self.open.swap_remove(step.of.index(self.open.len()));
+                let (id, called_us) = self
+                    .open
+                    .swap_remove(step.call_choice.index(self.open.len()));
                 Entry::Return(Return {
                     id,
                     at_us: at_us.max(called_us),
-                    output: (step.what != 7).then_some(step.body),
-                    error: (step.what == 6).then(|| step.text.clone()),
-                    uncertain: (step.what == 7).then_some(step.text),
-                    position: step.has.then_some(step.number),
+                    output: (step.entry_kind != 7).then_some(step.body),
+                    error: (step.entry_kind == 6).then(|| step.text.clone()),
+                    uncertain: (step.entry_kind == 7).then_some(step.text),
+                    position: step.flag.then_some(step.number),
                 })
             }
             8 => {
                 self.artefacts += 1;
                 let index = IndexContents {
                     name: step.text.clone(),
-                    global: step.has,
-                    settled: !step.has,
+                    global: step.flag,
+                    settled: !step.flag,
                     key_schema: step.body.clone(),
                     attribute_definitions: step.body.clone(),
                     projection: step.body.clone(),
@@ -153,21 +160,21 @@ impl Made {
                 Entry::Artefact(Artefact {
                     id: self.artefacts,
                     kind: step.text.clone(),
-                    name: step.has.then(|| step.text.clone()),
+                    name: step.flag.then(|| step.text.clone()),
                     table: step.text,
                     call: named,
-                    anchor_us: step.has.then_some(-step.late_us),
-                    position: step.has.then_some(step.number),
-                    group: (!step.has).then_some(step.number),
+                    anchor_us: step.flag.then_some(-step.late_us),
+                    position: step.flag.then_some(step.number),
+                    group: (!step.flag).then_some(step.number),
                     items: vec![step.body; 2],
-                    indexes: vec![index; usize::from(step.has)],
+                    indexes: vec![index; usize::from(step.flag)],
                 })
             }
             9 => Entry::Fault(Fault {
                 at_us,
                 kind: step.text.clone(),
                 call: named,
-                note: step.has.then_some(step.text),
+                note: step.flag.then_some(step.text),
             }),
             10 => {
                 let clock = ClockMove {

@@ -1,4 +1,4 @@
-//! The examples of the documentation are what they are said to be.
+//! The examples in docs/histories.md are valid.
 
 use lookback_checker::Contract;
 use lookback_checker::history::read;

@@ -1,4 +1,4 @@
-//! The format of histories: what is read, what is refused and where, what is written, what is counted.
+//! Tests of the history format: parsing, errors, serialisation and statistics.
 
 #![allow(
     clippy::unwrap_used,
@@ -9,11 +9,11 @@
 )]
 
 mod any;
-mod damage;
+mod chunks;
+mod corruption;
 mod documentation;
+mod invalid;
 mod order;
-mod pieces;
-mod refusals;
 mod round_trip;
 mod stats;
 mod tables;
@@ -24,7 +24,7 @@ use lookback_checker::history::{History, HistoryError, read};
 pub const GOLDEN: &[u8] = include_bytes!("golden.jsonl");
 
 /// A history of a header and these lines.
-pub fn of_lines(lines: &[&str]) -> Result<History, HistoryError> {
+pub fn parse_lines(lines: &[&str]) -> Result<History, HistoryError> {
     let mut text = String::from("{\"history\":{\"version\":1}}\n");
     for line in lines {
         text.push_str(line);
@@ -33,8 +33,8 @@ pub fn of_lines(lines: &[&str]) -> Result<History, HistoryError> {
     read(text.as_bytes())
 }
 
-/// What is said of a text that is refused.
-pub fn refusal(text: &[u8]) -> String {
+/// The error message for an invalid text.
+pub fn error_message(text: &[u8]) -> String {
     let error = read(text).expect_err("it is refused");
     error.to_string()
 }

@@ -63,7 +63,7 @@ fn a_line_is_appended_to_what_is_there() {
 
 proptest! {
     #[test]
-    fn any_history_comes_back(history in any::history()) {
+    fn any_history_round_trips(history in any::history()) {
         let lines = to_lines(&history);
         let again = read(&lines).map_err(|error| TestCaseError::fail(error.to_string()))?;
         prop_assert_eq!(&again.header, &history.header);

@@ -1,16 +1,16 @@
 use lookback_checker::history::{Latency, Stats, Truncation, read, to_lines};
 use proptest::prelude::*;
 
-use crate::{GOLDEN, any, of_lines};
+use crate::{GOLDEN, any, parse_lines};
 
 #[test]
-fn of_the_golden_history() {
+fn statistics_of_the_golden_history() {
     let stats = Stats::of(&read(GOLDEN).unwrap());
     insta::assert_json_snapshot!(stats);
 }
 
 #[test]
-fn of_a_cut_history() {
+fn truncation_is_reported() {
     let cut = &GOLDEN[..GOLDEN.len() - 3];
     let stats = Stats::of(&read(cut).unwrap());
     let last_line = cut.iter().rposition(|byte| *byte == b'\n').unwrap() as u64 + 1;
@@ -36,7 +36,7 @@ fn of_latencies(latencies: &[u64]) -> Latency {
         ));
     }
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
-    let stats = Stats::of(&of_lines(&lines).unwrap());
+    let stats = Stats::of(&parse_lines(&lines).unwrap());
     stats.operations["GetItem"].latency_us
 }
 
@@ -60,13 +60,13 @@ fn percentiles_are_those_of_the_nearest_rank() {
 }
 
 #[test]
-fn a_move_of_the_clock_is_no_latency_and_no_duration() {
+fn clock_moves_are_excluded_from_latency_and_duration() {
     let lines = [
         r#"{"call":{"id":1,"at_us":100,"op":"GetItem","in":{}}}"#,
         r#"{"clock":{"at_us":150,"moved_us":60000000}}"#,
         r#"{"return":{"id":1,"at_us":60000300,"out":{}}}"#,
     ];
-    let stats = Stats::of(&of_lines(&lines).unwrap());
+    let stats = Stats::of(&parse_lines(&lines).unwrap());
     assert_eq!(stats.operations["GetItem"].latency_us.max, 200);
     assert_eq!((stats.duration_us, stats.moved_us), (200, 60_000_000));
     assert!((stats.returns_per_s - 5_000.0).abs() < 1e-6);

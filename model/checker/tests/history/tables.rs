@@ -2,11 +2,11 @@
 
 use lookback_checker::history::Entry;
 
-use crate::of_lines;
+use crate::parse_lines;
 
-fn of(body: &str) -> Vec<String> {
+fn tables_of(body: &str) -> Vec<String> {
     let line = format!(r#"{{"call":{{"id":1,"at_us":1,"op":"Any","in":{body}}}}}"#);
-    match &of_lines(&[&line]).unwrap().entries[0] {
+    match &parse_lines(&[&line]).unwrap().entries[0] {
         Entry::Call(call) => call.tables(),
         other => panic!("{other:?}"),
     }
@@ -14,21 +14,21 @@ fn of(body: &str) -> Vec<String> {
 
 #[test]
 fn by_name_or_by_arn() {
-    assert_eq!(of(r#"{"TableName":"music"}"#), ["music"]);
+    assert_eq!(tables_of(r#"{"TableName":"music"}"#), ["music"]);
     let arn = r#"{"TableArn":"arn:aws:dynamodb:us-east-1:111122223333:table/music"}"#;
-    assert_eq!(of(arn), ["music"]);
+    assert_eq!(tables_of(arn), ["music"]);
 }
 
 #[test]
 fn both_sides_of_a_restore() {
     let body = r#"{"SourceTableName":"music","TargetTableName":"again","RestoreDateTime":1}"#;
-    assert_eq!(of(body), ["again", "music"]);
+    assert_eq!(tables_of(body), ["again", "music"]);
 }
 
 #[test]
 fn every_table_of_a_batch() {
     assert_eq!(
-        of(r#"{"RequestItems":{"b":[],"a":{"Keys":[]}}}"#),
+        tables_of(r#"{"RequestItems":{"b":[],"a":{"Keys":[]}}}"#),
         ["a", "b"]
     );
 }
@@ -36,12 +36,12 @@ fn every_table_of_a_batch() {
 #[test]
 fn every_table_of_a_transaction_once() {
     let body = r#"{"TransactItems":[{"Put":{"TableName":"b"}},{"Delete":{"TableName":"a"}},{"Put":{"TableName":"b"}}]}"#;
-    assert_eq!(of(body), ["a", "b"]);
+    assert_eq!(tables_of(body), ["a", "b"]);
 }
 
 #[test]
-fn none_where_none_is_named() {
-    assert_eq!(of("{}"), [""; 0]);
-    assert_eq!(of("[1]"), [""; 0]);
-    assert_eq!(of(r#"{"TableName":7}"#), [""; 0]);
+fn a_request_without_a_table_name_has_no_tables() {
+    assert_eq!(tables_of("{}"), [""; 0]);
+    assert_eq!(tables_of("[1]"), [""; 0]);
+    assert_eq!(tables_of(r#"{"TableName":7}"#), [""; 0]);
 }

@@ -1,4 +1,4 @@
-//! Artefacts and their bands.
+//! Backups, restores and exports (artefacts), and the interval in which each may read its items (its band).
 
 use lookback_checker::contract::Grade;
 use serde_json::json;
@@ -19,9 +19,9 @@ fn a_write_acknowledged_more_than_a_minute_before_must_be_in() {
     script.put(1_000, 1_010, "a", 1);
     script.put(1_000, 1_010, "b", 1);
     script.backup(62_210, &[item("a", 1)]);
-    let told = script.breaks("dynamodb");
+    let reported = script.violations("dynamodb");
     assert_eq!(
-        told,
+        reported,
         [
             r#"An acknowledged write is missing from on demand backup 1. t {"pk":{"S":"b"}}: {"v":{"N":"1"}} was acknowledged at +1.010 s, 61.2 s before its anchor, and is missing: on demand backup 1 shows no item."#
         ]
@@ -43,10 +43,10 @@ fn a_write_begun_more_than_a_minute_after_must_be_out() {
     let mut script = Script::new();
     script.backup(10_000, &[item("a", 1)]);
     script.put(75_000, 75_010, "a", 1);
-    let told = script.breaks("dynamodb");
+    let reported = script.violations("dynamodb");
     assert!(
-        told[0].contains("was written only at +75.000 s, 65 s after its anchor"),
-        "{told:?}"
+        reported[0].contains("was written only at +75.000 s, 65 s after its anchor"),
+        "{reported:?}"
     );
 }
 
@@ -56,15 +56,15 @@ fn a_deleted_item_must_not_come_back() {
     script.put(1_000, 1_010, "a", 1);
     script.delete(2_000, 2_010, "a");
     script.backup(100_000, &[item("a", 1)]);
-    let told = script.breaks("dynamodb");
+    let reported = script.violations("dynamodb");
     assert!(
-        told[0].contains("the deletion was acknowledged"),
-        "{told:?}"
+        reported[0].contains("the deletion was acknowledged"),
+        "{reported:?}"
     );
 }
 
 #[test]
-fn each_item_of_a_backup_has_its_own_cut() {
+fn each_item_of_a_backup_may_be_read_at_another_instant() {
     let mut script = Script::new();
     script.put(50_000, 50_010, "a", 1);
     script.put(55_000, 55_010, "b", 1);
@@ -73,16 +73,16 @@ fn each_item_of_a_backup_has_its_own_cut() {
 }
 
 #[test]
-fn the_items_of_a_snapshot_share_one_cut() {
+fn the_items_of_a_snapshot_are_read_at_one_instant() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     script.put(2_000, 2_010, "b", 1);
     script.snapshot(1_500, &[item("b", 1)]);
-    assert!(!script.breaks("snapshot").is_empty());
+    assert!(!script.violations("snapshot").is_empty());
 }
 
 #[test]
-fn what_fits_alone_and_contradicts_ordinary_reads_breaks_an_inference() {
+fn a_contradiction_only_with_reads_is_graded_as_an_inference() {
     let mut script = Script::new();
     script.put(50_000, 70_000, "a", 1);
     // A reader saw it before the second write began ...
@@ -109,8 +109,8 @@ fn what_fits_alone_and_contradicts_ordinary_reads_breaks_an_inference() {
     assert!(script.judge_by(&alone).is_pass());
 }
 
-/// A restore of nothing that asked for one time and was told another.
-fn restored(asked_ms: i64, told_ms: i64) -> Script {
+/// A restore of an empty table, with the requested time and the one that the service reported.
+fn restored(asked_ms: i64, reported_ms: i64) -> Script {
     let mut script = Script::new();
     let asked = json!({
         "SourceTableName": "t", "TargetTableName": "r", "RestoreDateTime": asked_ms as f64 / 1e3,
@@ -122,28 +122,28 @@ fn restored(asked_ms: i64, told_ms: i64) -> Script {
         asked,
         json!({}),
     );
-    let told = json!({"anchor_us": us(told_ms), "call": call});
-    script.artefact(90_000, "point-in-time-restore", &[], told);
+    let reported = json!({"anchor_us": us(reported_ms), "call": call});
+    script.artefact(90_000, "point-in-time-restore", &[], reported);
     script
 }
 
 #[test]
-fn a_restore_that_names_another_time_than_it_was_asked_for_is_told() {
-    let told = restored(20_000, 80_000).breaks("dynamodb");
-    assert_eq!(told.len(), 1, "{told:?}");
-    assert!(told[0].contains("60 s after the one"), "{told:?}");
-    assert_eq!(restored(20_000, 5_000).breaks("dynamodb").len(), 1);
+fn a_restore_that_reports_another_time_than_requested_is_a_violation() {
+    let reported = restored(20_000, 80_000).violations("dynamodb");
+    assert_eq!(reported.len(), 1, "{reported:?}");
+    assert!(reported[0].contains("60 s after the one"), "{reported:?}");
+    assert_eq!(restored(20_000, 5_000).violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn a_restore_that_names_the_time_that_it_was_asked_for_is_right() {
+fn a_restore_that_reports_the_requested_time_passes() {
     restored(20_000, 20_000).passes("dynamodb");
-    // The documents tell times in seconds.
+    // The documentation specifies times in whole seconds.
     restored(20_400, 20_000).passes("dynamodb");
 }
 
 #[test]
-fn a_restore_to_the_latest_time_may_name_any() {
+fn a_restore_to_the_latest_time_may_report_any_time() {
     let mut script = Script::new();
     let asked = json!({
         "SourceTableName": "t", "TargetTableName": "r", "UseLatestRestorableTime": true,
@@ -155,16 +155,16 @@ fn a_restore_to_the_latest_time_may_name_any() {
         asked,
         json!({}),
     );
-    let told = json!({"anchor_us": us(20_000), "call": call});
-    script.artefact(90_000, "point-in-time-restore", &[], told);
+    let reported = json!({"anchor_us": us(20_000), "call": call});
+    script.artefact(90_000, "point-in-time-restore", &[], reported);
     script.passes("dynamodb");
 }
 
-/// DynamoDB's contract, with one kind read at its anchor.
+/// DynamoDB's contract, with the permitted interval of one kind narrowed to a second on either side.
 fn tight(kind: &str) -> lookback_checker::Contract {
     let mut contract = lookback_checker::Contract::dynamodb();
     let promise = contract.artefacts.get_mut(kind).unwrap();
-    promise.band_us = lookback_checker::contract::Around::both(1_000_000);
+    promise.band_us = lookback_checker::contract::TimeMargins::both(1_000_000);
     promise.sure_us = None;
     contract
 }
@@ -185,20 +185,20 @@ fn two_artefacts_that_are_legal_alone_can_contradict_each_other() {
 }
 
 #[test]
-fn an_anchor_outside_of_its_call_is_found() {
+fn a_creation_time_outside_its_call_is_a_violation() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     let input = json!({"TableName": "t", "BackupName": "b"});
     let call = script.call(100_000, 100_010, "CreateBackup", input, json!({}));
     let members = json!({"anchor_us": us(90_000), "call": call});
     script.artefact(101_000, "on-demand-backup", &[item("a", 1)], members);
-    let told = script.breaks("dynamodb");
-    assert!(told[0].contains("10 s before the call"), "{told:?}");
+    let reported = script.violations("dynamodb");
+    assert!(reported[0].contains("10 s before the call"), "{reported:?}");
 }
 
 #[test]
 fn a_system_backup_holds_what_was_acknowledged_before_the_deletion() {
-    for (shown, fits) in [(vec![item("a", 2)], true), (vec![item("a", 1)], false)] {
+    for (shown, is_legal) in [(vec![item("a", 2)], true), (vec![item("a", 1)], false)] {
         let mut script = Script::new();
         script.put(1_000, 1_010, "a", 1);
         script.put(2_000, 2_010, "a", 2);
@@ -210,7 +210,7 @@ fn a_system_backup_holds_what_was_acknowledged_before_the_deletion() {
             json!({}),
         );
         script.artefact(9_000, "system-backup", &shown, json!({"call": call}));
-        assert_eq!(script.judge("dynamodb").is_pass(), fits);
+        assert_eq!(script.judge("dynamodb").is_pass(), is_legal);
     }
 }
 
@@ -304,8 +304,8 @@ fn a_statement_reads_at_one_instant_of_its_call() {
         &[item("a", 1), item("b", 1)],
         json!({"call": call}),
     );
-    let told = script.breaks("statement");
-    assert!(told[0].contains("share no cut"), "{told:?}");
+    let reported = script.violations("statement");
+    assert!(reported[0].contains("share no cut"), "{reported:?}");
 }
 
 #[test]
@@ -352,7 +352,7 @@ fn writes_without_a_position_may_lie_anywhere_in_the_log_each_once() {
             "ExpressionAttributeValues": {":one": {"N": "1"}},
         });
         for at_ms in [10, 20] {
-            script.lost(at_ms, at_ms + 5, "UpdateItem", add.clone());
+            script.timed_out(at_ms, at_ms + 5, "UpdateItem", add.clone());
         }
         script.artefact(100, "snapshot", &[item("a", shown)], json!({"position": 1}));
         let mut contract = lookback_checker::Contract::log_prefix();
@@ -366,7 +366,7 @@ fn writes_without_a_position_may_lie_anywhere_in_the_log_each_once() {
 }
 
 #[test]
-fn the_databases_of_a_server_share_a_cut_where_their_log_is_one() {
+fn databases_that_share_a_log_are_restored_to_one_instant() {
     let mut script = Script::new();
     script.table("u", 0, &[]);
     let in_u = json!({"TableName": "u", "Item": item("b", 1)});
@@ -379,8 +379,8 @@ fn the_databases_of_a_server_share_a_cut_where_their_log_is_one() {
     let mut of_u = members;
     of_u["table"] = json!("u");
     script.artefact(4_000, "restore-point", &[item("b", 1)], of_u);
-    let told = script.breaks("postgresql");
-    assert!(told[0].contains("share no cut"), "{told:?}");
+    let reported = script.violations("postgresql");
+    assert!(reported[0].contains("share no cut"), "{reported:?}");
 }
 
 #[test]
@@ -392,15 +392,15 @@ fn recovery_to_a_time_may_be_ahead_of_readers_and_a_snapshot_may_not() {
     let anchor = json!({"anchor_us": 2_200_000});
     script.artefact(3_000, "point-in-time-restore", &[item("a", 2)], anchor);
     script.passes("postgresql");
-    let told = script.breaks("snapshot");
+    let reported = script.violations("snapshot");
     assert!(
-        told[0].contains("was not there yet for a later read"),
-        "{told:?}"
+        reported[0].contains("was not there yet for a later read"),
+        "{reported:?}"
     );
 }
 
 #[test]
-fn an_update_that_tells_the_whole_item_hides_no_torn_cut() {
+fn an_update_with_all_new_does_not_hide_a_torn_snapshot() {
     let mut script = Script::new();
     let update = json!({
         "TableName": "t", "Key": key("a"), "UpdateExpression": "SET v = v + :one",
@@ -408,34 +408,35 @@ fn an_update_that_tells_the_whole_item_hides_no_torn_cut() {
     });
     script.put(1_000, 1_010, "a", 1);
     script.put(1_020, 1_030, "b", 1);
-    let told = json!({"Attributes": item("a", 2)});
-    script.call(2_000, 2_010, "UpdateItem", update, told);
+    let reported = json!({"Attributes": item("a", 2)});
+    script.call(2_000, 2_010, "UpdateItem", update, reported);
     script.put(3_000, 3_010, "b", 2);
     let call = script.call(900, 4_000, "dump", json!({}), json!({}));
     // The new `b` with the old `a`.
     let shown = [item("a", 1), item("b", 2)];
     script.artefact(5_000, "export", &shown, json!({"call": call}));
-    let told = script.breaks("postgresql");
-    assert!(told[0].contains("share no cut"), "{told:?}");
+    let reported = script.violations("postgresql");
+    assert!(reported[0].contains("share no cut"), "{reported:?}");
 }
 
 #[test]
 fn all_restores_from_one_log_have_one_order() {
-    for (later, fits) in [(vec![item("a", 1)], true), (vec![], false)] {
+    for (later, is_legal) in [(vec![item("a", 1)], true), (vec![], false)] {
         let mut script = Script::new();
-        // It may have taken effect before both times, between them, or after them; what one restore holds the next one holds.
+        // The write may take effect before, between or after the two times. If one restore holds it, the later one must
+        // too.
         script.put(1_000, 9_000, "a", 1);
         for (anchor_ms, shown) in [(2_000, vec![item("a", 1)]), (3_000, later)] {
             let anchor = json!({"anchor_us": us(anchor_ms)});
             script.artefact(10_000, "point-in-time-restore", &shown, anchor);
         }
         let verdict = script.judge("postgresql");
-        assert_eq!(verdict.is_pass(), fits, "{verdict:#?}");
+        assert_eq!(verdict.is_pass(), is_legal, "{verdict:#?}");
         if let Some(violation) = verdict.violations.first() {
-            let told = &violation.witness;
+            let reported = &violation.witness;
             assert!(
-                told.summary.contains("older than what was read before"),
-                "{told:#?}"
+                reported.summary.contains("older than what was read before"),
+                "{reported:#?}"
             );
             assert_eq!(violation.grade, Grade::Documented);
         }

@@ -1,4 +1,4 @@
-//! Ordinary calls alone.
+//! Reads and writes, without backups.
 
 use serde_json::json;
 
@@ -22,13 +22,13 @@ fn a_strong_read_of_an_overwritten_value_is_stale() {
     script.put(10, 20, "a", 1);
     script.put(30, 40, "a", 2);
     script.get(50, 60, "a", Some(1));
-    let told = script.breaks("dynamodb");
-    assert_eq!(told.len(), 1);
+    let reported = script.violations("dynamodb");
+    assert_eq!(reported.len(), 1);
     assert!(
-        told[0].contains(
+        reported[0].contains(
             "was acknowledged at +0.040 s, 10 ms before it was asked for, and is missing"
         ),
-        "{told:?}"
+        "{reported:?}"
     );
 }
 
@@ -41,7 +41,7 @@ fn an_eventual_read_may_be_stale_but_not_from_the_future() {
     script.get_eventually(50, 60, "a", None);
     script.passes("dynamodb");
     script.get_eventually(2, 5, "a", Some(2));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
@@ -52,16 +52,16 @@ fn concurrent_writes_may_take_effect_in_either_order_but_in_one() {
     script.get(60, 70, "a", Some(1));
     script.passes("dynamodb");
     script.get(80, 90, "a", Some(2));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn a_value_that_nobody_wrote_is_told_as_such() {
+fn a_value_that_was_never_written_is_reported_as_such() {
     let mut script = Script::new();
     script.get(10, 20, "a", Some(7));
-    let told = script.breaks("dynamodb");
+    let reported = script.violations("dynamodb");
     assert_eq!(
-        told,
+        reported,
         [
             r#"What a read shows was never written. GetItem of client 1 at +0.010 s shows {"v":{"N":"7"}} for t {"pk":{"S":"a"}}, which no client ever wrote."#
         ]
@@ -72,7 +72,7 @@ fn a_value_that_nobody_wrote_is_told_as_such() {
 fn an_unanswered_write_may_have_happened_or_not_but_not_both() {
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
-    script.lost(
+    script.timed_out(
         10,
         20,
         "PutItem",
@@ -83,17 +83,17 @@ fn an_unanswered_write_may_have_happened_or_not_but_not_both() {
     script.get(50, 60, "a", Some(2));
     script.passes("dynamodb");
     script.get(70, 80, "a", Some(1));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn a_refused_write_has_not_happened() {
+fn a_rejected_write_has_not_happened() {
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
     let input = json!({"TableName": "t", "Item": item("a", 2)});
-    script.refused(10, 20, "PutItem", input, "ValidationException", json!({}));
+    script.rejected(10, 20, "PutItem", input, "ValidationException", json!({}));
     script.get(30, 40, "a", Some(2));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn an_internal_error_leaves_it_open_whether_a_write_happened() {
     let judged = |error: &str| {
         let mut script = Script::new();
         let input = json!({"TableName": "t", "Item": item("a", 2)});
-        script.refused(10, 20, "PutItem", input, error, json!({}));
+        script.rejected(10, 20, "PutItem", input, error, json!({}));
         script.get(30, 40, "a", Some(2));
         script.judge("dynamodb").is_pass()
     };
@@ -119,7 +119,7 @@ fn a_duplicated_write_may_come_back() {
     let first = script.put(0, 5, "a", 1);
     script.put(10, 20, "a", 2);
     script.get(30, 40, "a", Some(1));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
     script.line(
         1,
         json!({"fault": {"at_us": 1_000, "kind": "duplicated", "call": first}}),
@@ -147,11 +147,11 @@ fn what_a_batch_left_unprocessed_has_not_happened() {
     );
     script.passes("dynamodb");
     script.get(20, 25, "b", Some(1));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn what_a_batch_left_unprocessed_may_have_happened_when_it_went_through_twice() {
+fn unprocessed_writes_of_a_duplicated_batch_may_have_happened() {
     let mut script = Script::new();
     let put = json!({"PutRequest": {"Item": item("a", 1)}});
     let call = script.call(
@@ -162,7 +162,7 @@ fn what_a_batch_left_unprocessed_may_have_happened_when_it_went_through_twice() 
         json!({"UnprocessedItems": {"t": [put]}}),
     );
     script.get(20, 25, "a", Some(1));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
     script.line(
         1,
         json!({"fault": {"at_us": 1_000, "kind": "duplicated", "call": call}}),
@@ -171,7 +171,7 @@ fn what_a_batch_left_unprocessed_may_have_happened_when_it_went_through_twice() 
 }
 
 #[test]
-fn a_batch_and_its_answer_may_write_the_same_in_two_ways() {
+fn a_batch_response_may_spell_tables_and_numbers_differently() {
     const ARN: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/t";
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
@@ -218,8 +218,11 @@ fn a_strong_scan_shows_what_is_there_and_lacks_what_is_not() {
     );
     script.passes("dynamodb");
     script.call(20, 25, "Scan", input, json!({"Items": [item("a", 1)]}));
-    let told = script.breaks("dynamodb");
-    assert!(told[0].contains(r#"t {"pk":{"S":"b"}}"#), "{told:?}");
+    let reported = script.violations("dynamodb");
+    assert!(
+        reported[0].contains(r#"t {"pk":{"S":"b"}}"#),
+        "{reported:?}"
+    );
 }
 
 #[test]
@@ -252,7 +255,7 @@ fn the_pages_of_a_scan_are_judged_together() {
     for line in second {
         script.line(25, line);
     }
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
@@ -270,7 +273,7 @@ fn a_projection_shows_a_part() {
     script.passes("dynamodb");
     let (input, out) = get(json!({"Item": {"v": {"N": "2"}}}));
     script.call(20, 25, "GetItem", input, out);
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]

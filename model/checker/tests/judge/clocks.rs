@@ -12,7 +12,7 @@ fn estimate(script: &mut Script, at_ms: i64, least_ms: i64, most_ms: i64) {
 }
 
 #[test]
-fn anchors_are_moved_onto_the_recorders_clock() {
+fn snapshot_times_are_converted_to_the_recorders_clock() {
     let judged = |offset_ms: i64| {
         let mut script = Script::new();
         estimate(&mut script, 0, offset_ms, offset_ms);
@@ -27,7 +27,7 @@ fn anchors_are_moved_onto_the_recorders_clock() {
 }
 
 #[test]
-fn uncertainty_widens_every_band() {
+fn clock_uncertainty_widens_the_permitted_interval() {
     let judged = |least_ms: i64, most_ms: i64| {
         let mut script = Script::new();
         estimate(&mut script, 0, least_ms, most_ms);
@@ -46,7 +46,7 @@ fn uncertainty_widens_every_band() {
 }
 
 #[test]
-fn without_an_estimate_an_anchor_since_1970_is_judged_by_a_recorder_that_counts_from_there() {
+fn without_an_estimate_a_unix_time_needs_a_recorder_with_unix_times() {
     let judged = |from_ms: i64| {
         let mut script = Script::new();
         script.put(from_ms + 1_000, from_ms + 1_010, "a", 1);
@@ -86,7 +86,7 @@ fn clocks_that_are_too_uncertain_give_unknown() {
 }
 
 #[test]
-fn a_band_that_the_history_does_not_cover_is_not_judged() {
+fn a_backup_whose_interval_outlasts_the_history_is_unknown() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     script.backup(100_000, &[]);

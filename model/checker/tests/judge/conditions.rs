@@ -1,4 +1,4 @@
-//! Updates, conditions, answers that tell the item, expiry.
+//! Updates, conditions, `ReturnValues` and expiry.
 
 use serde_json::{Value, json};
 
@@ -26,24 +26,24 @@ fn a_counter_counts_each_update_once() {
 }
 
 #[test]
-fn updates_that_tell_their_outcome_have_one_order() {
+fn updates_that_return_their_result_have_one_order() {
     let mut script = Script::new();
-    let mut telling = add_one("a");
-    telling["ReturnValues"] = json!("UPDATED_NEW");
-    for told in [1, 2] {
-        let out = json!({"Attributes": {"v": {"N": told.to_string()}}});
-        script.call(10, 50, "UpdateItem", telling.clone(), out);
+    let mut returning_update = add_one("a");
+    returning_update["ReturnValues"] = json!("UPDATED_NEW");
+    for reported in [1, 2] {
+        let out = json!({"Attributes": {"v": {"N": reported.to_string()}}});
+        script.call(10, 50, "UpdateItem", returning_update.clone(), out);
     }
     script.passes("dynamodb");
     let out = json!({"Attributes": {"v": {"N": "2"}}});
-    script.call(60, 70, "UpdateItem", telling, out);
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    script.call(60, 70, "UpdateItem", returning_update, out);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn how_much_an_answer_tells_is_no_matter_of_order() {
-    let mut telling = add_one("a");
-    for (asked, told) in [
+fn a_response_may_return_more_or_fewer_correct_attributes() {
+    let mut returning_update = add_one("a");
+    for (asked, reported) in [
         ("UPDATED_OLD", json!({"Attributes": {}})),
         ("UPDATED_NEW", json!({"Attributes": {}})),
         (
@@ -52,15 +52,15 @@ fn how_much_an_answer_tells_is_no_matter_of_order() {
         ),
     ] {
         let mut script = Script::new();
-        telling["ReturnValues"] = json!(asked);
-        script.call(10, 50, "UpdateItem", telling.clone(), told);
+        returning_update["ReturnValues"] = json!(asked);
+        script.call(10, 50, "UpdateItem", returning_update.clone(), reported);
         script.get(60, 70, "a", Some(1));
         script.passes("dynamodb");
     }
     let mut script = Script::new();
     let wrong = json!({"Attributes": {"pk": {"S": "b"}, "v": {"N": "1"}}});
-    script.call(10, 50, "UpdateItem", telling, wrong);
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    script.call(10, 50, "UpdateItem", returning_update, wrong);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
@@ -68,29 +68,29 @@ fn only_one_of_two_puts_if_absent_can_win() {
     let mut script = Script::new();
     script.call(10, 50, "PutItem", put_if_absent("a", 1), json!({}));
     let failed = "ConditionalCheckFailedException";
-    script.refused(10, 50, "PutItem", put_if_absent("a", 2), failed, json!({}));
+    script.rejected(10, 50, "PutItem", put_if_absent("a", 2), failed, json!({}));
     script.passes("dynamodb");
     script.call(60, 70, "PutItem", put_if_absent("a", 3), json!({}));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
 fn a_condition_that_failed_without_a_reason_is_found() {
     let mut script = Script::new();
     let failed = "ConditionalCheckFailedException";
-    script.refused(10, 50, "PutItem", put_if_absent("a", 1), failed, json!({}));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    script.rejected(10, 50, "PutItem", put_if_absent("a", 1), failed, json!({}));
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn a_failed_condition_that_tells_the_item_is_a_read() {
+fn a_failed_condition_that_returns_the_item_is_a_read() {
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
     script.put(10, 15, "a", 2);
     let mut input = put_if_absent("a", 3);
     input["ReturnValuesOnConditionCheckFailure"] = json!("ALL_OLD");
     let failed = "ConditionalCheckFailedException";
-    script.refused(
+    script.rejected(
         20,
         25,
         "PutItem",
@@ -99,7 +99,7 @@ fn a_failed_condition_that_tells_the_item_is_a_read() {
         json!({"Item": item("a", 2)}),
     );
     script.passes("dynamodb");
-    script.refused(
+    script.rejected(
         30,
         35,
         "PutItem",
@@ -107,21 +107,21 @@ fn a_failed_condition_that_tells_the_item_is_a_read() {
         failed,
         json!({"Item": item("a", 1)}),
     );
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn a_service_that_never_tells_the_item_of_a_failed_condition_is_not_taken_at_its_silence() {
+fn a_failure_without_an_item_means_absence_only_if_the_service_ever_returns_one() {
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
     let mut input = put_if_absent("a", 2);
     input["ReturnValuesOnConditionCheckFailure"] = json!("ALL_OLD");
     let failed = "ConditionalCheckFailedException";
-    script.refused(10, 15, "PutItem", input.clone(), failed, json!({}));
+    script.rejected(10, 15, "PutItem", input.clone(), failed, json!({}));
     script.passes("dynamodb");
-    let told = json!({"Item": item("a", 1)});
-    script.refused(20, 25, "PutItem", input, failed, told);
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    let reported = json!({"Item": item("a", 1)});
+    script.rejected(20, 25, "PutItem", input, failed, reported);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 fn with_expiry(script: &mut Script, expires_ms: i64) {
@@ -147,7 +147,7 @@ fn an_expired_item_may_vanish_at_any_time_after_its_expiry() {
 }
 
 #[test]
-fn what_the_service_says_of_its_time_to_live_counts_as_well() {
+fn describe_time_to_live_also_enables_expiry() {
     let judged = |described: serde_json::Value| {
         let mut script = Script::new();
         script.call(
@@ -175,11 +175,11 @@ fn an_item_that_vanished_before_its_expiry_is_lost() {
     let mut script = Script::new();
     with_expiry(&mut script, 1_000);
     script.get(500, 600, "a", None);
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn an_artefact_may_lack_what_expired_in_its_band_and_before() {
+fn a_backup_may_lack_only_items_that_have_expired() {
     let mut script = Script::new();
     with_expiry(&mut script, 100_000);
     script.backup(130_000, &[]);
@@ -195,7 +195,7 @@ fn an_artefact_may_lack_what_expired_in_its_band_and_before() {
         400_000,
         json!({"fault": {"at_us": us(400_000), "kind": "quiet"}}),
     );
-    assert_eq!(early.breaks("dynamodb").len(), 1);
+    assert_eq!(early.violations("dynamodb").len(), 1);
 }
 
 #[test]
@@ -205,8 +205,8 @@ fn a_hot_item_with_hundreds_of_unanswered_writes_is_judged() {
     for at in 0..300 {
         let from_ms = 10 * at;
         match at % 3 {
-            0 => script.lost(from_ms, from_ms + 5, "UpdateItem", add_one("a")),
-            1 => script.lost(
+            0 => script.timed_out(from_ms, from_ms + 5, "UpdateItem", add_one("a")),
+            1 => script.timed_out(
                 from_ms,
                 from_ms + 5,
                 "PutItem",
@@ -214,7 +214,7 @@ fn a_hot_item_with_hundreds_of_unanswered_writes_is_judged() {
             ),
             _ => {
                 let put = json!({"TableName": "t", "Item": item("a", 1_000 * at)});
-                script.lost(from_ms, from_ms + 5, "PutItem", put)
+                script.timed_out(from_ms, from_ms + 5, "PutItem", put)
             }
         };
         // Some of them took effect: a put, and then an addition.
@@ -224,7 +224,7 @@ fn a_hot_item_with_hundreds_of_unanswered_writes_is_judged() {
         }
     }
     script.passes("dynamodb");
-    // There are not so many additions.
+    // There are too few additions to reach this value.
     script.get(4_000, 4_001, "a", Some(value + 500));
     assert!(!script.judge("dynamodb").is_pass());
 }

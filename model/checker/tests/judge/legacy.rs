@@ -1,8 +1,8 @@
-//! Parameters from before expressions.
+//! DynamoDB's legacy parameters, which predate expressions.
 
 mod expected;
+mod invalid;
 mod reads;
-mod refusals;
 mod updates;
 mod witnesses;
 
@@ -49,7 +49,7 @@ fn shows(script: &mut Script, from_ms: i64, attributes: Option<Value>) {
 
 /// The history is legal, and all of it was judged.
 #[track_caller]
-fn passes_whole(script: &Script) {
+fn passes_without_remarks(script: &Script) {
     let verdict = script.judge("dynamodb");
     assert!(
         verdict.is_pass() && verdict.remarks.is_empty(),
@@ -58,6 +58,6 @@ fn passes_whole(script: &Script) {
 }
 
 #[track_caller]
-fn breaks_once(script: &Script) {
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+fn has_one_violation(script: &Script) {
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }

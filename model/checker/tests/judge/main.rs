@@ -1,4 +1,4 @@
-//! The judge, one behaviour at a time, on histories of a few calls.
+//! Tests of the checker, one behaviour at a time, on histories of a few calls.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -16,6 +16,6 @@ mod restores;
 mod script;
 mod search;
 mod tables;
-mod ties;
+mod transactions;
 mod unjudged;
 mod witnesses;

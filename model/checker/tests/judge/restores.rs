@@ -62,7 +62,7 @@ impl Log {
 
     fn rejected_request(&mut self, input: Value, error: &str) -> &mut Self {
         self.1 += 600_000;
-        self.0.refused(
+        self.0.rejected(
             self.1,
             self.1 + 1,
             "RestoreTableFromBackup",
@@ -287,7 +287,7 @@ fn an_internal_error_of_a_restore_is_a_violation_only_when_it_repeats() {
 fn a_duplicate_item_in_a_page_or_an_artefact_is_a_violation() {
     let mut log = Log::restored();
     log.scan("copy", &[("a", 1), ("b", 1), ("a", 1)]);
-    let summary = &log.0.breaks("dynamodb")[0];
+    let summary = &log.0.violations("dynamodb")[0];
     assert!(
         summary.contains(r#"twice. copy {"pk":{"S":"a"}}"#),
         "{summary}"
@@ -377,7 +377,7 @@ fn an_altered_item_is_reported_by_key_and_attribute() {
         json!({}),
     );
     script.backup(200_000, &[with("9007199254740992")]);
-    let summary = &script.breaks("dynamodb")[0];
+    let summary = &script.violations("dynamodb")[0];
     let named =
         r#"attribute "total" is {"N":"9007199254740992"} instead of {"N":"9007199254740993"}"#;
     assert!(

@@ -1,4 +1,4 @@
-//! Histories in a few words. Times are milliseconds; each call has its own client unless it says otherwise.
+//! A builder for test histories. Times are milliseconds, and each call has its own client by default.
 
 use lookback_checker::history::{self, History};
 use lookback_checker::{Contract, Options, Verdict, judge};
@@ -24,7 +24,7 @@ pub fn key(key: &str) -> Value {
 }
 
 impl Script {
-    /// A history with an empty table `t` that is there from 0 on.
+    /// A history with an empty table `t` that exists from time 0.
     pub fn new() -> Self {
         let mut script = Self {
             lines: Vec::new(),
@@ -62,7 +62,7 @@ impl Script {
         id
     }
 
-    /// A call that is answered.
+    /// A successful call.
     pub fn call(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value, out: Value) -> u64 {
         let id = self.begin(from_ms, op, input);
         self.line(
@@ -72,8 +72,8 @@ impl Script {
         id
     }
 
-    /// A call that is refused.
-    pub fn refused(
+    /// A rejected call.
+    pub fn rejected(
         &mut self,
         from_ms: i64,
         to_ms: i64,
@@ -90,8 +90,8 @@ impl Script {
         id
     }
 
-    /// A call of which nobody knows how it ended.
-    pub fn lost(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value) -> u64 {
+    /// A call that timed out, so that its outcome is unknown.
+    pub fn timed_out(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value) -> u64 {
         let id = self.begin(from_ms, op, input);
         self.line(
             to_ms,
@@ -127,7 +127,7 @@ impl Script {
         self.read(from_ms, to_ms, name, value, false);
     }
 
-    /// An artefact of `t` with these members besides.
+    /// An artefact of `t` with these additional members.
     pub fn artefact(&mut self, at_ms: i64, kind: &str, items: &[Value], members: Value) -> u64 {
         self.artefacts += 1;
         let id = self.artefacts;
@@ -139,7 +139,7 @@ impl Script {
         id
     }
 
-    /// A backup whose creation time is `anchor_ms`, asked for around it.
+    /// A backup created at `anchor_ms`, with a CreateBackup call around that time.
     pub fn backup(&mut self, anchor_ms: i64, items: &[Value]) -> u64 {
         let input = json!({"TableName": "t", "BackupName": "b"});
         let call = self.call(
@@ -214,7 +214,7 @@ impl Script {
 
     /// The summaries of the violations.
     #[track_caller]
-    pub fn breaks(&self, contract: &str) -> Vec<String> {
+    pub fn violations(&self, contract: &str) -> Vec<String> {
         let verdict = self.judge(contract);
         assert!(!verdict.violations.is_empty(), "{verdict:#?}");
         let summaries = verdict.violations.iter();

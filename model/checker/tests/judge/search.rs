@@ -16,7 +16,7 @@ fn add(by: i64) -> Value {
 fn crowded() -> Script {
     let mut script = Script::new();
     for power in 1..30 {
-        script.lost(1, 2, "UpdateItem", add(1 << power));
+        script.timed_out(1, 2, "UpdateItem", add(1 << power));
     }
     script.call(10, 20, "UpdateItem", add(1), json!({}));
     script.put(11, 21, "a", 1);

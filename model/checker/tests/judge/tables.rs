@@ -1,4 +1,4 @@
-//! Tables that come, go, and come again under one name.
+//! Tables that are deleted and recreated under the same name.
 
 use serde_json::{Value, json};
 
@@ -27,7 +27,7 @@ fn replaced() -> Script {
 }
 
 #[test]
-fn what_an_import_brings_was_written_by_no_call() {
+fn imported_items_are_unknown_rather_than_violations() {
     let mut script = Script::new();
     let table = json!({"TableName": "t"});
     script.call(2_000, 2_010, "DeleteTable", table, json!({}));
@@ -50,14 +50,14 @@ fn a_table_created_again_begins_empty() {
 }
 
 #[test]
-fn an_item_of_the_table_before_is_resurrected() {
+fn an_item_of_the_deleted_table_must_not_reappear() {
     let mut script = replaced();
     script.get(4_000, 4_010, "a", Some(1));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn a_backup_of_the_table_before_is_judged_by_that_table() {
+fn a_backup_of_the_deleted_table_is_checked_against_that_table() {
     let mut script = replaced();
     script.put(4_000, 4_010, "a", 2);
     let members = json!({"anchor_us": us(1_500)});
@@ -76,7 +76,7 @@ fn a_write_in_flight_while_the_table_is_replaced_may_land_in_either() {
 }
 
 #[test]
-fn what_a_table_held_before_is_there() {
+fn declared_initial_items_must_exist() {
     let mut script = Script::new();
     script.table("old", 0, &[item("a", 5)]);
     let get = json!({"TableName": "old", "Key": {"pk": {"S": "a"}}, "ConsistentRead": true});
@@ -89,7 +89,7 @@ fn what_a_table_held_before_is_there() {
     );
     script.passes("dynamodb");
     script.call(30, 40, "GetItem", get, json!({}));
-    assert_eq!(script.breaks("dynamodb").len(), 1);
+    assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn a_restore_in_place_begins_a_new_epoch() {
 }
 
 #[test]
-fn of_which_table_an_artefact_is_that_was_asked_for_while_it_was_replaced_nobody_knows() {
+fn a_backup_requested_while_its_table_is_replaced_is_unknown() {
     let mut script = replaced();
     let call = script.call(2_990, 3_020, "CreateBackup", json!({}), json!({}));
     let members = json!({"anchor_us": us(3_005), "call": call});

@@ -1,4 +1,4 @@
-//! Writes that the judge does not follow: the verdict is unknown, and names them.
+//! Writes that the checker does not model make the verdict unknown, and are named in it.
 
 use lookback_checker::Outcome;
 use serde_json::json;
@@ -14,11 +14,11 @@ fn shown_after(op: &str, request: serde_json::Value) -> lookback_checker::Verdic
 }
 
 #[test]
-fn a_write_that_is_not_followed_is_named() {
+fn an_unmodelled_write_is_named_in_the_verdict() {
     let put = json!({"TableName": "t", "Item": item("a", 1)});
     let insert = json!({"Statement": "INSERT INTO t VALUE {'pk':'a','v':1}"});
     let several = json!({"TransactStatements": [{"Statement": "SELECT * FROM t"}, insert]});
-    for (op, request, told) in [
+    for (op, request, reported) in [
         ("ExecuteStatement", insert.clone(), "statements"),
         (
             "BatchExecuteStatement",
@@ -39,7 +39,7 @@ fn a_write_that_is_not_followed_is_named() {
         assert_eq!(verdict.outcome(), Outcome::Unknown, "{op}: {verdict:#?}");
         let unknown = &verdict.unknowns[0];
         assert!(unknown.subject.starts_with(op), "{unknown:?}");
-        assert!(unknown.reason.contains(told), "{unknown:?}");
+        assert!(unknown.reason.contains(reported), "{unknown:?}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! What a violation is told with.
+//! The counterexamples (witnesses) that are reported for violations.
 
 use serde_json::{Value, json};
 
@@ -51,7 +51,7 @@ fn add(name: &str, by: i64) -> Value {
 }
 
 #[test]
-fn a_lost_update_is_told_with_all_that_must_be_in() {
+fn a_lost_update_is_reported_with_the_required_updates() {
     let mut script = Script::new();
     for at in 0..30 {
         script.call(at * 10, at * 10 + 5, "UpdateItem", add("a", 1), json!({}));
@@ -60,42 +60,42 @@ fn a_lost_update_is_told_with_all_that_must_be_in() {
     script.get(1_000, 1_001, "a", Some(28));
     let verdict = script.judge("dynamodb");
     let witness = &verdict.violations[0].witness;
-    // One more than what was read, and the read.
+    // 29 increments, one more than the read shows, and the read itself.
     assert_eq!(witness.facts.len(), 30, "{witness:#?}");
     insta::assert_snapshot!(witness.summary);
 }
 
 #[test]
-fn two_that_both_won_are_told_by_the_time_between_them() {
+fn two_successful_puts_if_absent_are_reported_with_their_distance() {
     let mut script = Script::new();
     let claim = |value| json!({"TableName": "t", "Item": item("a", value), "ConditionExpression": "attribute_not_exists(pk)"});
     script.call(10, 20, "PutItem", claim(1), json!({}));
     script.call(50, 60, "PutItem", claim(2), json!({}));
-    insta::assert_snapshot!(script.breaks("dynamodb")[0]);
+    insta::assert_snapshot!(script.violations("dynamodb")[0]);
 }
 
 #[test]
-fn a_read_that_goes_back_is_told_by_the_one_before_it() {
+fn a_regressing_read_is_reported_with_the_earlier_read() {
     let mut script = Script::new();
     script.put(10, 20, "a", 1);
     script.put(30, 900, "a", 2);
     script.get(40, 50, "a", Some(2));
     script.get(70, 80, "a", Some(1));
-    insta::assert_snapshot!(script.breaks("dynamodb")[0]);
+    insta::assert_snapshot!(script.violations("dynamodb")[0]);
 }
 
 #[test]
-fn an_answer_that_tells_the_wrong_item_is_told_with_what_it_told() {
+fn a_wrong_return_value_is_quoted() {
     let mut script = Script::new();
     script.put(10, 20, "a", 1);
-    let mut telling = add("a", 1);
-    telling["ReturnValues"] = json!("ALL_NEW");
+    let mut returning_update = add("a", 1);
+    returning_update["ReturnValues"] = json!("ALL_NEW");
     let out = json!({"Attributes": item("a", 7)});
-    script.call(30, 40, "UpdateItem", telling, out);
-    insta::assert_snapshot!(script.breaks("dynamodb")[0]);
+    script.call(30, 40, "UpdateItem", returning_update, out);
+    insta::assert_snapshot!(script.violations("dynamodb")[0]);
 }
 
-/// 3,000 calls on one item, one after the other: `put` of 10 writes deletes; `stale` replaces what one read shows.
+/// 3,000 sequential calls on one item. Every tenth write is a deletion; `stale` replaces the result of one read.
 fn busy(stale: impl Fn(i64) -> Option<i64>) -> lookback_checker::Verdict {
     let mut script = Script::new();
     for at in 0..1_500 {
@@ -111,7 +111,7 @@ fn busy(stale: impl Fn(i64) -> Option<i64>) -> lookback_checker::Verdict {
 }
 
 #[test]
-fn a_stale_read_of_a_busy_item_is_told_by_three_facts() {
+fn a_stale_read_of_a_busy_item_needs_three_facts() {
     let verdict = busy(|at| Some(at - 50));
     let witness = &verdict.violations[0].witness;
     assert_eq!(witness.facts.len(), 3, "{witness:#?}");
@@ -120,7 +120,7 @@ fn a_stale_read_of_a_busy_item_is_told_by_three_facts() {
 
 #[test]
 fn a_witness_that_is_too_long_is_cut_and_says_so() {
-    // Each of the deletions before could explain the read, were its time not known.
+    // Every earlier deletion is needed: with an unknown time it could explain the read.
     let verdict = busy(|_| None);
     let witness = &verdict.violations[0].witness;
     assert!(witness.facts.len() <= 12, "{witness:#?}");

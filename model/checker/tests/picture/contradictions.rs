@@ -1,4 +1,4 @@
-//! What is marked, for each sort of contradiction.
+//! The highlights and arrows for each kind of contradiction.
 
 use lookback_checker::Violation;
 use lookback_checker::picture::{self, Glyphs};
@@ -10,12 +10,12 @@ fn text(violation: &Violation) -> String {
     picture::text(violation, 100, Glyphs::UNICODE)
 }
 
-/// The lost write, with these facts of it alone, changed.
-fn only(rule: Rule, places: &[usize], change: impl Fn(&mut Fact)) -> Violation {
+/// The lost-write sample, reduced to the given facts, each modified by `change`.
+fn only(rule: Rule, indices: &[usize], change: impl Fn(&mut Fact)) -> Violation {
     let mut violation = lost_write();
     let facts = std::mem::take(&mut violation.witness.facts);
     violation.rule = rule;
-    violation.witness.facts = places.iter().map(|place| facts[*place].clone()).collect();
+    violation.witness.facts = indices.iter().map(|index| facts[*index].clone()).collect();
     violation.witness.facts.iter_mut().for_each(change);
     violation
 }

@@ -1,4 +1,4 @@
-//! Names come from users.
+//! Names come from users, so every output format must escape them.
 
 use lookback_checker::picture::{self, Glyphs, Meta};
 use roxmltree::Document;

@@ -1,4 +1,4 @@
-//! The three samples, drawn.
+//! Snapshots of the three samples.
 
 use lookback_checker::picture::{self, Glyphs, Meta};
 
@@ -36,21 +36,27 @@ fn a_resurrected_item_on_a_wide_terminal() {
 
 #[test]
 fn a_lost_write_as_a_page() {
-    insta::assert_snapshot!(apart(&picture::html(&lost_write(), &meta())));
+    insta::assert_snapshot!(one_element_per_line(&picture::html(&lost_write(), &meta())));
 }
 
 #[test]
 fn a_torn_transaction_as_a_page() {
-    insta::assert_snapshot!(apart(&picture::html(&torn_transaction(), &meta())));
+    insta::assert_snapshot!(one_element_per_line(&picture::html(
+        &torn_transaction(),
+        &meta()
+    )));
 }
 
 #[test]
 fn a_resurrected_item_as_a_page() {
-    insta::assert_snapshot!(apart(&picture::html(&resurrected_item(), &meta())));
+    insta::assert_snapshot!(one_element_per_line(&picture::html(
+        &resurrected_item(),
+        &meta()
+    )));
 }
 
 #[test]
-fn what_is_not_known_of_the_run_is_left_out() {
+fn missing_metadata_is_omitted() {
     let page = picture::html(&lost_write(), &Meta::default());
     assert!(
         !page.contains("See it again") && !page.contains("<dl>"),
@@ -58,7 +64,7 @@ fn what_is_not_known_of_the_run_is_left_out() {
     );
 }
 
-/// To be made anew: `cargo run -p lookback-checker --example picture lost-write svg > docs/lost-write.svg`.
+/// To regenerate: `cargo run -p lookback-checker --example picture lost-write svg > docs/lost-write.svg`.
 #[test]
 fn the_picture_in_the_documents_is_what_is_drawn_today() {
     let drawn = picture::svg(&lost_write());
@@ -69,8 +75,8 @@ fn the_picture_in_the_documents_is_what_is_drawn_today() {
     assert!(drawn.len() < 30_000, "{} bytes", drawn.len());
 }
 
-/// One element a line, without the style sheets: a difference can be read.
-fn apart(page: &str) -> String {
+/// Puts each element on its own line and drops the style sheets, so that diffs are readable.
+fn one_element_per_line(page: &str) -> String {
     let mut out = String::new();
     let mut rest = page;
     while let Some((before, after)) = rest.split_once("<style>") {

@@ -9,7 +9,7 @@
 
 mod contradictions;
 mod escaping;
-mod laws;
 mod looks;
+mod properties;
 mod samples;
 mod wellformed;

@@ -1,4 +1,4 @@
-//! The SVG is well-formed XML, complete in itself, and says what it shows to those who do not see it.
+//! The SVG is well-formed, self-contained and accessible to screen readers.
 
 use lookback_checker::Violation;
 use lookback_checker::picture::{self, Meta};
@@ -53,7 +53,7 @@ fn the_page_needs_no_network_and_no_script() {
 }
 
 #[test]
-fn title_and_description_tell_the_witness() {
+fn title_and_description_contain_the_witness() {
     let sample = lost_write();
     let svg = picture::svg(&sample);
     let document = Document::parse(&svg).unwrap();
@@ -87,7 +87,7 @@ fn the_contradiction_is_measured_where_it_is_a_length_of_time() {
 }
 
 #[test]
-fn items_that_share_no_cut_are_told_so() {
+fn items_without_a_common_instant_are_labelled() {
     assert!(picture::svg(&torn_transaction()).contains("no instant is allowed to all of them"));
 }
 

@@ -1,37 +1,41 @@
-//! What a naive store makes is legal: never a violation, and small histories are always judged whole.
+//! Histories of the simulated store are legal: none is a violation, and small ones are checked completely.
 
 use lookback_checker::{Options, Outcome, judge};
 use proptest::prelude::*;
 
-use crate::store::{Plan, Story, World};
+use crate::store::{Plan, Scenario, StoreKind};
 
 fn plan(calls: usize) -> impl Strategy<Value = Plan> {
     let calls = prop::collection::vec(any::<u64>(), 0..calls);
-    (any::<u64>(), calls).prop_map(|(nature, calls)| Plan { nature, calls })
+    (any::<u64>(), calls).prop_map(|(workload, calls)| Plan { workload, calls })
 }
 
-fn is_no_violation(plan: &Plan, world: World, small: bool) -> Result<(), TestCaseError> {
-    let story = Story::of(plan, world);
-    let verdict = judge(&story.history(), &world.contract(), &Options::default());
+fn is_no_violation(plan: &Plan, store_kind: StoreKind, small: bool) -> Result<(), TestCaseError> {
+    let scenario = Scenario::of(plan, store_kind);
+    let verdict = judge(
+        &scenario.history(),
+        &store_kind.contract(),
+        &Options::default(),
+    );
     prop_assert!(
         verdict.violations.is_empty(),
         "{verdict:#?}\n{}",
-        story.text()
+        scenario.text()
     );
-    if small && !story.ambiguous {
-        prop_assert_eq!(verdict.outcome(), Outcome::Pass, "{}", story.text());
+    if small && !scenario.ambiguous {
+        prop_assert_eq!(verdict.outcome(), Outcome::Pass, "{}", scenario.text());
     }
     Ok(())
 }
 
 macro_rules! legal {
-    ($($world:ident: $small:ident, $large:ident;)*) => {
+    ($($store_kind:ident: $small:ident, $large:ident;)*) => {
         proptest! {
             #![proptest_config(ProptestConfig { cases: 1_000, max_shrink_iters: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
             $(
                 #[test]
                 fn $small(plan in plan(16)) {
-                    is_no_violation(&plan, World::$world, true)?;
+                    is_no_violation(&plan, StoreKind::$store_kind, true)?;
                 }
             )*
         }
@@ -40,7 +44,7 @@ macro_rules! legal {
             $(
                 #[test]
                 fn $large(plan in plan(120)) {
-                    is_no_violation(&plan, World::$world, false)?;
+                    is_no_violation(&plan, StoreKind::$store_kind, false)?;
                 }
             )*
         }
@@ -58,9 +62,9 @@ legal! {
 }
 
 #[test]
-fn histories_speak_in_both_notations() {
-    let stories = (0..100).map(|seed| Story::draw(seed, World::Dynamodb).text());
-    let text: String = stories.collect();
+fn histories_use_both_notations() {
+    let scenarios = (0..100).map(|seed| Scenario::draw(seed, StoreKind::Dynamodb).text());
+    let text: String = scenarios.collect();
     for member in [
         "AttributeUpdates",
         "Expected",

@@ -1,6 +1,5 @@
-//! Checks on the judge with histories drawn at random: legal ones pass, damaged ones do not, and on tiny ones the judge
-//! agrees with trying everything. Nothing here knows how the judge works, and the store behind the histories is as
-//! naive as it can be.
+//! Tests with random histories: legal ones pass, corrupted ones fail, and on tiny ones the checker agrees with brute force.
+//! The histories come from a deliberately simple store that shares no logic with the checker.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -11,7 +10,7 @@
 
 mod brute;
 mod damage;
-mod dice;
 mod legal;
+mod rng;
 mod store;
 mod witness;

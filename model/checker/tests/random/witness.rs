@@ -1,45 +1,45 @@
-//! A witness is irreducible: its facts contradict each other, and without any one of them the rest can be explained.
+//! Checks that a witness is minimal: its facts contradict each other, and no proper subset does.
 //!
-//! To leave a read out is to forget it; to leave a write out is to forget when it happened, and whether it did. What a
-//! witness does not hold is left out as well.
+//! An omitted read is dropped; an omitted write may have happened at any time, or never. Operations that are not in the
+//! witness count as omitted.
 
 use lookback_checker::Verdict;
 use lookback_checker::register::{Changes as _, Effect, OPEN, Op, Order, Solver};
-use lookback_checker::trace::{ItemChanges, ItemOf, Placed, SourceOf, Trace};
+use lookback_checker::trace::{ItemChanges, OpSource, Trace, TracedItem, TracedOp};
 use lookback_checker::verdict::{Fact, Role, Rule, Source, Violation};
 
-/// Enough to tell of every item that histories here have.
+/// Enough to decide every item in these histories.
 const STEPS_MAX: u64 = 20_000_000;
 
-/// How many of the violations are about one item, and the sentences that name no cause.
+/// The number of single-item violations, and the facts of those whose summary names no cause.
 #[derive(Clone, Debug, Default)]
-pub struct Told {
+pub struct WitnessStats {
     pub about_one_item: usize,
     pub without_a_cause: Vec<String>,
 }
 
-/// Looks at all witnesses about one item; an error says what is wrong with the first that is not irreducible.
-pub fn all_are_irreducible(trace: &Trace, verdict: &Verdict) -> Result<Told, String> {
-    let mut told = Told::default();
+/// Checks all single-item witnesses. The error describes the first that is not minimal.
+pub fn all_are_irreducible(trace: &Trace, verdict: &Verdict) -> Result<WitnessStats, String> {
+    let mut stats = WitnessStats::default();
     let violations = verdict.violations.iter();
     for violation in violations.filter(|it| it.rule == Rule::ItemOrder) {
         is_irreducible(trace, violation)?;
-        told.about_one_item += 1;
+        stats.about_one_item += 1;
         if violation.witness.summary.contains("fit into no order") {
             let facts = violation.witness.facts.iter().map(|it| it.words.as_str());
             let facts: Vec<&str> = facts.collect();
-            told.without_a_cause.push(facts.join("\n"));
+            stats.without_a_cause.push(facts.join("\n"));
         }
     }
-    Ok(told)
+    Ok(stats)
 }
 
 fn is_irreducible(trace: &Trace, violation: &Violation) -> Result<(), String> {
     let facts = &violation.witness.facts;
     let shown = || format!("{violation:#?}");
-    // Facts name their item in words. Calls on several items may look the same on each: one of them is meant.
+    // Facts name their item only as text, and a call on several items can match each of them. One match is enough.
     let contradicting = trace.items.iter().filter_map(|item| {
-        let kept = places_of(trace, item, facts)?;
+        let kept = matching_ops(trace, item, facts)?;
         (order(trace, item, &kept, None) == Order::Impossible).then_some((item, kept))
     });
     let mut wrong = format!("its facts contradict nothing: {}", shown());
@@ -58,49 +58,49 @@ fn is_irreducible(trace: &Trace, violation: &Violation) -> Result<(), String> {
     Err(wrong)
 }
 
-/// The operations of an item that facts tell, each with its place; `None` if one is not among them.
-fn places_of(trace: &Trace, item: &ItemOf, facts: &[Fact]) -> Option<Vec<(usize, Op)>> {
-    let mut places: Vec<(usize, Op)> = Vec::new();
+/// The operations of an item that the facts describe, with their indices; `None` if a fact matches none.
+fn matching_ops(trace: &Trace, item: &TracedItem, facts: &[Fact]) -> Option<Vec<(usize, Op)>> {
+    let mut matches: Vec<(usize, Op)> = Vec::new();
     for fact in facts {
         let (lo_us, hi_us) = *fact.allowed_us.first()?;
         let found = trace
             .ops_of(item)
             .iter()
             .enumerate()
-            .find(|(place, placed)| {
-                let taken = places.iter().any(|(taken, _)| taken == place);
-                !taken && is_it(trace, placed, fact, (lo_us, hi_us))
+            .find(|(op_index, traced)| {
+                let taken = matches.iter().any(|(taken, _)| taken == op_index);
+                !taken && matches_fact(trace, traced, fact, (lo_us, hi_us))
             });
-        let (place, placed) = found?;
-        places.push((
-            place,
+        let (op_index, traced) = found?;
+        matches.push((
+            op_index,
             Op {
                 lo_us,
                 hi_us,
-                ..placed.op
+                ..traced.op
             },
         ));
     }
-    Some(places)
+    Some(matches)
 }
 
-fn is_it(trace: &Trace, placed: &Placed, fact: &Fact, allowed_us: (i64, i64)) -> bool {
-    match (placed.source, fact.source) {
-        (SourceOf::Call(call), Source::Call(id)) => {
+fn matches_fact(trace: &Trace, traced: &TracedOp, fact: &Fact, allowed_us: (i64, i64)) -> bool {
+    match (traced.source, fact.source) {
+        (OpSource::Call(call), Source::Call(id)) => {
             let must = fact.role != Role::UncertainWrite;
             trace.calls[call as usize].id == id
-                && (placed.op.lo_us, placed.op.hi_us) == allowed_us
-                && placed.op.must == must
+                && (traced.op.lo_us, traced.op.hi_us) == allowed_us
+                && traced.op.must == must
         }
-        (SourceOf::Artefact(artefact), Source::Artefact(id)) => {
+        (OpSource::Artefact(artefact), Source::Artefact(id)) => {
             trace.artefacts[artefact as usize].id == id
         }
         _ => false,
     }
 }
 
-/// Whether what is kept has an order, one of it left out.
-fn order(trace: &Trace, item: &ItemOf, kept: &[(usize, Op)], left_out: Option<usize>) -> Order {
+/// Whether the kept operations have a valid order, optionally without one of them.
+fn order(trace: &Trace, item: &TracedItem, kept: &[(usize, Op)], left_out: Option<usize>) -> Order {
     let mut changes = ItemChanges::new(trace, item);
     let kept = kept.iter().enumerate();
     let kept: Vec<(usize, Op)> = kept
@@ -108,18 +108,18 @@ fn order(trace: &Trace, item: &ItemOf, kept: &[(usize, Op)], left_out: Option<us
         .map(|(_, kept)| *kept)
         .collect();
     let mut ops: Vec<Op> = kept.iter().map(|(_, op)| *op).collect();
-    for (place, placed) in trace.ops_of(item).iter().enumerate() {
-        let write = match placed.op.effect {
+    for (op_index, traced) in trace.ops_of(item).iter().enumerate() {
+        let write = match traced.op.effect {
             Effect::Sees(_) => false,
             Effect::Writes(_) => true,
             Effect::Changes(change) => !changes.is_read(change),
         };
-        if write && kept.iter().all(|(kept, _)| *kept != place) {
+        if write && kept.iter().all(|(kept, _)| *kept != op_index) {
             ops.push(Op {
                 lo_us: i64::MIN,
                 hi_us: OPEN,
                 must: false,
-                ..placed.op
+                ..traced.op
             });
         }
     }

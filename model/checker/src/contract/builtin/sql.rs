@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::clauses;
-use crate::contract::{Anchor, Around, Contract, Grade, Joint, Promise, SECOND_US, Scope};
+use crate::contract::{Anchor, Contract, Grade, Joint, Promise, SECOND_US, Scope, TimeMargins};
 
 impl Contract {
     /// PostgreSQL as it is documented, on one server.
     ///
-    /// Recovery replays one log for all databases up to a position. A commit gets its time before readers see it: what is
-    /// recovered to a time may hold commits that nobody had seen by then, so it is judged against the writes alone.
+    /// Recovery replays one log for all databases up to a position. A commit is timestamped before it becomes visible, so a
+    /// recovery may hold commits that no reader had seen by its target time. It is checked against the writes only.
     pub fn postgresql() -> Self {
         let replayed = Promise {
             tied: Scope::Cluster,
@@ -20,7 +20,7 @@ impl Contract {
             clauses: clauses(&["recovery_target_time"]),
             ..replayed.clone()
         };
-        // Recovery to the end of a backup, to a name, to a position: all are points that a call has put into the log.
+        // The end of a backup, a named restore point and a log position are all written to the log during a call.
         let at_a_call = |clause| Promise {
             anchor: Anchor::Call,
             clauses: clauses(&[clause]),
@@ -64,12 +64,12 @@ impl Contract {
         }
     }
 
-    /// YugabyteDB as it is documented: snapshots, the recovery that stands on them, and dumps are consistent with what readers
-    /// saw. Its nodes' clocks may be half a second apart, and a snapshot lies that much after the call that asks for it.
+    /// YugabyteDB as documented: snapshots, recovery from them and dumps are consistent with reads. Node clocks may differ
+    /// by half a second, so a snapshot may be that much later than its call.
     pub fn yugabytedb() -> Self {
         let skew_us = SECOND_US / 2;
         let at_a_time = Promise {
-            // Whether a commit at the very time is in is not documented; the nodes' clocks decide it anyway.
+            // The documentation does not say whether a commit at exactly that time is included; clock skew covers both.
             tied: Scope::Database,
             untied_is: Grade::Documented,
             joint: Joint::Documented,
@@ -80,7 +80,7 @@ impl Contract {
             ..at_a_time.clone()
         };
         let snapshot = Promise {
-            margin_us: Some(Around {
+            margin_us: Some(TimeMargins {
                 before: 0,
                 after: skew_us,
             }),

@@ -1,4 +1,4 @@
-//! What can be wrong with a history, and where.
+//! Parse errors and their locations.
 
 use std::fmt;
 
@@ -7,28 +7,28 @@ use serde::de::IgnoredAny;
 
 use crate::history::{Entry, VERSION};
 
-/// What is wrong with a history, and where.
+/// A parse error with its location.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {problem}")]
 pub struct HistoryError {
-    /// Where.
-    pub place: Place,
-    /// What.
+    /// The location.
+    pub place: Location,
+    /// The cause.
     pub problem: Problem,
 }
 
-/// A place in a history.
+/// A location in a history file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct Location {
     /// The line, from 1.
     pub line: u64,
-    /// The byte in the line, from 1: where the reader stood when it could not go on.
+    /// The byte in the line at which parsing stopped, from 1.
     pub column: u64,
     /// The byte in the text, from 0.
     pub offset: u64,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Location {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(to, "line {}", self.line)?;
         if self.column > 1 {
@@ -41,22 +41,22 @@ impl fmt::Display for Place {
 /// Where a history ends in the middle of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Truncation {
-    /// The line that was cut, from 1.
+    /// The truncated line, from 1.
     pub line: u64,
-    /// Where it begins, in bytes: the length of what could be read.
+    /// The byte offset of that line.
     pub offset: u64,
 }
 
-/// What can be wrong with a history.
+/// The cause of a parse error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Problem {
-    /// Nothing, or nothing but the beginning of a header.
+    /// The input is empty, or has only part of a header.
     #[error(
         r#"nothing to read; a history begins with a line such as {{"history":{{"version":1}}}}"#
     )]
     Empty,
-    /// The first line is something else.
+    /// The first line is not a history entry.
     #[error(
         r#"not a history ({reason}); a history begins with a line such as {{"history":{{"version":1}}}}"#
     )]
@@ -64,7 +64,7 @@ pub enum Problem {
         /// What is wrong with the line.
         reason: String,
     },
-    /// The first line is another entry.
+    /// The first entry is not the header.
     #[error(
         r#"`{found}` before the header; a history begins with a line such as {{"history":{{"version":1}}}}"#
     )]
@@ -72,7 +72,7 @@ pub enum Problem {
         /// The kind of the entry.
         found: &'static str,
     },
-    /// A format of the future.
+    /// The format is newer than this reader.
     #[error(
         "written by a newer Lookback (format {version}); this one reads up to {VERSION}: take a newer one"
     )]
@@ -80,27 +80,27 @@ pub enum Problem {
         /// The version of the format.
         version: u64,
     },
-    /// A format that there never was.
+    /// Format version 0, which does not exist.
     #[error("format 0: there is none; the first is 1")]
     Version0,
-    /// The line is damaged.
+    /// The line is not valid JSON.
     #[error("not JSON: {reason}; the line is damaged")]
     Json {
         /// What was expected.
         reason: String,
     },
-    /// The line is JSON, and no entry.
+    /// The line is JSON, but not an entry.
     #[error(
         r#"not an entry; an entry is an object with one member that names its kind, such as {{"end":{{"at_us":7}}}}"#
     )]
     NotAnEntry,
-    /// An entry of a kind that is not known, which might change what the others mean.
+    /// An entry of an unknown kind. It cannot be skipped, since it might change the meaning of the others.
     #[error("an entry of the unknown kind `{kind}`; known are {}", KINDS.join(", "))]
     UnknownKind {
         /// The kind.
         kind: String,
     },
-    /// An entry whose members are not those of its kind.
+    /// An entry with missing or invalid members.
     #[error("not a `{kind}`: {reason}")]
     Form {
         /// The kind.
@@ -111,12 +111,12 @@ pub enum Problem {
     /// A second header: two histories in one file.
     #[error("a second header; a file holds one history")]
     SecondHeader,
-    /// Something after the end.
+    /// An entry after the `end` entry.
     #[error("`{found}` after the `end` of line {end_line}; nothing happens after the end")]
     AfterEnd {
         /// The kind of the entry.
         found: &'static str,
-        /// Where the end is.
+        /// The line of the `end` entry.
         end_line: u64,
     },
     /// Two calls with one id.
@@ -131,7 +131,7 @@ pub enum Problem {
         /// The id.
         id: u64,
     },
-    /// A return, a fault or an artefact of a call that was not made before.
+    /// A return, fault or artefact refers to a call that no earlier line defines.
     #[error("this `{found}` names call {id}, and no line before it is the call")]
     NoSuchCall {
         /// The kind of the entry.
@@ -145,7 +145,7 @@ pub enum Problem {
         /// The id.
         id: u64,
     },
-    /// An answer before its question.
+    /// A return is timestamped before its call.
     #[error("call {id} returns at {at_us}, before it was made at {called_us}")]
     ReturnBeforeCall {
         /// The id.
@@ -155,17 +155,17 @@ pub enum Problem {
         /// When it was made, in microseconds.
         called_us: i64,
     },
-    /// A return that says nothing, or two things.
+    /// A return has no outcome, or conflicting ones.
     #[error(
         "the return of call {id} {has}; give it `out`, `error` (with or without `out`) or `uncertain`"
     )]
     Outcome {
         /// The id.
         id: u64,
-        /// What it has.
+        /// A description of the defect.
         has: &'static str,
     },
-    /// The recorder's clock goes back by more than late writing explains.
+    /// A timestamp is further out of order than a delay in logging explains.
     #[error(
         "at_us is {at_us}, {} us before {latest_us} of line {latest_line}; \
          lines may come late by at most {} us",
@@ -198,7 +198,7 @@ pub enum Problem {
         /// By how much, in microseconds.
         moved_us: i64,
     },
-    /// The bounds of an estimate are the wrong way round.
+    /// The lower bound of an estimate exceeds the upper bound.
     #[error("offset_us_min {min} is above offset_us_max {max}")]
     Estimate {
         /// The lower bound.
@@ -230,8 +230,8 @@ impl Entry {
     }
 }
 
-/// Why a line is no entry, and the column.
-pub(super) fn of_line(line: &[u8], error: &serde_json::Error) -> (u64, Problem) {
+/// Classifies the parse error of a line; returns its column and cause.
+pub(super) fn classify(line: &[u8], error: &serde_json::Error) -> (u64, Problem) {
     if let Err(error) = std::str::from_utf8(line) {
         let place = error.valid_up_to();
         let byte = line.get(place).copied().unwrap_or_default();
@@ -263,7 +263,7 @@ fn column(error: &serde_json::Error) -> u64 {
     (error.column() as u64).max(1)
 }
 
-/// The reason without the place: the line is always the first there.
+/// The message without serde's location, which is always line 1.
 fn reason(error: &serde_json::Error) -> String {
     let text = error.to_string();
     match text.rfind(" at line ") {
@@ -280,7 +280,7 @@ fn only_member(line: &[u8]) -> Option<String> {
     names.next().filter(|_| names.next().is_none())
 }
 
-/// The version of a header, even of one whose other members have changed their form.
+/// The version in a header, even if its other members cannot be parsed.
 fn version(line: &[u8]) -> Option<u64> {
     #[derive(Deserialize)]
     struct Line {

@@ -1,22 +1,21 @@
-//! Which ids were there: runs of neighbours, a few bytes for ids that are counted up.
+//! A set of ids, stored as runs so that consecutive ids take constant space.
 
 use std::collections::BTreeMap;
 
 /// A set of ids.
 #[derive(Debug, Default)]
-pub(super) struct Ids {
-    /// The last id of each run, by its first. No two runs touch.
+pub(super) struct IdSet {
+    /// Maps the first id of each run to its last. Runs are never adjacent.
     runs: BTreeMap<u64, u64>,
 }
 
-impl Ids {
-    /// Whether an id is there.
+impl IdSet {
     pub fn contains(&self, id: u64) -> bool {
         let run = self.runs.range(..=id).next_back();
         run.is_some_and(|(_, last)| *last >= id)
     }
 
-    /// Adds an id; false if it was there.
+    /// Adds an id; returns false if it was already present.
     pub fn insert(&mut self, id: u64) -> bool {
         let first = match self.runs.range_mut(..=id).next_back() {
             Some((_, last)) if *last >= id => return false,
@@ -46,7 +45,7 @@ mod tests {
     proptest! {
         #[test]
         fn is_a_set(ids in prop::collection::vec(prop_oneof![0_u64..24, u64::MAX - 3..=u64::MAX], 0..60)) {
-            let (mut ours, mut set) = (Ids::default(), BTreeSet::new());
+            let (mut ours, mut set) = (IdSet::default(), BTreeSet::new());
             for id in ids {
                 prop_assert_eq!(ours.contains(id), set.contains(&id));
                 prop_assert_eq!(ours.insert(id), set.insert(id));

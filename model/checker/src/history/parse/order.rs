@@ -1,39 +1,38 @@
-//! Whether entries can follow one another: a history that contradicts itself is damaged, and no verdict may rest on
-//! it.
+//! Validates each entry against the earlier ones. No verdict may rest on an inconsistent history.
 
 use std::collections::BTreeMap;
 
 use super::error::Problem;
-use super::ids::Ids;
+use super::ids::IdSet;
 use crate::history::{Artefact, Call, ClockMove, Entry, Estimate, Fault, Return};
 
-/// By how much a line may be written late, in microseconds: clients take their times and then wait for the one
-/// recorder, and on a busy machine a thread may stand still for seconds.
+/// How late a line may be written. Clients take a timestamp and then wait for the shared recorder, and on a busy machine a
+/// thread may stall for seconds.
 pub(super) const LATE_US_MAX: i64 = 10_000_000;
 
-/// The most that a time can be, in microseconds: more than 30,000 years. Sums of a few of them do not overflow.
+/// The largest timestamp: more than 30,000 years, yet small enough that sums of a few do not overflow.
 pub(super) const TIME_US_MAX: i64 = 1_000_000_000_000_000_000;
 
-/// What was read before.
+/// The state needed to validate the next entry.
 #[derive(Debug, Default)]
-pub(super) struct Order {
+pub(super) struct SequenceValidator {
     has_header: bool,
     end_line: Option<u64>,
     /// The latest time so far, and its line.
     latest: Option<(i64, u64)>,
-    calls: Ids,
-    artefacts: Ids,
+    calls: IdSet,
+    artefacts: IdSet,
     /// The calls without a return, and when they were made.
     open: BTreeMap<u64, i64>,
 }
 
-impl Order {
+impl SequenceValidator {
     pub fn has_header(&self) -> bool {
         self.has_header
     }
 
-    /// Whether an entry can come next.
-    pub fn admit(&mut self, line: u64, entry: &Entry) -> Result<(), Problem> {
+    /// Checks that an entry may come next, and records it.
+    pub fn validate(&mut self, line: u64, entry: &Entry) -> Result<(), Problem> {
         let found = entry.kind();
         if !self.has_header && !matches!(entry, Entry::History(_)) {
             return Err(Problem::NoHeader { found });
@@ -99,7 +98,7 @@ impl Order {
     }
 
     fn artefact(&mut self, artefact: &Artefact) -> Result<(), Problem> {
-        self.named("artefact", artefact.call)?;
+        self.check_call_exists("artefact", artefact.call)?;
         in_range("anchor_us", artefact.anchor_us.unwrap_or_default())?;
         if self.artefacts.insert(artefact.id) {
             Ok(())
@@ -110,7 +109,7 @@ impl Order {
 
     fn fault(&mut self, line: u64, fault: &Fault) -> Result<(), Problem> {
         self.time(line, fault.at_us)?;
-        self.named("fault", fault.call)
+        self.check_call_exists("fault", fault.call)
     }
 
     fn clock(&mut self, line: u64, clock: ClockMove) -> Result<(), Problem> {
@@ -135,15 +134,15 @@ impl Order {
         Ok(())
     }
 
-    /// A call that an entry names was made.
-    fn named(&self, found: &'static str, call: Option<u64>) -> Result<(), Problem> {
+    /// Checks that a referenced call exists.
+    fn check_call_exists(&self, found: &'static str, call: Option<u64>) -> Result<(), Problem> {
         match call {
             Some(id) if !self.calls.contains(id) => Err(Problem::NoSuchCall { found, id }),
             _ => Ok(()),
         }
     }
 
-    /// Time goes on, but for lines that were written late.
+    /// Checks that timestamps increase, except for lines that were written late.
     fn time(&mut self, line: u64, at_us: i64) -> Result<(), Problem> {
         in_range("at_us", at_us)?;
         match self.latest {

@@ -1,28 +1,28 @@
-//! Where the contradiction shows: what the pictures mark.
+//! Chooses the facts to highlight and the arrows to draw.
 
 use super::{Cuts, Lane, Row, Span};
 use crate::picture::wording::duration;
 use crate::verdict::{Role, Rule};
 
-/// A length of time that makes a contradiction visible.
+/// An arrow that shows the duration which makes the facts contradictory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::picture) struct Distance {
     /// In which lane it is drawn, counted from 0.
     pub lane: usize,
-    /// In whose row it is drawn; none: in the lane's heading.
+    /// The number of the row in which it is drawn; `None` for the lane's heading.
     pub number: Option<usize>,
-    /// Where it starts: the end of a write, the anchor.
+    /// Its start: a write, or the time of an artefact.
     pub from_us: i64,
-    /// Where it leads.
+    /// Its end.
     pub to_us: i64,
-    /// What it says: `acknowledged 61.2 s before the anchor`.
+    /// Its label, such as `acknowledged 61.2 s before the anchor`.
     pub words: String,
 }
 
-/// Marks the facts that the contradiction shows at, and measures it where it is a length of time; the cuts that all
-/// reads allow where they have to share one.
+/// Highlights the contradictory facts. Returns the arrows and, if the rule requires a common instant, the instants that all
+/// reads allow.
 ///
-/// Nothing is judged here: the witness is what it is. A distance is drawn only where it needs no interpretation.
+/// This only presents the witness. An arrow is drawn only where its meaning is unambiguous.
 pub(super) fn mark(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Distance>, Option<Vec<Span>>) {
     match rule {
         Rule::AnchorInCall => (outside_the_call(lanes), None),
@@ -56,7 +56,7 @@ fn is_read(row: &Row<'_>) -> bool {
     matches!(row.fact.role, Role::Read | Role::ArtefactRead)
 }
 
-/// The cuts that all reads allow.
+/// Highlights all reads and returns the instants that they have in common.
 fn tied(lanes: &mut [Lane<'_>]) -> Option<Vec<Span>> {
     let mut common: Option<Vec<Span>> = None;
     let mut count = 0;
@@ -83,8 +83,8 @@ fn both(left: &[Span], right: &[Span]) -> Vec<Span> {
     pairs.filter_map(|(one, other)| one.both(other)).collect()
 }
 
-/// For the only read of an item, the write that is nearest to the band, and wholly outside of it. Where there are
-/// several reads the contradiction is theirs together.
+/// For each item with exactly one read, an arrow from the nearest write that lies entirely outside the read's interval.
+/// With several reads, no single write explains the contradiction.
 fn outside_the_band(lanes: &mut [Lane<'_>]) -> Vec<Distance> {
     let mut distances: Vec<Distance> = Vec::new();
     let mut culprits = Vec::new();
@@ -131,7 +131,7 @@ fn outside_the_band(lanes: &mut [Lane<'_>]) -> Vec<Distance> {
     distances
 }
 
-/// What distances to a read lead to, and what it is called.
+/// The time at which an arrow to this read ends, and its name in the label.
 fn target(read: &Row<'_>, edge_us: i64) -> (i64, &'static str) {
     match (read.fact.anchor_us, read.fact.role) {
         (Some(anchor_us), Role::ArtefactRead) => (anchor_us, "the anchor"),
@@ -140,7 +140,7 @@ fn target(read: &Row<'_>, edge_us: i64) -> (i64, &'static str) {
     }
 }
 
-/// The last write that was acknowledged before the band opens, and is not what the artefact shows.
+/// The last write that was acknowledged before the read's interval.
 fn before<'a>(
     read: &Row<'_>,
     band: Span,
@@ -169,7 +169,7 @@ fn before<'a>(
     Some((distance, write.number))
 }
 
-/// The first write that begins only after the band has closed.
+/// The first write that began after the read's interval.
 fn after<'a>(
     read: &Row<'_>,
     band: Span,
@@ -193,7 +193,7 @@ fn after<'a>(
     Some((distance, write.number))
 }
 
-/// From an anchor to the call that it should lie in.
+/// Arrows from the reported time of an artefact to the call that should contain it.
 fn outside_the_call(lanes: &mut [Lane<'_>]) -> Vec<Distance> {
     let mut distances = Vec::new();
     for (at, lane) in lanes

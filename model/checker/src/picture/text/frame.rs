@@ -1,4 +1,4 @@
-//! What stands below the lanes: the axis and the legend.
+//! The axis and the legend below the lanes.
 
 use super::line::Line;
 use super::{Drawing, paragraph};
@@ -42,7 +42,7 @@ impl Drawing<'_> {
         self.row(out, self.scene.clock.name().to_owned(), labels);
     }
 
-    /// What the signs mean: only those that are drawn.
+    /// Explains the symbols that occur in the picture.
     pub(super) fn legend(&self, out: &mut String) {
         let (scene, glyphs) = (self.scene, self.glyphs);
         let artefact = scene.lanes.iter().any(|lane| lane.artefact);
@@ -72,7 +72,7 @@ impl Drawing<'_> {
                 format!("{} time left out", glyphs.cut),
             ),
         ];
-        // A sign and its words stay on one line.
+        // Non-breaking spaces keep a symbol and its label on one line.
         let drawn = signs.into_iter().filter(|(is_drawn, _)| *is_drawn);
         let drawn: Vec<String> = drawn
             .map(|(_, words)| words.replace(' ', "\u{a0}"))

@@ -4,7 +4,7 @@ use textwrap::core::display_width;
 
 use crate::picture::wording::{visible, visible_ascii};
 
-/// What the picture for a terminal is drawn with.
+/// The characters used in terminal pictures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Glyphs {
     pub(super) band: char,
@@ -38,7 +38,7 @@ impl Glyphs {
         ascii: false,
     };
 
-    /// ASCII alone, also in names: what is not ASCII is written as `\u{e9}`.
+    /// ASCII only. Other characters in names are escaped, as in `\u{e9}`.
     pub const ASCII: Self = Self {
         band: '.',
         anchor: '|',
@@ -63,7 +63,7 @@ impl Glyphs {
     }
 }
 
-/// A line of a fixed number of columns. What lies outside of it is not drawn.
+/// A line of fixed width. Drawing is clipped to it.
 pub(super) struct Line {
     cells: Vec<Option<char>>,
 }
@@ -85,14 +85,14 @@ impl Line {
         self.cells.get(column).copied().flatten()
     }
 
-    /// Both ends are drawn too.
+    /// Fills an inclusive range of columns.
     pub fn fill(&mut self, from: usize, to: usize, letter: char) {
         for column in from..=to {
             self.put(column, letter);
         }
     }
 
-    /// One letter in each column: for words of the picture itself, which are ASCII.
+    /// Writes one character per column, so it suits only the picture's own ASCII labels.
     pub fn write(&mut self, column: usize, words: &str) {
         debug_assert_eq!(display_width(words), words.chars().count());
         for (column, letter) in (column..).zip(words.chars()) {

@@ -1,4 +1,4 @@
-//! The steps of a walk through time, and where it is put down what has taken effect.
+//! Orders the starts and ends of operations, and assigns each operation a bit that says whether it has taken effect.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use rustc_hash::FxBuildHasher;
 use super::is_read;
 use crate::register::{Changes, Effect, Op, ValueId};
 
-/// How many marks fit into a word.
-const WORD: usize = u64::BITS as usize;
+/// Bits per word.
+const WORD_BITS: usize = u64::BITS as usize;
 
 /// The beginning or the end of an operation that must take effect.
 #[derive(Clone, Copy, Debug)]
@@ -21,115 +21,116 @@ pub(super) struct Step {
 /// What sort of operation it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// It must have met this value.
+    /// A read of this value.
     Sees(ValueId),
-    /// A read that depends on the value in another way.
-    Look,
+    /// A partial read or a condition check.
+    PartialRead,
     Write,
-    /// A write that need not have happened: it has no steps.
-    Option,
+    /// A write with an unknown outcome. It has no steps.
+    OptionalWrite,
 }
 
-/// An operation's place in a walk.
+/// The steps and the bit of one operation.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct OpSlot {
     pub kind: Kind,
     /// The steps at which it begins and ends.
     pub begins: usize,
     pub ends: usize,
-    /// Where it is put down that it has taken effect: while it is open nothing else is put down there.
-    pub mark: usize,
+    /// The bit that says whether it has taken effect. It is reused only after the operation has ended.
+    pub bit: usize,
 }
 
-/// Writes that do the same and need not have happened, by their beginnings: the earliest that is left can stand for any
-/// other one.
+/// Identical optional writes, sorted by start. The earliest unused one can substitute for any other.
 #[derive(Clone, Debug)]
-pub(super) struct Options {
+pub(super) struct OptionalWrites {
     pub effect: Effect,
     pub from_us: Vec<i64>,
-    /// The mark of the first one; those of the others follow.
-    pub mark: usize,
+    /// The bit of the first write; the others follow consecutively.
+    pub bit: usize,
 }
 
-/// A problem laid out for a walk.
+/// The operations of one item, indexed for the search.
 #[derive(Debug)]
 pub(super) struct Layout {
     pub steps: Vec<Step>,
     /// By operation.
-    pub places: Vec<Place>,
-    pub options: Vec<Options>,
-    /// The step before which each of those writes began, in the order of their marks.
-    pub option_begins: Vec<usize>,
-    /// The reads of each value, by their beginnings, and so by their ends: none holds another one.
+    pub slots: Vec<OpSlot>,
+    pub optional_writes: Vec<OptionalWrites>,
+    /// The step before which each optional write began, in bit order.
+    pub optional_begins: Vec<usize>,
+    /// The reads of each value, sorted by start. None contains another, so they are also sorted by end.
     pub reads_of: indexmap::IndexMap<ValueId, Vec<usize>, FxBuildHasher>,
-    /// Words of marks: of necessary writes, then of reads, then of other writes.
+    /// The sizes of the three parts of a bit set: required writes, reads and optional writes.
     pub write_words: usize,
     pub read_words: usize,
-    pub option_words: usize,
+    pub optional_words: usize,
 }
 
 impl Layout {
     pub fn new(ops: &[Op], changes: &dyn Changes) -> Self {
         let kinds = ops.iter().map(|op| match op.effect {
             Effect::Sees(value) => Kind::Sees(value),
-            _ if is_read(changes, op) => Kind::Look,
+            _ if is_read(changes, op) => Kind::PartialRead,
             _ if op.must => Kind::Write,
-            _ => Kind::Option,
+            _ => Kind::OptionalWrite,
         });
-        let mut places: Vec<Place> = kinds
-            .map(|kind| Place {
+        let mut slots: Vec<OpSlot> = kinds
+            .map(|kind| OpSlot {
                 kind,
                 begins: 0,
                 ends: 0,
-                mark: 0,
+                bit: 0,
             })
             .collect();
-        let steps = steps(ops, &mut places);
-        let writes = marks(&steps, &mut places, 0, |kind| kind == Kind::Write);
-        let write_words = writes.div_ceil(WORD);
-        let first = write_words * WORD;
-        let reads = marks(&steps, &mut places, first, |kind| {
-            matches!(kind, Kind::Sees(_) | Kind::Look)
+        let steps = steps(ops, &mut slots);
+        let writes = assign_bits(&steps, &mut slots, 0, |kind| kind == Kind::Write);
+        let write_words = writes.div_ceil(WORD_BITS);
+        let first = write_words * WORD_BITS;
+        let reads = assign_bits(&steps, &mut slots, first, |kind| {
+            matches!(kind, Kind::Sees(_) | Kind::PartialRead)
         });
-        let read_words = reads.div_ceil(WORD);
+        let read_words = reads.div_ceil(WORD_BITS);
         let mut reads_of = indexmap::IndexMap::<_, Vec<usize>, FxBuildHasher>::default();
         for step in steps.iter().filter(|step| !step.ends) {
-            if let Some(Place {
+            if let Some(OpSlot {
                 kind: Kind::Sees(value),
                 ..
-            }) = places.get(step.op)
+            }) = slots.get(step.op)
             {
                 reads_of.entry(*value).or_default().push(step.op);
             }
         }
-        let first = (write_words + read_words) * WORD;
-        let (options, count) = options(ops, &places, first);
-        let begun = options.iter().flat_map(|options| &options.from_us);
-        let option_begins = begun
+        let first = (write_words + read_words) * WORD_BITS;
+        let (optional_writes, count) = optional_writes(ops, &slots, first);
+        let begun = optional_writes
+            .iter()
+            .flat_map(|optional_writes| &optional_writes.from_us);
+        let optional_begins = begun
             .map(|from_us| steps.partition_point(|step| step.at_us < *from_us))
             .collect();
         Self {
-            option_begins,
+            optional_begins,
             steps,
-            places,
-            options,
+            slots,
+            optional_writes,
             reads_of,
             write_words,
             read_words,
-            option_words: count.div_ceil(WORD),
+            optional_words: count.div_ceil(WORD_BITS),
         }
     }
 
-    /// How many steps ago the optional write of this mark began.
-    pub fn age(&self, mark: usize, step: usize) -> usize {
-        let first = (self.write_words + self.read_words) * WORD;
-        let begins = self.option_begins.get(mark.wrapping_sub(first));
+    /// How many steps ago the optional write with this bit began.
+    pub fn age(&self, bit: usize, step: usize) -> usize {
+        let first = (self.write_words + self.read_words) * WORD_BITS;
+        let begins = self.optional_begins.get(bit.wrapping_sub(first));
         begins.map_or(0, |begins| step.saturating_sub(*begins))
     }
 
-    /// Clears the marks of optional writes older than `reach`: situations that differ only in them are one.
-    pub fn forget_options(&self, marks: &mut [u64], step: usize, reach: usize) {
-        for (index, word) in marks
+    /// Clears the bits of optional writes older than `reach`, which merges states that differ only in them.
+    pub fn forget_optional_writes(&self, bits: &mut [u64], step: usize, reach: usize) {
+        for (index, word) in bits
             .iter_mut()
             .enumerate()
             .skip(self.write_words + self.read_words)
@@ -138,24 +139,24 @@ impl Layout {
             while left != 0 {
                 let bit = left.trailing_zeros() as usize;
                 left &= left - 1;
-                if self.age(index * WORD + bit, step) > reach {
+                if self.age(index * WORD_BITS + bit, step) > reach {
                     *word &= !(1 << bit);
                 }
             }
         }
     }
 
-    /// How many words of marks a situation has.
+    /// The size of a state's bit set in words.
     pub fn words(&self) -> usize {
-        self.write_words + self.read_words + self.option_words
+        self.write_words + self.read_words + self.optional_words
     }
 }
 
-/// Beginnings and ends in the order of time. Intervals hold both of their ends: at one instant beginnings come first.
-fn steps(ops: &[Op], places: &mut [Place]) -> Vec<Step> {
+/// Starts and ends in time order. Intervals are closed, so at equal times starts come first.
+fn steps(ops: &[Op], slots: &mut [OpSlot]) -> Vec<Step> {
     let mut steps = Vec::with_capacity(ops.len() * 2);
-    for (index, (op, place)) in ops.iter().zip(places.iter()).enumerate() {
-        if place.kind == Kind::Option {
+    for (index, (op, slot)) in ops.iter().zip(slots.iter()).enumerate() {
+        if slot.kind == Kind::OptionalWrite {
             continue;
         }
         for (at_us, ends) in [(op.lo_us, false), (op.hi_us, true)] {
@@ -168,29 +169,34 @@ fn steps(ops: &[Op], places: &mut [Place]) -> Vec<Step> {
     }
     steps.sort_unstable_by_key(|step| (step.at_us, step.ends, step.op));
     for (index, step) in steps.iter().enumerate() {
-        if let Some(place) = places.get_mut(step.op) {
+        if let Some(slot) = slots.get_mut(step.op) {
             if step.ends {
-                place.ends = index;
+                slot.ends = index;
             } else {
-                place.begins = index;
+                slot.begins = index;
             }
         }
     }
     steps
 }
 
-/// Gives marks to the operations of some kinds, each free again when its operation ends; how many there are.
-fn marks(steps: &[Step], places: &mut [Place], first: usize, of: impl Fn(Kind) -> bool) -> usize {
+/// Assigns bits to the operations of the selected kinds, reusing those of ended operations. Returns the number of bits.
+fn assign_bits(
+    steps: &[Step],
+    slots: &mut [OpSlot],
+    first: usize,
+    of: impl Fn(Kind) -> bool,
+) -> usize {
     let mut free = Vec::new();
     let mut count = 0;
     for step in steps {
-        let Some(place) = places.get_mut(step.op).filter(|place| of(place.kind)) else {
+        let Some(slot) = slots.get_mut(step.op).filter(|slot| of(slot.kind)) else {
             continue;
         };
         if step.ends {
-            free.push(place.mark);
+            free.push(slot.bit);
         } else {
-            place.mark = free.pop().unwrap_or_else(|| {
+            slot.bit = free.pop().unwrap_or_else(|| {
                 count += 1;
                 first + count - 1
             });
@@ -199,28 +205,28 @@ fn marks(steps: &[Step], places: &mut [Place], first: usize, of: impl Fn(Kind) -
     count
 }
 
-fn options(ops: &[Op], places: &[Place], first: usize) -> (Vec<Options>, usize) {
-    let mut by_effect: BTreeMap<(bool, u32), Options> = BTreeMap::new();
-    for (op, place) in ops.iter().zip(places) {
+fn optional_writes(ops: &[Op], slots: &[OpSlot], first: usize) -> (Vec<OptionalWrites>, usize) {
+    let mut by_effect: BTreeMap<(bool, u32), OptionalWrites> = BTreeMap::new();
+    for (op, slot) in ops.iter().zip(slots) {
         let key = match op.effect {
-            _ if place.kind != Kind::Option => continue,
+            _ if slot.kind != Kind::OptionalWrite => continue,
             Effect::Writes(value) => (false, value),
             Effect::Changes(change) => (true, change),
             Effect::Sees(_) => continue,
         };
-        let options = by_effect.entry(key).or_insert_with(|| Options {
+        let optional_writes = by_effect.entry(key).or_insert_with(|| OptionalWrites {
             effect: op.effect,
             from_us: Vec::new(),
-            mark: 0,
+            bit: 0,
         });
-        options.from_us.push(op.lo_us);
+        optional_writes.from_us.push(op.lo_us);
     }
     let mut count = 0;
-    let mut all: Vec<Options> = by_effect.into_values().collect();
-    for options in &mut all {
-        options.from_us.sort_unstable();
-        options.mark = first + count;
-        count += options.from_us.len();
+    let mut all: Vec<OptionalWrites> = by_effect.into_values().collect();
+    for optional_writes in &mut all {
+        optional_writes.from_us.sort_unstable();
+        optional_writes.bit = first + count;
+        count += optional_writes.from_us.len();
     }
     (all, count)
 }

@@ -1,208 +1,211 @@
-//! The walk: the situation that has come farthest is followed first.
+//! Best-first search: the state that got farthest is expanded first.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use super::Searched;
-use super::known::Known;
-use super::layout::{Kind, Layout, Options, Place};
-use super::shorten::Shortened;
+use super::SearchResult;
+use super::layout::{Kind, Layout, OpSlot, OptionalWrites};
+use super::simplify::Simplified;
+use super::visited::VisitedStates;
 use crate::register::{ABSENT, Changes, Effect, Op, Order, ValueId};
 
-/// What may be the case at a step.
+/// The item's value at a step, and a bit for each pending operation that has taken effect.
 #[derive(Clone, Debug)]
-struct Situation {
+struct SearchState {
     step: usize,
     value: ValueId,
-    marks: Vec<u64>,
+    bits: Vec<u64>,
 }
 
-/// The operations that are open at a step, but for plain reads: by their ends.
+/// The pending operations at a step, except plain reads, sorted by end.
 #[derive(Debug, Default)]
-struct OpenAt {
+struct PendingOps {
     step: usize,
     writes: Vec<usize>,
-    looks: Vec<usize>,
+    partial_reads: Vec<usize>,
 }
 
-/// How a walk treats the writes that need not have happened.
+/// How the search treats optional writes: those with an unknown outcome.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Tactic {
-    /// For how many steps after its beginning such a write is tried. With a limit, only an order that is found counts.
+pub(crate) struct SearchStrategy {
+    /// For how many steps after its start such a write is tried. With a limit, a failed search proves nothing.
     pub reach: usize,
-    /// By how many steps each one that took effect sets a situation back in the queue.
+    /// By how many steps each applied optional write lowers a state's priority.
     pub penalty: i64,
 }
 
-/// The state of a walk.
+/// A search in progress.
 pub(super) struct Walk<'a> {
     layout: &'a Layout,
-    problem: &'a Shortened,
+    problem: &'a Simplified,
     changes: &'a mut dyn Changes,
-    open: OpenAt,
-    known: Known,
-    /// What is left to follow.
-    left: BinaryHeap<Left>,
-    /// By number, and the marks of all of them.
-    stored: Vec<Stored>,
-    stored_marks: Vec<u64>,
+    open: PendingOps,
+    visited: VisitedStates,
+    /// The states that remain to be expanded.
+    queue: BinaryHeap<QueueEntry>,
+    /// The states by index; their bit sets are concatenated in the next field.
+    stored: Vec<StoredState>,
+    stored_bits: Vec<u64>,
     farthest: usize,
     steps: u64,
     steps_max: u64,
-    tactic: Tactic,
+    strategy: SearchStrategy,
 }
 
-/// A situation that is left to follow: its step less the penalties, how like its value is to the one that must be seen there, how many
-/// unnecessary writes took effect, and its number.
-type Left = (i64, u32, Reverse<u32>, usize);
+/// In order of priority: a state's step minus penalties, the similarity of its value to the one required there, the number
+/// of optional writes applied, and its index.
+type QueueEntry = (i64, u32, Reverse<u32>, usize);
 
-/// A situation without its marks.
+/// A state without its bit set.
 #[derive(Clone, Copy, Debug)]
-struct Stored {
+struct StoredState {
     step: usize,
     value: ValueId,
-    /// Whether it was followed but for the writes that need not have happened.
-    but_for_options: bool,
+    /// Whether only its optional writes remain to be tried.
+    only_optional_left: bool,
 }
 
-/// How following a situation ended.
-enum Followed {
-    /// At the end: there is an order.
-    ToTheEnd,
-    /// It leads nowhere, or to several others, which are left to follow.
-    Left,
-    GivenUp,
+/// The result of advancing a state.
+enum Progress {
+    /// All steps were passed: a valid order exists.
+    Finished,
+    /// A dead end, or a branch whose successors were queued.
+    Stopped,
+    OutOfSteps,
 }
 
 impl<'a> Walk<'a> {
     pub fn new(
         layout: &'a Layout,
-        problem: &'a Shortened,
+        problem: &'a Simplified,
         changes: &'a mut dyn Changes,
         steps_max: u64,
-        tactic: Tactic,
+        strategy: SearchStrategy,
     ) -> Self {
         Self {
             layout,
             problem,
             changes,
-            open: OpenAt::default(),
-            known: Known::new(layout.write_words, layout.read_words, layout.words()),
-            left: BinaryHeap::new(),
+            open: PendingOps::default(),
+            visited: VisitedStates::new(layout.write_words, layout.read_words, layout.words()),
+            queue: BinaryHeap::new(),
             stored: Vec::new(),
-            stored_marks: Vec::new(),
+            stored_bits: Vec::new(),
             farthest: 0,
             steps: 0,
             steps_max,
-            tactic,
+            strategy,
         }
     }
 
-    pub fn go(mut self, initial: ValueId) -> Searched {
-        let mut now = Situation {
+    pub fn run(mut self, initial: ValueId) -> SearchResult {
+        let mut state = SearchState {
             step: 0,
             value: initial,
-            marks: vec![0; self.layout.words()],
+            bits: vec![0; self.layout.words()],
         };
         let order = loop {
-            match self.follow(&mut now) {
-                Followed::ToTheEnd => break Order::Possible,
-                Followed::GivenUp => break Order::Unknown,
-                Followed::Left => {}
+            match self.advance(&mut state) {
+                Progress::Finished => break Order::Possible,
+                Progress::OutOfSteps => break Order::Unknown,
+                Progress::Stopped => {}
             }
             loop {
-                let Some((.., number)) = self.left.pop() else {
-                    return self.searched(Order::Impossible);
+                let Some((.., number)) = self.queue.pop() else {
+                    return self.result(Order::Impossible);
                 };
-                if !self.load(number, &mut now) {
+                if !self.load(number, &mut state) {
                     break;
                 }
-                self.options(&now);
+                self.optional_writes(&state);
                 if self.steps > self.steps_max {
-                    return self.searched(Order::Unknown);
+                    return self.result(Order::Unknown);
                 }
             }
         };
-        self.searched(order)
+        self.result(order)
     }
 
-    fn searched(&self, order: Order) -> Searched {
+    fn result(&self, order: Order) -> SearchResult {
         let farthest = self.layout.steps.get(self.farthest);
-        Searched {
+        SearchResult {
             order,
             farthest_us: farthest.map_or(i64::MAX, |step| step.at_us),
             steps: self.steps,
         }
     }
 
-    /// Takes a situation out of the store; whether only the writes that need not have happened are left to try.
-    fn load(&self, number: usize, now: &mut Situation) -> bool {
-        let words = now.marks.len();
-        let marks = self.stored_marks.get(number * words..(number + 1) * words);
-        if let Some(marks) = marks {
-            now.marks.copy_from_slice(marks);
+    /// Loads a stored state; returns whether only its optional writes remain to be tried.
+    fn load(&self, number: usize, state: &mut SearchState) -> bool {
+        let words = state.bits.len();
+        let bits = self.stored_bits.get(number * words..(number + 1) * words);
+        if let Some(bits) = bits {
+            state.bits.copy_from_slice(bits);
         }
         let Some(stored) = self.stored.get(number) else {
             return false;
         };
-        (now.step, now.value) = (stored.step, stored.value);
-        stored.but_for_options
+        (state.step, state.value) = (stored.step, stored.value);
+        stored.only_optional_left
     }
 
-    /// Follows a situation until there is more than one way to go on.
-    fn follow(&mut self, now: &mut Situation) -> Followed {
-        while let Some(step) = self.layout.steps.get(now.step).copied() {
-            self.farthest = self.farthest.max(now.step);
-            let Some(place) = self.layout.places.get(step.op).copied() else {
-                return Followed::GivenUp;
+    /// Advances a state until it has no successor or several.
+    fn advance(&mut self, state: &mut SearchState) -> Progress {
+        while let Some(step) = self.layout.steps.get(state.step).copied() {
+            self.farthest = self.farthest.max(state.step);
+            let Some(slot) = self.layout.slots.get(step.op).copied() else {
+                return Progress::OutOfSteps;
             };
             if !step.ends {
-                if self.meets(&place, step.op, now.value) {
-                    set(&mut now.marks, place.mark);
+                if self.satisfies(&slot, step.op, state.value) {
+                    set(&mut state.bits, slot.bit);
                 }
-                now.step += 1;
+                state.step += 1;
                 continue;
             }
-            if is_set(&now.marks, place.mark) {
-                clear(&mut now.marks, place.mark);
-                now.step += 1;
+            if is_set(&state.bits, slot.bit) {
+                clear(&mut state.bits, slot.bit);
+                state.step += 1;
                 continue;
             }
-            if self.tactic.reach < now.step {
-                self.layout
-                    .forget_options(&mut now.marks, now.step, self.tactic.reach);
+            if self.strategy.reach < state.step {
+                self.layout.forget_optional_writes(
+                    &mut state.bits,
+                    state.step,
+                    self.strategy.reach,
+                );
             }
-            if !self.known.insert(now.step, now.value, &now.marks) {
-                return Followed::Left;
+            if !self.visited.insert(state.step, state.value, &state.bits) {
+                return Progress::Stopped;
             }
-            self.put_off_options(now, step.at_us);
+            self.defer_optional_writes(state, step.at_us);
             let first = self.stored.len();
-            self.nexts(now, step.at_us);
+            self.store_successors(state, step.at_us);
             if self.steps > self.steps_max {
-                return Followed::GivenUp;
+                return Progress::OutOfSteps;
             }
             match self.stored.len() - first {
-                0 => return Followed::Left,
+                0 => return Progress::Stopped,
                 1 => {
-                    self.load(first, now);
+                    self.load(first, state);
                     self.stored.truncate(first);
-                    self.stored_marks.truncate(first * now.marks.len());
+                    self.stored_bits.truncate(first * state.bits.len());
                 }
                 _ => {
-                    self.keep(first);
-                    return Followed::Left;
+                    self.enqueue(first);
+                    return Progress::Stopped;
                 }
             }
         }
-        Followed::ToTheEnd
+        Progress::Finished
     }
 
-    /// Whether a read that begins has seen what it must see.
-    fn meets(&mut self, place: &Place, op: usize, value: ValueId) -> bool {
-        match place.kind {
+    /// Whether the current value satisfies a read that is starting.
+    fn satisfies(&mut self, slot: &OpSlot, op: usize, value: ValueId) -> bool {
+        match slot.kind {
             Kind::Sees(seen) => seen == value,
-            Kind::Look => self.after(op, value).is_some(),
-            Kind::Write | Kind::Option => false,
+            Kind::PartialRead => self.after(op, value).is_some(),
+            Kind::Write | Kind::OptionalWrite => false,
         }
     }
 
@@ -211,7 +214,7 @@ impl<'a> Walk<'a> {
         self.after_effect(effect, value)
     }
 
-    /// The value after an operation that meets `value`.
+    /// The result of applying an operation to `value`.
     fn after_effect(&mut self, effect: Effect, value: ValueId) -> Option<ValueId> {
         let after = match effect {
             Effect::Sees(seen) => return (seen == value).then_some(value),
@@ -222,86 +225,91 @@ impl<'a> Walk<'a> {
         Some(alias.copied().unwrap_or(after))
     }
 
-    /// Leaves the situations from this number on to be followed.
-    fn keep(&mut self, first: usize) {
+    /// Queues the stored states from this index on.
+    fn enqueue(&mut self, first: usize) {
         let words = self.layout.words();
         for number in first..self.stored.len() {
             let Some(stored) = self.stored.get(number).copied() else {
                 continue;
             };
-            let marks = self.stored_marks.get(number * words..(number + 1) * words);
-            let marks = marks.unwrap_or_default();
+            let bits = self.stored_bits.get(number * words..(number + 1) * words);
+            let bits = bits.unwrap_or_default();
             let op = self.layout.steps.get(stored.step).map(|step| step.op);
-            let done = op.is_some_and(|op| self.is_done(op, marks));
-            let used = self.used(marks) + u32::from(stored.but_for_options);
-            let wanted = op.and_then(|op| self.layout.places.get(op));
-            let like = match wanted.map(|place| place.kind) {
+            let done = op.is_some_and(|op| self.is_done(op, bits));
+            let used = self.used(bits) + u32::from(stored.only_optional_left);
+            let wanted = op.and_then(|op| self.layout.slots.get(op));
+            let similarity = match wanted.map(|slot| slot.kind) {
                 Some(Kind::Sees(seen)) if !done => self.changes.likeness(stored.value, seen),
                 _ => 0,
             };
             let rank =
-                (stored.step + usize::from(done)) as i64 - self.tactic.penalty * i64::from(used);
-            self.left.push((rank, like, Reverse(used), number));
+                (stored.step + usize::from(done)) as i64 - self.strategy.penalty * i64::from(used);
+            self.queue.push((rank, similarity, Reverse(used), number));
         }
     }
 
-    fn is_done(&self, op: usize, marks: &[u64]) -> bool {
-        let place = self.layout.places.get(op);
-        place.is_some_and(|place| is_set(marks, place.mark))
+    fn is_done(&self, op: usize, bits: &[u64]) -> bool {
+        let slot = self.layout.slots.get(op);
+        slot.is_some_and(|slot| is_set(bits, slot.bit))
     }
 
-    /// How many writes took effect that need not have happened.
-    fn used(&self, marks: &[u64]) -> u32 {
-        let unnecessary = self.layout.write_words + self.layout.read_words;
-        let words = marks.iter().skip(unnecessary);
+    /// How many optional writes were applied.
+    fn used(&self, bits: &[u64]) -> u32 {
+        let first_optional_word = self.layout.write_words + self.layout.read_words;
+        let words = bits.iter().skip(first_optional_word);
         words.map(|word| word.count_ones()).sum()
     }
 
-    /// Writes that need not have happened are tried when nothing else helps.
-    fn put_off_options(&mut self, now: &Situation, at_us: i64) {
-        let begun = |options: &Options| options.from_us.first().is_some_and(|it| *it <= at_us);
-        if !self.layout.options.iter().any(begun) {
+    /// Queues the state again with a lower priority, to try its optional writes if nothing else works.
+    fn defer_optional_writes(&mut self, state: &SearchState, at_us: i64) {
+        let begun = |optional_writes: &OptionalWrites| {
+            optional_writes
+                .from_us
+                .first()
+                .is_some_and(|it| *it <= at_us)
+        };
+        if !self.layout.optional_writes.iter().any(begun) {
             return;
         }
         let number = self.stored.len();
-        self.stored.push(Stored {
-            step: now.step,
-            value: now.value,
-            but_for_options: true,
+        self.stored.push(StoredState {
+            step: state.step,
+            value: state.value,
+            only_optional_left: true,
         });
-        self.stored_marks.extend_from_slice(&now.marks);
-        self.keep(number);
+        self.stored_bits.extend_from_slice(&state.bits);
+        self.enqueue(number);
     }
 
-    /// Leaves the situations to be followed that a write leads to which need not have happened.
-    fn options(&mut self, from: &Situation) {
+    /// Queues the successors that apply one optional write.
+    fn optional_writes(&mut self, from: &SearchState) {
         let layout = self.layout;
         let Some(step) = layout.steps.get(from.step) else {
             return;
         };
         self.open.go_to(from.step, layout);
         let first = self.stored.len();
-        for options in &layout.options {
-            let begun = options
+        for optional_writes in &layout.optional_writes {
+            let begun = optional_writes
                 .from_us
                 .partition_point(|from_us| *from_us <= step.at_us);
-            let mut marks = options.mark..options.mark + begun;
-            let is_left = |mark: &usize| {
-                !is_set(&from.marks, *mark) && layout.age(*mark, from.step) <= self.tactic.reach
+            let mut bits = optional_writes.bit..optional_writes.bit + begun;
+            let is_left = |bit: &usize| {
+                !is_set(&from.bits, *bit) && layout.age(*bit, from.step) <= self.strategy.reach
             };
-            let Some(mark) = marks.find(is_left) else {
+            let Some(bit) = bits.find(is_left) else {
                 continue;
             };
             self.steps += 1;
-            if let Some(value) = self.after_effect(options.effect, from.value) {
-                self.store(from, value, Some(mark), false);
+            if let Some(value) = self.after_effect(optional_writes.effect, from.value) {
+                self.store(from, value, Some(bit), false);
             }
         }
-        self.keep(first);
+        self.enqueue(first);
     }
 
-    /// Stores the situations that one more write leads to that did happen, or an expiry; the likeliest last.
-    fn nexts(&mut self, from: &Situation, at_us: i64) {
+    /// Stores the successors that apply one required write or an expiry, the likeliest last.
+    fn store_successors(&mut self, from: &SearchState, at_us: i64) {
         let layout = self.layout;
         self.open.go_to(from.step, layout);
         self.steps += 1 + layout.words() as u64 / 16;
@@ -315,74 +323,74 @@ impl<'a> Walk<'a> {
             let Some(op) = self.open.writes.get(index).copied() else {
                 continue;
             };
-            if self.is_done(op, &from.marks) || self.another_stands_for_it(from, index) {
+            if self.is_done(op, &from.bits) || self.has_earlier_equivalent(from, index) {
                 continue;
             }
             self.steps += 1;
-            let mark = layout.places.get(op).map(|place| place.mark);
+            let bit = layout.slots.get(op).map(|slot| slot.bit);
             if let Some(value) = self.after(op, from.value) {
-                self.store(from, value, mark, true);
+                self.store(from, value, bit, true);
             }
         }
     }
 
-    /// Whether an equal write is open that ends sooner: it can as well be the first.
-    fn another_stands_for_it(&self, from: &Situation, index: usize) -> bool {
+    /// Whether an identical pending write ends sooner, and so can go first without loss of generality.
+    fn has_earlier_equivalent(&self, from: &SearchState, index: usize) -> bool {
         let effect_of = |op: usize| self.problem.ops.get(op).map(|op| op.effect);
         let effect = self.open.writes.get(index).and_then(|op| effect_of(*op));
         let sooner = self.open.writes.iter().take(index);
         sooner
             .copied()
-            .any(|op| effect_of(op) == effect && !self.is_done(op, &from.marks))
+            .any(|op| effect_of(op) == effect && !self.is_done(op, &from.bits))
     }
 
-    /// Stores a situation, with all open reads that can take effect now. What changes nothing leads nowhere.
-    fn store(&mut self, from: &Situation, value: ValueId, mark: Option<usize>, necessary: bool) {
-        let begin = self.stored_marks.len();
-        self.stored_marks.extend_from_slice(&from.marks);
-        let mut more = necessary || value != from.value;
+    /// Stores a successor and applies all pending reads that it satisfies. A successor that changes nothing is dropped.
+    fn store(&mut self, from: &SearchState, value: ValueId, bit: Option<usize>, required: bool) {
+        let begin = self.stored_bits.len();
+        self.stored_bits.extend_from_slice(&from.bits);
+        let mut more = required || value != from.value;
         if value != from.value {
             let layout = self.layout;
             let reads = layout.reads_of.get(&value).map_or(&[][..], Vec::as_slice);
-            let place = |op: &usize| layout.places.get(*op);
-            let ended = |op: &usize| place(op).is_none_or(|place| place.ends < from.step);
-            let begun = |op: &usize| place(op).is_some_and(|place| place.begins < from.step);
+            let slot = |op: &usize| layout.slots.get(*op);
+            let ended = |op: &usize| slot(op).is_none_or(|slot| slot.ends < from.step);
+            let begun = |op: &usize| slot(op).is_some_and(|slot| slot.begins < from.step);
             let first = reads.partition_point(ended);
             let open = reads.iter().skip(first).take_while(|op| begun(op));
-            let marks = self.stored_marks.get_mut(begin..).unwrap_or_default();
-            for place in open.filter_map(place) {
-                set(marks, place.mark);
+            let bits = self.stored_bits.get_mut(begin..).unwrap_or_default();
+            for slot in open.filter_map(slot) {
+                set(bits, slot.bit);
             }
-            for index in 0..self.open.looks.len() {
-                let Some(op) = self.open.looks.get(index).copied() else {
+            for index in 0..self.open.partial_reads.len() {
+                let Some(op) = self.open.partial_reads.get(index).copied() else {
                     continue;
                 };
-                let Some(mark) = layout.places.get(op).map(|place| place.mark) else {
+                let Some(bit) = layout.slots.get(op).map(|slot| slot.bit) else {
                     continue;
                 };
-                if !is_set(&from.marks, mark) && self.after(op, value).is_some() {
-                    set(self.stored_marks.get_mut(begin..).unwrap_or_default(), mark);
+                if !is_set(&from.bits, bit) && self.after(op, value).is_some() {
+                    set(self.stored_bits.get_mut(begin..).unwrap_or_default(), bit);
                     more = true;
                 }
             }
         }
         if !more {
-            self.stored_marks.truncate(begin);
+            self.stored_bits.truncate(begin);
             return;
         }
-        if let (Some(mark), Some(marks)) = (mark, self.stored_marks.get_mut(begin..)) {
-            set(marks, mark);
+        if let (Some(bit), Some(bits)) = (bit, self.stored_bits.get_mut(begin..)) {
+            set(bits, bit);
         }
-        self.stored.push(Stored {
+        self.stored.push(StoredState {
             step: from.step,
             value,
-            but_for_options: false,
+            only_optional_left: false,
         });
     }
 }
 
-impl OpenAt {
-    /// Moves to a step, forth or back.
+impl PendingOps {
+    /// Moves forwards or backwards to a step.
     fn go_to(&mut self, step: usize, layout: &Layout) {
         while self.step < step {
             if let Some(passed) = layout.steps.get(self.step) {
@@ -399,10 +407,10 @@ impl OpenAt {
     }
 
     fn change(&mut self, op: usize, opens: bool, layout: &Layout) {
-        let ends = |op: &usize| layout.places.get(*op).map(|place| place.ends);
-        let list = match layout.places.get(op).map(|place| place.kind) {
+        let ends = |op: &usize| layout.slots.get(*op).map(|slot| slot.ends);
+        let list = match layout.slots.get(op).map(|slot| slot.kind) {
             Some(Kind::Write) => &mut self.writes,
-            Some(Kind::Look) => &mut self.looks,
+            Some(Kind::PartialRead) => &mut self.partial_reads,
             _ => return,
         };
         let at = list.partition_point(|other| ends(other) < ends(&op));
@@ -414,25 +422,25 @@ impl OpenAt {
     }
 }
 
-fn word_of(mark: usize) -> (usize, u64) {
-    (mark / u64::BITS as usize, 1 << (mark % u64::BITS as usize))
+fn word_of(bit: usize) -> (usize, u64) {
+    (bit / u64::BITS as usize, 1 << (bit % u64::BITS as usize))
 }
 
-fn is_set(marks: &[u64], mark: usize) -> bool {
-    let (word, bit) = word_of(mark);
-    marks.get(word).is_some_and(|word| word & bit != 0)
+fn is_set(bits: &[u64], bit: usize) -> bool {
+    let (word, bit) = word_of(bit);
+    bits.get(word).is_some_and(|word| word & bit != 0)
 }
 
-fn set(marks: &mut [u64], mark: usize) {
-    let (word, bit) = word_of(mark);
-    if let Some(word) = marks.get_mut(word) {
+fn set(bits: &mut [u64], bit: usize) {
+    let (word, bit) = word_of(bit);
+    if let Some(word) = bits.get_mut(word) {
         *word |= bit;
     }
 }
 
-fn clear(marks: &mut [u64], mark: usize) {
-    let (word, bit) = word_of(mark);
-    if let Some(word) = marks.get_mut(word) {
+fn clear(bits: &mut [u64], bit: usize) {
+    let (word, bit) = word_of(bit);
+    if let Some(word) = bits.get_mut(word) {
         *word &= !bit;
     }
 }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use lookback_protocol::expression::update::{Change as Action, SetOperand, SetValue};
 use lookback_protocol::value::{AttributeValue, Item};
 
-use super::{Act, ItemChanges, Observed};
+use super::{ItemAction, ItemChanges, Observed};
 use crate::register::{ABSENT, Effect, ValueId};
 
 /// What an operation leaves in an attribute, compared with a given value.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Leaves {
+pub(crate) enum AttributeResult {
     Unchanged,
     MaybeThis,
     Another,
@@ -20,7 +20,7 @@ impl ItemChanges<'_> {
     /// The attributes that an update sets or removes, in whole or in part.
     pub(crate) fn updated_attributes(&mut self, change: u32) -> Vec<String> {
         let change = self.trace.changes.get(change as usize).copied();
-        let change = change.filter(|change| matches!(change.act, Act::Update(_)));
+        let change = change.filter(|change| matches!(change.action, ItemAction::Update(_)));
         let parsed = change.and_then(|change| self.parsed(change.expressions));
         let updates = parsed
             .iter()
@@ -42,20 +42,25 @@ impl ItemChanges<'_> {
     }
 
     /// Whether an operation that takes effect can give an attribute this value.
-    pub(crate) fn leaves(&mut self, effect: Effect, name: &str, value: &AttributeValue) -> Leaves {
+    pub(crate) fn attribute_result(
+        &mut self,
+        effect: Effect,
+        name: &str,
+        value: &AttributeValue,
+    ) -> AttributeResult {
         let change = match effect {
             Effect::Sees(_) => None,
-            Effect::Writes(item) => return self.put_leaves(item, name, value),
+            Effect::Writes(item) => return self.attribute_result_of_put(item, name, value),
             Effect::Changes(change) => self.trace.changes.get(change as usize).copied(),
         };
         let Some(change) = change.filter(|change| !change.is_read()) else {
-            return Leaves::Unchanged;
+            return AttributeResult::Unchanged;
         };
-        let Act::Update(key) = change.act else {
-            return self.put_leaves(change.writes().unwrap_or(ABSENT), name, value);
+        let ItemAction::Update(key) = change.action else {
+            return self.attribute_result_of_put(change.writes().unwrap_or(ABSENT), name, value);
         };
-        if let Leaves::MaybeThis = self.put_leaves(key, name, value) {
-            return Leaves::MaybeThis;
+        if let AttributeResult::MaybeThis = self.attribute_result_of_put(key, name, value) {
+            return AttributeResult::MaybeThis;
         }
         let parsed = self.parsed(change.expressions);
         let update = parsed
@@ -63,20 +68,25 @@ impl ItemChanges<'_> {
             .and_then(|parsed| parsed.update.as_ref().ok());
         let action =
             update.and_then(|update| update.actions.iter().find(|it| it.path.root == name));
-        action.map_or(Leaves::Unchanged, |action| match &action.change {
-            _ if !action.path.steps.is_empty() => Leaves::MaybeThis,
+        action.map_or(AttributeResult::Unchanged, |action| match &action.change {
+            _ if !action.path.steps.is_empty() => AttributeResult::MaybeThis,
             Action::Set(SetValue::Operand(SetOperand::Value(set))) if *set != value => {
-                Leaves::Another
+                AttributeResult::Another
             }
-            Action::Remove => Leaves::Another,
-            _ => Leaves::MaybeThis,
+            Action::Remove => AttributeResult::Another,
+            _ => AttributeResult::MaybeThis,
         })
     }
 
-    fn put_leaves(&mut self, item: ValueId, name: &str, value: &AttributeValue) -> Leaves {
+    fn attribute_result_of_put(
+        &mut self,
+        item: ValueId,
+        name: &str,
+        value: &AttributeValue,
+    ) -> AttributeResult {
         match self.item(item) {
-            Some(item) if item.get(name) == Some(value) => Leaves::MaybeThis,
-            _ => Leaves::Another,
+            Some(item) if item.get(name) == Some(value) => AttributeResult::MaybeThis,
+            _ => AttributeResult::Another,
         }
     }
 }

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::{Sorting, is_read};
-use crate::trace::Taken;
+use super::{Resolver, is_read};
+use crate::trace::TracedArtefact;
 use crate::trace::builder::{Builder, number};
 use crate::trace::duplicates::{DuplicateItem, DuplicateSource};
 
-impl Sorting {
+impl Resolver {
     /// The duplicates that are violations, by item index. The others make the verdict unknown.
     pub(super) fn confirm_duplicates(
         &mut self,
         builder: &mut Builder,
-        artefacts: &[Taken],
+        artefacts: &[TracedArtefact],
     ) -> BTreeMap<u32, DuplicateSource> {
         let mut confirmed = BTreeMap::new();
         for duplicate in std::mem::take(&mut builder.duplicate_items) {
@@ -20,7 +20,7 @@ impl Sorting {
                 Some(item) => {
                     confirmed.entry(item).or_insert(duplicate.found_in);
                 }
-                None => self.unread(
+                None => self.skip_unchecked(
                     "one key was returned twice, but its item or table may have changed meanwhile",
                 ),
             }
@@ -31,7 +31,7 @@ impl Sorting {
     fn duplicated_item(
         &self,
         builder: &Builder,
-        artefacts: &[Taken],
+        artefacts: &[TracedArtefact],
         duplicate: &DuplicateItem,
     ) -> Option<u32> {
         let table = match &duplicate.found_in {
@@ -60,7 +60,7 @@ impl Sorting {
             .ops
             .iter()
             .filter(|it| it.item == item)
-            .map(|it| it.placed.op);
+            .map(|it| it.traced.op);
         let may_have_moved = !builder.unjudged.is_empty()
             || ops.any(|op| {
                 !is_read(builder, op.effect)

@@ -1,30 +1,30 @@
 //! Derives artefacts from the reads of restored tables.
 //!
-//! What an item shows before the first write to it is what the restore brought. That value is judged as an artefact of the
-//! source, and is the initial value for all calls on the restored table.
+//! The value that an item shows before the first write to it is its restored value. It is checked against the source table,
+//! and is the initial value for all calls on the restored table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Sorting, is_read};
+use super::{Resolver, is_read};
 use crate::register::{ABSENT, Effect, OPEN, ValueId};
-use crate::trace::Taken;
-use crate::trace::artefacts::Unplaced;
-use crate::trace::builder::{Builder, SeenSet};
+use crate::trace::TracedArtefact;
+use crate::trace::artefacts::UnresolvedArtefact;
+use crate::trace::builder::{Builder, RangeRead};
 use crate::trace::restores::{Origin, Restore};
 
 /// The first operations on an item of a restored table.
 #[derive(Clone, Copy, Default)]
-struct First {
+struct FirstAccess {
     write_us: Option<i64>,
     /// When the first read of the whole item ended, and what it showed.
     read: Option<(i64, ValueId)>,
 }
 
-/// By the number of the key.
-type Firsts = BTreeMap<u32, First>;
+/// By key id.
+type FirstAccesses = BTreeMap<u32, FirstAccess>;
 
-impl Sorting {
-    /// Adds an artefact for each restored table that was read. Gives the items whose initial value stays unknown.
+impl Resolver {
+    /// Adds an artefact for each restored table that was read. Returns the items whose initial value stays unknown.
     pub(super) fn derive_artefacts(&mut self, builder: &mut Builder) -> BTreeSet<u32> {
         let restores = std::mem::take(&mut builder.restores.accepted);
         let with_table =
@@ -33,35 +33,44 @@ impl Sorting {
                  origin,
              }| { Some((*self.of_name.get(name as usize)?.get(place)?, name, origin)) };
         let restores: Vec<_> = restores.into_iter().filter_map(with_table).collect();
-        let mut used = self.firsts(builder, &restores.iter().map(|it| it.0).collect());
-        // An artefact line that names no known origin may be that of any restore.
+        let mut used = self.first_accesses(builder, &restores.iter().map(|it| it.0).collect());
+        // An artefact line without a known origin may belong to any restore.
         let origins: BTreeSet<u64> = restores
             .iter()
             .filter_map(|it| Some(it.2.as_ref()?.call.id))
             .collect();
-        let is_loose = |line: &&Unplaced| line.call.is_none_or(|call| !origins.contains(&call));
-        let mut loose_lines = builder.artefacts.iter().filter(is_loose).count();
+        let is_unmatched =
+            |line: &&UnresolvedArtefact| line.call.is_none_or(|call| !origins.contains(&call));
+        let mut unmatched_lines = builder.artefacts.iter().filter(is_unmatched).count();
         let mut unknown = BTreeSet::new();
         for (table, name, origin) in restores {
             let source = origin.as_ref().and_then(|origin| self.source_of(origin));
-            let firsts = used.remove(&table);
-            if let (Some(origin), Some(source), Some(firsts)) = (&origin, source, &firsts) {
-                unknown.extend(self.derive(builder, (table, name), (source, origin), firsts));
+            let first_accesses = used.remove(&table);
+            if let (Some(origin), Some(source), Some(first_accesses)) =
+                (&origin, source, &first_accesses)
+            {
+                unknown.extend(self.derive(
+                    builder,
+                    (table, name),
+                    (source, origin),
+                    first_accesses,
+                ));
                 continue;
             }
             if let Some(span) = self.tables.get_mut(table as usize) {
                 span.rules = None;
             }
-            if let Some(firsts) = firsts {
-                unknown.extend(firsts.keys().map(|key| self.item(table, *key)));
-                builder.unread(&format!(
+            if let Some(first_accesses) = first_accesses {
+                unknown.extend(first_accesses.keys().map(|key| self.item(table, *key)));
+                builder.skip_unchecked(&format!(
                     "{} was restored from a table whose content is not known",
                     self.name_of(table)
                 ));
-            } else if !origin.is_some_and(|origin| builder.makers.contains(&origin.call.id)) {
-                match loose_lines.checked_sub(1) {
-                    Some(left) => loose_lines = left,
-                    None => builder.unread(&format!(
+            } else if !origin.is_some_and(|origin| builder.artefact_calls.contains(&origin.call.id))
+            {
+                match unmatched_lines.checked_sub(1) {
+                    Some(left) => unmatched_lines = left,
+                    None => builder.skip_unchecked(&format!(
                         "{} was restored, and its items were not compared; record its backup and a Scan of it",
                         self.name_of(table)
                     )),
@@ -87,21 +96,25 @@ impl Sorting {
             .map(|_| table)
     }
 
-    fn table_read_by(&self, seen: &SeenSet) -> Option<u32> {
+    fn table_read_by(&self, seen: &RangeRead) -> Option<u32> {
         self.only_table(seen.name, seen.lo_us, seen.hi_us)
     }
 
-    /// Of those restored tables that a call has used.
-    fn firsts(&self, builder: &Builder, restored: &BTreeSet<u32>) -> BTreeMap<u32, Firsts> {
-        let mut used: BTreeMap<u32, Firsts> = BTreeMap::new();
+    /// The first operations on each restored table that some call used.
+    fn first_accesses(
+        &self,
+        builder: &Builder,
+        restored: &BTreeSet<u32>,
+    ) -> BTreeMap<u32, FirstAccesses> {
+        let mut used: BTreeMap<u32, FirstAccesses> = BTreeMap::new();
         if restored.is_empty() {
             return used;
         }
         let scanned = builder
-            .seen_sets
+            .range_reads
             .iter()
             .filter_map(|seen| self.table_read_by(seen));
-        used.extend(scanned.map(|table| (table, Firsts::new())));
+        used.extend(scanned.map(|table| (table, FirstAccesses::new())));
         for on in &self.ops {
             let item = self
                 .items
@@ -111,7 +124,7 @@ impl Sorting {
                 continue;
             };
             let first = used.entry(table).or_default().entry(key).or_default();
-            let op = on.placed.op;
+            let op = on.traced.op;
             if let Effect::Sees(value) = op.effect {
                 first.read = first.read.into_iter().chain([(op.hi_us, value)]).min();
             } else if !is_read(builder, op.effect) {
@@ -121,7 +134,7 @@ impl Sorting {
         used
     }
 
-    /// The keys of either table, each by its numbers under the source's name and under the restored table's.
+    /// The keys of both tables, each as its id under the source's name and under the restored table's.
     fn paired_keys(
         &self,
         builder: &mut Builder,
@@ -139,13 +152,13 @@ impl Sorting {
         paired.collect()
     }
 
-    /// Adds the artefact of one restored table; gives its items that were not read in time.
+    /// Adds the artefact of one restored table. Returns the items that were not read before their first write.
     fn derive(
         &mut self,
         builder: &mut Builder,
         (table, name): (u32, u32),
         (source, origin): (u32, &Origin),
-        firsts: &Firsts,
+        first_accesses: &FirstAccesses,
     ) -> Vec<u32> {
         let keys = self.paired_keys(builder, [source, table], [origin.table, name]);
         let span = self.tables.get(table as usize);
@@ -157,8 +170,8 @@ impl Sorting {
             .filter(|at_us| *at_us >= from_us)
             .min()
             .unwrap_or(OPEN);
-        let scans = builder.seen_sets.iter();
-        let scans: Vec<&SeenSet> = scans
+        let scans = builder.range_reads.iter();
+        let scans: Vec<&RangeRead> = scans
             .filter(|seen| self.table_read_by(seen) == Some(table))
             .collect();
         let line = builder
@@ -167,9 +180,9 @@ impl Sorting {
             .find(|line| line.call == Some(origin.call.id));
         let (mut items, mut unknown) = (Vec::new(), Vec::new());
         for [source_key, key] in keys {
-            let first = firsts.get(&key).copied().unwrap_or_default();
+            let first = first_accesses.get(&key).copied().unwrap_or_default();
             let until_us = first.write_us.unwrap_or(OPEN).min(opaque_us);
-            let is_absent = |seen: &&SeenSet| seen.hi_us <= until_us && seen.lacks(builder, key);
+            let is_absent = |seen: &&RangeRead| seen.hi_us <= until_us && seen.lacks(builder, key);
             let read = first.read.filter(|(at_us, _)| *at_us <= until_us);
             let value = read
                 .map(|(_, value)| value)
@@ -184,10 +197,12 @@ impl Sorting {
                 None => unknown.push(self.item(table, key)),
             }
         }
-        let ids = builder.artefacts.iter().map(|line| line.taken.id);
-        let taken = Taken {
+        let ids = builder.artefacts.iter().map(|line| line.artefact_info.id);
+        let artefact_info = TracedArtefact {
             id: ids.max().unwrap_or(0).saturating_add(1),
-            kind: line.map_or(origin.kind, |line| &line.taken.kind).to_owned(),
+            kind: line
+                .map_or(origin.kind, |line| &line.artefact_info.kind)
+                .to_owned(),
             name: Some(format!("in {}", self.name_of(table))),
             table: None,
             call_us: Some(origin.call.interval_us),
@@ -195,21 +210,21 @@ impl Sorting {
                 .asked
                 .get(&origin.call.id)
                 .and_then(|asked| asked.time_us),
-            anchor_us: line.map_or(origin.anchor_us, |line| line.taken.anchor_us),
-            position: line.and_then(|line| line.taken.position),
+            anchor_us: line.map_or(origin.anchor_us, |line| line.artefact_info.anchor_us),
+            position: line.and_then(|line| line.artefact_info.position),
             group: None,
             indexes: Vec::new(),
             unreadable: 0,
         };
-        builder.artefacts.push(Unplaced {
-            taken,
+        builder.artefacts.push(UnresolvedArtefact {
+            artefact_info,
             name: origin.table,
             items,
             call: None,
             complete: false,
         });
         if !unknown.is_empty() {
-            builder.unread(&format!(
+            builder.skip_unchecked(&format!(
                 "{} items of {} were not read as they were restored; record a Scan before the first write",
                 unknown.len(),
                 self.name_of(table)

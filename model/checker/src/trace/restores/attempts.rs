@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::{Made, made, text};
-use crate::trace::builder::{Ended, Outcome};
+use super::{CallSummary, summarise, text};
+use crate::trace::builder::{CompletedCall, Outcome};
 
 /// Parts of the names of errors that waiting or another target name resolves.
 const TRANSIENT_ERRORS: [&str; 6] = [
@@ -49,18 +49,23 @@ pub(super) struct RestoreAttempts {
     /// Whether an attempt may have started a restore without reporting it.
     may_have_started: bool,
     /// The first rejection that neither the request nor the caller explains, and its error.
-    rejection: Option<(Made, String)>,
+    rejection: Option<(CallSummary, String)>,
     /// The target of the latest internal errors, and how many there were in a row.
     internal_errors: (String, usize),
-    repeated_internal_error: Option<(Made, String)>,
+    repeated_internal_error: Option<(CallSummary, String)>,
 }
 
 impl RestoreAttempts {
     /// Records an attempt that failed or went unanswered. `should_succeed`: the backup existed and the target did not.
-    pub fn record_failure(&mut self, ended: &Ended<'_>, input: &Value, should_succeed: bool) {
+    pub fn record_failure(
+        &mut self,
+        completed: &CompletedCall<'_>,
+        input: &Value,
+        should_succeed: bool,
+    ) {
         let should_succeed = should_succeed && is_valid_without_overrides(input);
-        match (ended.outcome, ended.error) {
-            (Outcome::Refused(error, body), _) => {
+        match (completed.outcome, completed.error) {
+            (Outcome::Rejected(error, body), _) => {
                 // After an internal error, a conflict may mean that the restore did start.
                 if TRANSIENT_ERRORS.iter().any(|part| error.contains(part)) {
                     self.may_have_started |= self.internal_errors.1 > 0;
@@ -68,7 +73,7 @@ impl RestoreAttempts {
                     self.was_rejected = true;
                     if should_succeed && !is_about_the_caller(error, body.unwrap_or_default()) {
                         self.rejection
-                            .get_or_insert((made(ended), error.to_owned()));
+                            .get_or_insert((summarise(completed), error.to_owned()));
                     }
                 }
             }
@@ -82,7 +87,7 @@ impl RestoreAttempts {
                 if self.internal_errors.1 == INTERNAL_ERRORS_MIN
                     && is_valid_without_overrides(input)
                 {
-                    self.repeated_internal_error = Some((made(ended), error.to_owned()));
+                    self.repeated_internal_error = Some((summarise(completed), error.to_owned()));
                 }
             }
             _ => self.may_have_started = true,
@@ -95,7 +100,7 @@ impl RestoreAttempts {
     }
 
     /// The attempt that shows that the service cannot restore the backup, and its error.
-    pub fn failure(&self) -> Option<&(Made, String)> {
+    pub fn failure(&self) -> Option<&(CallSummary, String)> {
         let failure = self
             .rejection
             .as_ref()

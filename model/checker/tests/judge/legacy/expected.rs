@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{FAILED, breaks_once, keyed, passes_whole, shows, update, with};
+use super::{FAILED, has_one_violation, keyed, passes_without_remarks, shows, update, with};
 use crate::script::{Script, item, key};
 
-/// The operations that can depend on something, each with this Expected.
+/// Each conditional operation with this `Expected`.
 fn writes(expected: &Value, operator: Option<&str>) -> [(&'static str, Value); 3] {
     let writes = [
         ("PutItem", json!({"TableName": "t", "Item": item("a", 99)})),
@@ -21,30 +21,30 @@ fn writes(expected: &Value, operator: Option<&str>) -> [(&'static str, Value); 3
     })
 }
 
-/// An item with the attributes `before` fulfils the conditions: each write under them succeeds, and cannot fail.
+/// Asserts that the condition holds for the item `before`: each write must succeed.
 #[track_caller]
 fn holds_under(before: Option<Value>, expected: Value, operator: Option<&str>) {
     for (name, input) in writes(&expected, operator) {
         let mut done = before.clone().map_or_else(Script::new, with);
         let mut failed = before.clone().map_or_else(Script::new, with);
         done.call(10, 20, name, input.clone(), json!({}));
-        passes_whole(&done);
-        failed.refused(10, 20, name, input, FAILED, json!({}));
-        breaks_once(&failed);
+        passes_without_remarks(&done);
+        failed.rejected(10, 20, name, input, FAILED, json!({}));
+        has_one_violation(&failed);
     }
 }
 
-/// It does not: each write under them fails, cannot succeed, and changes nothing.
+/// Asserts that the condition does not hold: each write must fail and change nothing.
 #[track_caller]
 fn fails_under(before: Option<Value>, expected: Value, operator: Option<&str>) {
     for (name, input) in writes(&expected, operator) {
         let mut done = before.clone().map_or_else(Script::new, with);
         let mut failed = before.clone().map_or_else(Script::new, with);
         done.call(10, 20, name, input.clone(), json!({}));
-        breaks_once(&done);
-        failed.refused(10, 20, name, input, FAILED, json!({}));
+        has_one_violation(&done);
+        failed.rejected(10, 20, name, input, FAILED, json!({}));
         shows(&mut failed, 30, before.clone());
-        passes_whole(&failed);
+        passes_without_remarks(&failed);
     }
 }
 
@@ -57,7 +57,7 @@ fn fails(before: Value, expected: Value) {
 }
 
 #[test]
-fn a_value_must_be_there() {
+fn an_expected_value_must_match() {
     for expected in [
         json!({"v": {"Value": {"N": "1"}}}),
         json!({"v": {"Value": {"N": "1.0"}, "Exists": true}}),
@@ -70,7 +70,7 @@ fn a_value_must_be_there() {
 }
 
 #[test]
-fn all_conditions_must_hold_unless_one_is_enough() {
+fn conditions_combine_with_and_by_default_or_with_or() {
     let one_of_two = json!({"v": {"Value": {"N": "1"}}, "w": {"Exists": false}});
     let both = Some(json!({"v": {"N": "1"}}));
     let first = Some(json!({"v": {"N": "1"}, "w": {"N": "1"}}));
@@ -89,8 +89,8 @@ fn all_conditions_must_hold_unless_one_is_enough() {
 }
 
 #[test]
-fn a_failed_condition_that_tells_the_item_is_a_read() {
-    let told = |value: i64| {
+fn a_failed_condition_that_returns_the_item_is_a_read() {
+    let returning = |value: i64| {
         let mut script = Script::new();
         script.put(0, 5, "a", 1);
         script.put(10, 15, "a", 2);
@@ -99,16 +99,16 @@ fn a_failed_condition_that_tells_the_item_is_a_read() {
             "ReturnValuesOnConditionCheckFailure": "ALL_OLD",
         });
         let body = json!({"Item": item("a", value)});
-        script.refused(20, 25, "PutItem", input, FAILED, body);
+        script.rejected(20, 25, "PutItem", input, FAILED, body);
         script
     };
-    passes_whole(&told(2));
-    breaks_once(&told(1));
+    passes_without_remarks(&returning(2));
+    has_one_violation(&returning(1));
 }
 
 #[test]
-fn a_deletion_tells_what_it_deleted_under_its_condition() {
-    let told = |shown: i64| {
+fn a_conditional_deletion_returns_the_deleted_item() {
+    let returning = |shown: i64| {
         let mut script = with(json!({"v": {"N": "1"}}));
         let input = json!({
             "TableName": "t", "Key": key("a"), "Expected": {"v": {"Value": {"N": "1"}}}, "ReturnValues": "ALL_OLD",
@@ -118,6 +118,6 @@ fn a_deletion_tells_what_it_deleted_under_its_condition() {
         shows(&mut script, 30, None);
         script
     };
-    passes_whole(&told(1));
-    breaks_once(&told(2));
+    passes_without_remarks(&returning(1));
+    has_one_violation(&returning(2));
 }

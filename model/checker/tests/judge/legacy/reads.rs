@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{breaks_once, passes_whole, with};
+use super::{has_one_violation, passes_without_remarks, with};
 use crate::script::{Script, item, key};
 
 fn parts(input: Value, out: Value) -> Script {
@@ -15,19 +15,19 @@ fn parts(input: Value, out: Value) -> Script {
 fn attributes_to_get_show_a_part() {
     let asked = |names: Value| json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true, "AttributesToGet": names});
     let w = asked(json!(["w", "never-there"]));
-    passes_whole(&parts(w.clone(), json!({"Item": {"w": {"N": "2"}}})));
-    breaks_once(&parts(w.clone(), json!({"Item": {"w": {"N": "3"}}})));
-    breaks_once(&parts(w.clone(), json!({"Item": {}})));
-    breaks_once(&parts(w, json!({})));
+    passes_without_remarks(&parts(w.clone(), json!({"Item": {"w": {"N": "2"}}})));
+    has_one_violation(&parts(w.clone(), json!({"Item": {"w": {"N": "3"}}})));
+    has_one_violation(&parts(w.clone(), json!({"Item": {}})));
+    has_one_violation(&parts(w, json!({})));
     let nothing = asked(json!(["never-there"]));
-    passes_whole(&parts(nothing, json!({"Item": {}})));
+    passes_without_remarks(&parts(nothing, json!({"Item": {}})));
 }
 
 #[test]
 fn a_read_with_both_notations_cannot_have_been_answered() {
     let mut input = json!({"TableName": "t", "Key": key("a"), "AttributesToGet": ["v"]});
     input["ProjectionExpression"] = json!("v");
-    breaks_once(&parts(input, json!({"Item": {"v": {"N": "1"}}})));
+    has_one_violation(&parts(input, json!({"Item": {"v": {"N": "1"}}})));
 }
 
 fn queried(operator: &str, items: &[Value]) -> Script {
@@ -49,12 +49,12 @@ fn queried(operator: &str, items: &[Value]) -> Script {
 
 #[test]
 fn key_conditions_show_what_is_there_and_what_is_not() {
-    passes_whole(&queried("EQ", &[item("a", 1)]));
-    breaks_once(&queried("EQ", &[item("a", 2)]));
-    breaks_once(&queried("EQ", &[]));
+    passes_without_remarks(&queried("EQ", &[item("a", 1)]));
+    has_one_violation(&queried("EQ", &[item("a", 2)]));
+    has_one_violation(&queried("EQ", &[]));
 }
 
 #[test]
-fn key_conditions_that_look_up_no_key_do_not_show_what_is_not_there() {
-    passes_whole(&queried("NE", &[]));
+fn invalid_key_conditions_prove_no_absence() {
+    passes_without_remarks(&queried("NE", &[]));
 }

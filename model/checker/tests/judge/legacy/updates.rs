@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::{breaks_once, passes_whole, shows, update, with};
+use super::{has_one_violation, passes_without_remarks, shows, update, with};
 use crate::script::Script;
 
-/// The update makes `after` of an item with the attributes `before`, and leaves nothing else behind.
+/// Asserts that the update turns `before` into `after`, and that other results are violations.
 #[track_caller]
-fn makes(before: Option<Value>, updates: Value, after: Option<Value>) {
+fn assert_update(before: Option<Value>, updates: Value, after: Option<Value>) {
     let history = |shown: Option<Value>| {
         let mut script = before.clone().map_or_else(Script::new, with);
         let out = json!({});
@@ -15,19 +15,19 @@ fn makes(before: Option<Value>, updates: Value, after: Option<Value>) {
         shows(&mut script, 30, shown);
         script
     };
-    passes_whole(&history(after.clone()));
+    passes_without_remarks(&history(after.clone()));
     let other = json!({"other": {"S": "x"}});
     for wrong in [before.clone(), None, Some(json!({})), Some(other)] {
         if wrong != after {
-            breaks_once(&history(wrong));
+            has_one_violation(&history(wrong));
         }
     }
 }
 
 #[test]
 fn an_update_without_changes_stores_at_least_the_key() {
-    makes(None, json!({}), Some(json!({})));
-    makes(
+    assert_update(None, json!({}), Some(json!({})));
+    assert_update(
         Some(json!({"v": {"N": "1"}})),
         json!({}),
         Some(json!({"v": {"N": "1"}})),
@@ -35,8 +35,8 @@ fn an_update_without_changes_stores_at_least_the_key() {
 }
 
 #[test]
-fn an_update_that_only_takes_away_makes_no_item() {
-    makes(
+fn an_update_that_only_deletes_creates_no_item() {
+    assert_update(
         None,
         json!({"v": {"Action": "DELETE"}, "w": {"Action": "DELETE", "Value": {"SS": ["x"]}}}),
         None,
@@ -45,7 +45,7 @@ fn an_update_that_only_takes_away_makes_no_item() {
 
 #[test]
 fn all_attributes_change_at_once() {
-    makes(
+    assert_update(
         Some(json!({"n": {"N": "1"}, "gone": {"S": "x"}, "tags": {"SS": ["a", "b"]}})),
         json!({
             "n": {"Action": "ADD", "Value": {"N": "1"}}, "gone": {"Action": "DELETE"},

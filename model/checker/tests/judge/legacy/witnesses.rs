@@ -1,4 +1,4 @@
-//! What a violation is told with.
+//! How legacy parameters appear in the report of a violation.
 
 use serde_json::json;
 
@@ -14,7 +14,7 @@ fn facts(script: &Script) -> String {
 }
 
 #[test]
-fn a_condition_is_told_as_the_request_says_it() {
+fn a_condition_is_reported_in_its_original_notation() {
     let mut script = with(json!({"v": {"N": "1"}, "w": {"N": "1"}}));
     let mut input = update(json!({"v": {"Action": "DELETE"}}));
     input["Expected"] = json!({"v": {"Value": {"N": "2"}}, "w": {"Exists": false}});

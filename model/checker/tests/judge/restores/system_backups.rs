@@ -121,7 +121,7 @@ fn no_system_backup_is_due_if_pitr_may_have_been_off() {
     let mut unanswered = deleted_with_pitr();
     unanswered
         .0
-        .lost(1, 2, "UpdateContinuousBackups", pitr_request(false));
+        .timed_out(1, 2, "UpdateContinuousBackups", pitr_request(false));
     unanswered.list(&[]).is(Pass);
     let mut recreated = Log::new();
     recreated.set_pitr(true);

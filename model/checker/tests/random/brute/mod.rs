@@ -1,52 +1,50 @@
-//! Tiny histories: the judge against one that tries everything.
+//! Compares the checker with a brute-force oracle on tiny histories.
 //!
-//! The other judge knows all items at once, and lets operations happen one after the other in every order: a
-//! transaction is one step over its items, a tied artefact one common look, any other artefact a look at each item. It
-//! says what is legal; the judge's rules are weaker where several things share an instant. So:
+//! The oracle tries every order of the operations over all items. A transaction or a snapshot is one step; any other
+//! artefact is one read per item. The checker's rules are weaker where several operations must share an instant, so:
 //!
-//! - what is legal is never a violation, in every class;
-//! - what is illegal is a violation where the rules are said to be exact ([`tiny::Tiny::exact`]). One-directional are:
-//!   several ties at once; a tie on a history with counters, conditions, expiry, or values with several sources; a
-//!   tie beside an artefact that is judged alone, since alone it is not held against the ties; and a transaction that
-//!   nobody answered and that only artefacts show.
+//! - a legal history is never reported as a violation;
+//! - an illegal history is reported wherever the rules are exact ([`tiny::TinyHistory::exact`]). They are not exact for
+//!   several atomic groups; for one together with counters, conditions, expiry, repeated values or an artefact that is
+//!   checked against the writes only; or for an unanswered transaction that only artefacts show.
 //!
-//! And each witness about one item is irreducible.
+//! Each witness about one item must also be minimal.
 
+mod oracle;
 mod tiny;
-mod truth;
 
-use lookback_checker::contract::{Around, Joint, Promise, Scope};
+use lookback_checker::contract::{Joint, Promise, Scope, TimeMargins};
 use lookback_checker::judge::judge_trace;
 use lookback_checker::trace::Trace;
 use lookback_checker::{Contract, Options, Outcome};
 
-use crate::dice::Dice;
+use crate::rng::Rng;
 use crate::witness::all_are_irreducible;
-use tiny::{How, Tiny};
+use tiny::{ArtefactMode, TinyHistory};
 
-/// Tests run side by side, each with its share of the 100,000.
+/// Histories per test. Four tests run in parallel.
 const HISTORIES: u64 = 25_000;
 
 fn contract() -> Contract {
     let mut contract = Contract::snapshot();
     contract.name = "tiny".to_owned();
     contract.artefacts.clear();
-    for how in How::ALL {
+    for mode in ArtefactMode::ALL {
         let promise = Promise {
-            band_us: Around::both(tiny::SECOND_US),
-            tied: if how.is_tied() {
+            band_us: TimeMargins::both(tiny::SECOND_US),
+            tied: if mode.is_atomic() {
                 Scope::Table
             } else {
                 Scope::Item
             },
-            joint: if how.is_alone() {
+            joint: if mode.is_writes_only() {
                 Joint::No
             } else {
                 Joint::Documented
             },
             ..Promise::default()
         };
-        contract.artefacts.insert(how.kind().to_owned(), promise);
+        contract.artefacts.insert(mode.kind().to_owned(), promise);
     }
     contract
 }
@@ -57,7 +55,7 @@ struct Tally {
     exact_illegal: u64,
     found: u64,
     missed: u64,
-    /// Those with writes in the notation from before expressions, legal ones and others.
+    /// Histories with legacy write parameters: illegal ones, then legal ones.
     legacy: [u64; 2],
 }
 
@@ -65,8 +63,8 @@ fn compare(first_seed: u64) -> Tally {
     let contract = contract();
     let mut tally = Tally::default();
     for seed in first_seed..first_seed + HISTORIES {
-        let tiny = Tiny::draw(&mut Dice::new(seed));
-        let legal = truth::is_legal(&tiny);
+        let tiny = TinyHistory::draw(&mut Rng::new(seed));
+        let legal = oracle::is_legal(&tiny);
         let trace = Trace::new(&tiny.history(), &contract);
         let verdict = judge_trace(&trace, &contract, &Options::default());
         let shown = || format!("seed {seed}: {tiny:#?}\n{verdict:#?}");
@@ -89,7 +87,7 @@ fn compare(first_seed: u64) -> Tally {
             (false, true) => tally.missed += 1,
         }
     }
-    // Both answers are common, and the rules find most of what they need not find.
+    // Both outcomes are common, and the rules find most violations even where they are not exact.
     assert!(tally.legal > HISTORIES / 4, "{tally:?}");
     assert!(tally.exact_illegal > HISTORIES / 10, "{tally:?}");
     assert!(tally.missed * 4 < tally.found, "{tally:?}");

@@ -1,36 +1,36 @@
 //! Histories of two or three items and up to seven operations at small times.
 
-mod happen;
+mod execute;
+mod generator;
 mod notation;
-mod palette;
 mod wire;
 
-use self::happen::{happen, tell_otherwise};
-use self::palette::Palette;
-use crate::dice::Dice;
+use self::execute::{corrupt_response, execute};
+use self::generator::Generator;
+use crate::rng::Rng;
 
 pub const SECOND_US: i64 = 1_000_000;
 
 /// A value of an item, or its absence.
 pub type State = Option<u8>;
 
-/// From this value on items carry the time of their expiry, in seconds: the value itself less this one.
+/// A value of `EXPIRING + s` denotes an item that expires at second `s`.
 pub const EXPIRING: u8 = 100;
 
 const ITEMS_MAX: usize = 3;
 const LAST_S: i64 = 12;
 
-/// Whether a put of one item asks for something, and how it went.
+/// The outcome of a conditional put.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Went {
+pub enum PutOutcome {
     Done,
-    Refused,
-    Lost,
+    Rejected,
+    Unanswered,
 }
 
-/// What a put of one item asks for.
+/// The condition of a put.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum When {
+pub enum PutCondition {
     Absent,
     /// The item has this value.
     Has(u8),
@@ -38,7 +38,7 @@ pub enum When {
     AbsentOrHas(u8),
 }
 
-impl When {
+impl PutCondition {
     pub fn holds(self, state: State) -> bool {
         match self {
             Self::Absent => state.is_none(),
@@ -48,74 +48,79 @@ impl When {
     }
 }
 
-/// How the items of an artefact are tied, and whether it is judged with the reads.
+/// Whether an artefact reads all items at one instant, and whether it is checked against the writes only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum How {
-    Loose,
-    Tied,
-    Alone,
-    AloneTied,
+pub enum ArtefactMode {
+    PerItem,
+    Atomic,
+    WritesOnly,
+    AtomicWritesOnly,
 }
 
-impl How {
-    pub const ALL: [Self; 4] = [Self::Loose, Self::Tied, Self::Alone, Self::AloneTied];
+impl ArtefactMode {
+    pub const ALL: [Self; 4] = [
+        Self::PerItem,
+        Self::Atomic,
+        Self::WritesOnly,
+        Self::AtomicWritesOnly,
+    ];
 
     pub fn kind(self) -> &'static str {
         match self {
-            Self::Loose => "loose",
-            Self::Tied => "tied",
-            Self::Alone => "alone",
-            Self::AloneTied => "alone-tied",
+            Self::PerItem => "loose",
+            Self::Atomic => "tied",
+            Self::WritesOnly => "alone",
+            Self::AtomicWritesOnly => "alone-tied",
         }
     }
 
-    pub fn is_tied(self) -> bool {
-        matches!(self, Self::Tied | Self::AloneTied)
+    pub fn is_atomic(self) -> bool {
+        matches!(self, Self::Atomic | Self::AtomicWritesOnly)
     }
 
-    pub fn is_alone(self) -> bool {
-        matches!(self, Self::Alone | Self::AloneTied)
+    pub fn is_writes_only(self) -> bool {
+        matches!(self, Self::WritesOnly | Self::AtomicWritesOnly)
     }
 }
 
 /// What an operation does, with what was observed.
 #[derive(Clone, Debug)]
-pub enum Deed {
+pub enum Operation {
     /// A put, or a deletion.
     Write {
         item: usize,
         to: State,
-        lost: bool,
+        unanswered: bool,
     },
-    /// Adds one; an absent item starts from nothing.
+    /// Adds one; an absent item counts as zero.
     Add {
         item: usize,
-        lost: bool,
-        told: Option<u8>,
+        unanswered: bool,
+        returned: Option<u8>,
     },
     /// A put under a condition.
-    Claim {
+    ConditionalPut {
         item: usize,
         to: u8,
-        when: When,
-        went: Went,
+        when: PutCondition,
+        put_outcome: PutOutcome,
     },
     /// A transaction.
-    Together {
+    TransactWrite {
         writes: Vec<(usize, State)>,
-        lost: bool,
+        unanswered: bool,
     },
     Get {
         item: usize,
         seen: State,
         strong: bool,
     },
-    GetTogether {
+    TransactGet {
         seen: Vec<(usize, State)>,
     },
     /// An artefact at the operation's first second, one state for each item.
     Artefact {
-        how: How,
+        mode: ArtefactMode,
         seen: Vec<State>,
     },
 }
@@ -125,73 +130,80 @@ pub enum Deed {
 pub struct TinyOp {
     pub from_s: i64,
     pub to_s: i64,
-    /// Whether its request speaks as before expressions.
+    /// Whether its request uses legacy parameters.
     pub legacy: bool,
-    pub deed: Deed,
+    pub operation: Operation,
 }
 
 #[derive(Clone, Debug)]
-pub struct Tiny {
+pub struct TinyHistory {
     pub initial: Vec<State>,
     pub ops: Vec<TinyOp>,
     pub expires: bool,
 }
 
-impl Tiny {
-    /// A history that happened, with some of its answers replaced now and then.
-    pub fn draw(dice: &mut Dice) -> Self {
-        let mut palette = Palette {
-            items: 2 + dice.below(ITEMS_MAX - 1),
-            unique: !dice.one_in(3),
-            counters: dice.one_in(3),
-            ties: !dice.one_in(3),
+impl TinyHistory {
+    /// Draws a legal history, and usually corrupts one of its responses.
+    pub fn draw(rng: &mut Rng) -> Self {
+        let mut generator = Generator {
+            items: 2 + rng.below(ITEMS_MAX - 1),
+            unique: !rng.one_in(3),
+            counters: rng.one_in(3),
+            atomic_groups: !rng.one_in(3),
             expires: false,
             next: 0,
         };
-        palette.expires = !palette.counters && dice.one_in(4);
-        let initial = (0..palette.items).map(|item| dice.one_in(4).then_some(201 + item as u8));
+        generator.expires = !generator.counters && rng.one_in(4);
+        let initial = (0..generator.items).map(|item| rng.one_in(4).then_some(201 + item as u8));
         let initial: Vec<State> = initial.collect();
-        let count = 2 + dice.below(6);
+        let count = 2 + rng.below(6);
         let mut ops: Vec<TinyOp> = (0..count)
             .map(|_| {
-                let from_s = dice.between(0, LAST_S - 3);
-                let to_s = from_s + dice.between(0, 5);
+                let from_s = rng.between(0, LAST_S - 3);
+                let to_s = from_s + rng.between(0, 5);
                 TinyOp {
                     from_s,
                     to_s,
-                    legacy: dice.one_in(2),
-                    deed: palette.deed(dice),
+                    legacy: rng.one_in(2),
+                    operation: generator.operation(rng),
                 }
             })
             .collect();
-        happen(&initial, &mut ops, palette.expires, dice);
-        if !dice.one_in(3) {
-            let lie = dice.below(ops.len());
-            tell_otherwise(&mut ops[lie].deed, &mut palette, dice);
+        execute(&initial, &mut ops, generator.expires, rng);
+        if !rng.one_in(3) {
+            let corrupted = rng.below(ops.len());
+            corrupt_response(&mut ops[corrupted].operation, &mut generator, rng);
         }
         Self {
             initial,
             ops,
-            expires: palette.expires,
+            expires: generator.expires,
         }
     }
 
-    /// Whether the judge's rules are exact for this history: see the comment of the module.
+    /// Whether the checker's rules are exact for this history; see the parent module.
     pub fn exact(&self) -> bool {
-        let deeds = || self.ops.iter().map(|op| &op.deed);
-        let ties = deeds().filter(|deed| match deed {
-            Deed::Together { .. } | Deed::GetTogether { .. } => true,
-            Deed::Artefact { how, .. } => how.is_tied(),
+        let operations = || self.ops.iter().map(|op| &op.operation);
+        let atomic_groups = operations().filter(|operation| match operation {
+            Operation::TransactWrite { .. } | Operation::TransactGet { .. } => true,
+            Operation::Artefact { mode, .. } => mode.is_atomic(),
             _ => false,
         });
-        let ties = ties.count();
-        let tied_and_alone = deeds().any(|deed| match deed {
-            Deed::Artefact { how, .. } => how.is_alone() && (!how.is_tied() || ties > 1),
+        let atomic_groups = atomic_groups.count();
+        let tied_and_alone = operations().any(|operation| match operation {
+            Operation::Artefact { mode, .. } => {
+                mode.is_writes_only() && (!mode.is_atomic() || atomic_groups > 1)
+            }
             _ => false,
         });
-        let plain = !deeds().any(|deed| matches!(deed, Deed::Add { .. } | Deed::Claim { .. }));
-        ties == 0
-            || ties == 1
+        let plain = !operations().any(|operation| {
+            matches!(
+                operation,
+                Operation::Add { .. } | Operation::ConditionalPut { .. }
+            )
+        });
+        atomic_groups == 0
+            || atomic_groups == 1
                 && plain
                 && !self.expires
                 && !tied_and_alone
@@ -199,18 +211,23 @@ impl Tiny {
                 && !self.lost_transaction_shown_by_artefact()
     }
 
-    /// Whether one of its requests has other words for speaking as before expressions.
+    /// Whether any write uses legacy parameters.
     pub fn has_legacy_writes(&self) -> bool {
-        let speaks = |op: &TinyOp| matches!(op.deed, Deed::Add { .. } | Deed::Claim { .. });
-        self.ops.iter().any(|op| op.legacy && speaks(op))
+        let has_legacy_form = |op: &TinyOp| {
+            matches!(
+                op.operation,
+                Operation::Add { .. } | Operation::ConditionalPut { .. }
+            )
+        };
+        self.ops.iter().any(|op| op.legacy && has_legacy_form(op))
     }
 
     fn values_have_one_source(&self) -> bool {
         let mut sources: Vec<(usize, State)> = self.initial.iter().copied().enumerate().collect();
         for op in &self.ops {
-            match &op.deed {
-                Deed::Write { item, to, .. } => sources.push((*item, *to)),
-                Deed::Together { writes, .. } => sources.extend(writes),
+            match &op.operation {
+                Operation::Write { item, to, .. } => sources.push((*item, *to)),
+                Operation::TransactWrite { writes, .. } => sources.extend(writes),
                 _ => {}
             }
         }
@@ -224,8 +241,16 @@ impl Tiny {
         let artefacts = self
             .ops
             .iter()
-            .any(|op| matches!(op.deed, Deed::Artefact { .. }));
-        let lost = |op: &TinyOp| matches!(op.deed, Deed::Together { lost: true, .. });
-        artefacts && self.ops.iter().any(lost)
+            .any(|op| matches!(op.operation, Operation::Artefact { .. }));
+        let unanswered = |op: &TinyOp| {
+            matches!(
+                op.operation,
+                Operation::TransactWrite {
+                    unanswered: true,
+                    ..
+                }
+            )
+        };
+        artefacts && self.ops.iter().any(unanswered)
     }
 }

@@ -1,35 +1,38 @@
-//! Damage to what artefacts show.
+//! Corruptions of the content of backups, restores and exports.
 
 use super::facts::{
-    is_exact, is_impossible, is_lasting, is_over_before, keys, parts, sources, states, writers,
+    ended_before, is_exact, is_impossible, is_never_replaced, keys, parts, sources, states, writers,
 };
-use super::{insert, one};
-use crate::dice::Dice;
-use crate::store::{Act, Artefact, Body, Deed, Key, Made, Part, Returns, SECOND_US, State, Story};
+use super::{insert, pick};
+use crate::rng::Rng;
+use crate::store::{
+    Action, Artefact, Body, ItemWrite, Key, Operation, RecordedCall, Returns, SECOND_US, Scenario,
+    State,
+};
 
-/// Shows another state of one item of an artefact: one of `others`, given the artefact, the item and what it shows.
-fn show(
-    story: &mut Story,
-    dice: &mut Dice,
-    others: impl Fn(&Story, &Artefact, Key, State) -> Vec<State>,
+/// Replaces one item of an artefact by an impossible state from `others`.
+fn replace_item(
+    scenario: &mut Scenario,
+    rng: &mut Rng,
+    others: impl Fn(&Scenario, &Artefact, Key, State) -> Vec<State>,
 ) -> Option<()> {
-    let mut places = Vec::new();
-    let keys = keys(story);
-    for (index, artefact) in story.artefacts.iter().enumerate() {
-        if is_lasting(story, artefact.table) && artefact.kind != "in-place-restore" {
+    let mut candidates = Vec::new();
+    let keys = keys(scenario);
+    for (index, artefact) in scenario.artefacts.iter().enumerate() {
+        if is_never_replaced(scenario, artefact.table) && artefact.kind != "in-place-restore" {
             let keys = keys.iter().filter(|key| key.table == artefact.table);
-            places.extend(keys.map(|key| (index, *key)));
+            candidates.extend(keys.map(|key| (index, *key)));
         }
     }
-    while !places.is_empty() {
-        let (index, key) = places.swap_remove(dice.below(places.len()));
-        let artefact = &story.artefacts[index];
+    while !candidates.is_empty() {
+        let (index, key) = candidates.swap_remove(rng.below(candidates.len()));
+        let artefact = &scenario.artefacts[index];
         let (lo_us, hi_us) = artefact.band_us;
         let shown = artefact.items.get(&key).copied();
-        let mut others = others(story, artefact, key, shown);
-        others.retain(|it| *it != shown && is_impossible(story, key, *it, lo_us, hi_us));
-        if let Some(other) = one(dice, &others) {
-            set(&mut story.artefacts[index], key, other);
+        let mut others = others(scenario, artefact, key, shown);
+        others.retain(|it| *it != shown && is_impossible(scenario, key, *it, lo_us, hi_us));
+        if let Some(other) = pick(rng, &others) {
+            set(&mut scenario.artefacts[index], key, other);
             return Some(());
         }
     }
@@ -44,97 +47,97 @@ pub fn set(artefact: &mut Artefact, key: Key, state: State) {
     };
 }
 
-fn begun(story: &Story, key: Key, state: State, at_us: i64) -> bool {
-    sources(story, key, state)
+fn begun(scenario: &Scenario, key: Key, state: State, at_us: i64) -> bool {
+    sources(scenario, key, state)
         .iter()
         .any(|it| it.lo_us <= at_us)
 }
 
-pub fn older_than_the_band(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    show(story, dice, |story, artefact, key, shown| {
-        let mut older = states(story, key);
+pub fn too_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    replace_item(scenario, rng, |scenario, artefact, key, shown| {
+        let mut older = states(scenario, key);
         older.retain(|it| {
-            it.is_some() && shown.is_some() && begun(story, key, *it, artefact.band_us.0)
+            it.is_some() && shown.is_some() && begun(scenario, key, *it, artefact.band_us.0)
         });
         older
     })
 }
 
-pub fn newer_than_the_band(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    show(story, dice, |story, artefact, key, _| {
-        let mut newer = states(story, key);
-        newer.retain(|it| it.is_some() && !begun(story, key, *it, artefact.band_us.1));
+pub fn too_new(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    replace_item(scenario, rng, |scenario, artefact, key, _| {
+        let mut newer = states(scenario, key);
+        newer.retain(|it| it.is_some() && !begun(scenario, key, *it, artefact.band_us.1));
         newer
     })
 }
 
-pub fn dropped(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    show(story, dice, |_, _, _, _| vec![None])
+pub fn dropped(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    replace_item(scenario, rng, |_, _, _, _| vec![None])
 }
 
-pub fn resurrected(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    show(story, dice, |story, artefact, key, shown| {
-        let mut older = states(story, key);
+pub fn resurrected(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    replace_item(scenario, rng, |scenario, artefact, key, shown| {
+        let mut older = states(scenario, key);
         older.retain(|it| {
-            it.is_some() && shown.is_none() && begun(story, key, *it, artefact.band_us.0)
+            it.is_some() && shown.is_none() && begun(scenario, key, *it, artefact.band_us.0)
         });
         older
     })
 }
 
-pub fn never_written(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    show(story, dice, |_, _, _, _| vec![Some(Body::of(777_777))])
+pub fn never_written(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    replace_item(scenario, rng, |_, _, _, _| vec![Some(Body::of(777_777))])
 }
 
-pub fn mixed(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    show(story, dice, |story, _, key, _| {
-        let whole: Vec<Body> = states(story, key).into_iter().flatten().collect();
+pub fn mixed(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    replace_item(scenario, rng, |scenario, _, key, _| {
+        let whole: Vec<Body> = states(scenario, key).into_iter().flatten().collect();
         let pairs = whole.iter().flat_map(|a| whole.iter().map(move |b| (a, b)));
         let differ = pairs.filter(|(a, b)| a.v != b.v);
         differ.map(|(a, b)| Some(Body { w: b.w, ..*a })).collect()
     })
 }
 
-pub fn swapped(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let mut places = Vec::new();
-    for (index, artefact) in story.artefacts.iter().enumerate() {
-        if artefact.kind == "in-place-restore" || !is_lasting(story, artefact.table) {
+pub fn swapped(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let mut candidates = Vec::new();
+    for (index, artefact) in scenario.artefacts.iter().enumerate() {
+        if artefact.kind == "in-place-restore" || !is_never_replaced(scenario, artefact.table) {
             continue;
         }
         let (lo_us, hi_us) = artefact.band_us;
         for (a, of_a) in &artefact.items {
             for (b, of_b) in &artefact.items {
-                if a < b && of_a != of_b && is_impossible(story, *a, Some(*of_b), lo_us, hi_us) {
-                    places.push((index, (*a, *of_b), (*b, *of_a)));
+                if a < b && of_a != of_b && is_impossible(scenario, *a, Some(*of_b), lo_us, hi_us) {
+                    candidates.push((index, (*a, *of_b), (*b, *of_a)));
                 }
             }
         }
     }
-    let (index, a, b) = one(dice, &places)?;
-    set(&mut story.artefacts[index], a.0, Some(a.1));
-    set(&mut story.artefacts[index], b.0, Some(b.1));
+    let (index, a, b) = pick(rng, &candidates)?;
+    set(&mut scenario.artefacts[index], a.0, Some(a.1));
+    set(&mut scenario.artefacts[index], b.0, Some(b.1));
     Some(())
 }
 
-pub fn expired_too_early(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    show(story, dice, |_, _, _, shown| match shown {
+pub fn expired_too_early(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    replace_item(scenario, rng, |_, _, _, shown| match shown {
         Some(Body { ttl_s: Some(_), .. }) => vec![None],
         _ => Vec::new(),
     })
 }
 
-pub fn counter_too_high(story: &mut Story, dice: &mut Dice) -> Option<()> {
+pub fn counter_too_high(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let counter = |key: &Key| key.sk >= 90;
-    let mut places = Vec::new();
-    for (index, artefact) in story.artefacts.iter().enumerate() {
+    let mut candidates = Vec::new();
+    for (index, artefact) in scenario.artefacts.iter().enumerate() {
         let keys = artefact.items.keys().copied().filter(counter);
-        if artefact.kind != "in-place-restore" && is_lasting(story, artefact.table) {
-            places.extend(keys.map(|key| (index, key)));
+        if artefact.kind != "in-place-restore" && is_never_replaced(scenario, artefact.table) {
+            candidates.extend(keys.map(|key| (index, key)));
         }
     }
-    let (index, key) = one(dice, &places)?;
+    let (index, key) = pick(rng, &candidates)?;
     set(
-        &mut story.artefacts[index],
+        &mut scenario.artefacts[index],
         key,
         Some(Body {
             n: Some(10_000),
@@ -144,70 +147,79 @@ pub fn counter_too_high(story: &mut Story, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-pub fn anchor_outside(story: &mut Story, dice: &mut Dice) -> Option<()> {
+pub fn creation_time_outside_call(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let named = |artefact: &&mut Artefact| matches!(artefact.kind, "on-demand-backup" | "export");
-    let mut artefacts: Vec<&mut Artefact> = story.artefacts.iter_mut().filter(named).collect();
+    let mut artefacts: Vec<&mut Artefact> = scenario.artefacts.iter_mut().filter(named).collect();
     let count = artefacts.len().max(1);
-    let artefact = artefacts.get_mut(dice.below(count))?;
-    let call = story
+    let artefact = artefacts.get_mut(rng.below(count))?;
+    let call = scenario
         .calls
         .iter()
         .find(|call| Some(call.id) == artefact.call)?;
     let off_us = 2 * SECOND_US
-        + 4 * story.clocks.uncertain_us
-        + story.clocks.every_us / 500
-        + dice.between(0, SECOND_US);
-    let at_us = if dice.one_in(2) {
+        + 4 * scenario.clocks.uncertain_us
+        + scenario.clocks.every_us / 500
+        + rng.between(0, SECOND_US);
+    let at_us = if rng.one_in(2) {
         call.from_us - off_us
     } else {
         call.to_us + off_us
     };
-    artefact.anchor_us = Some(story.clocks.on_target(at_us));
+    artefact.anchor_us = Some(scenario.clocks.on_target(at_us));
     Some(())
 }
 
-fn put(story: &mut Story, from_us: i64, to_us: i64, key: Key, body: Body) -> &mut Made {
-    let part = Part {
+fn put(
+    scenario: &mut Scenario,
+    from_us: i64,
+    to_us: i64,
+    key: Key,
+    body: Body,
+) -> &mut RecordedCall {
+    let part = ItemWrite {
         key,
-        act: Act::Put(body),
+        action: Action::Put(body),
         condition: None,
     };
-    let deed = Deed::Write {
+    let operation = Operation::Write {
         part,
         returns: Returns::Nothing,
-        tell: false,
+        item_on_failure: false,
     };
-    insert(story, from_us, to_us, deed)
+    insert(scenario, from_us, to_us, operation)
 }
 
-/// A put that lasts over two snapshots: the first one shows it, the second one what was there before.
-pub fn contradicting(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let mut places = Vec::new();
-    for (first, a) in story.artefacts.iter().enumerate() {
-        for (second, b) in story.artefacts.iter().enumerate() {
+/// Adds a put that spans two snapshots: the first shows it, and the second shows the older value.
+pub fn contradicting(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let mut candidates = Vec::new();
+    for (first, a) in scenario.artefacts.iter().enumerate() {
+        for (second, b) in scenario.artefacts.iter().enumerate() {
             let kinds = a.kind == "snapshot" && b.kind == "snapshot" && a.table == b.table;
-            if !kinds || a.band_us.1 >= b.band_us.0 || !is_lasting(story, a.table) {
+            if !kinds || a.band_us.1 >= b.band_us.0 || !is_never_replaced(scenario, a.table) {
                 continue;
             }
-            for key in keys(story).into_iter().filter(|key| key.table == a.table) {
+            for key in keys(scenario)
+                .into_iter()
+                .filter(|key| key.table == a.table)
+            {
                 let shown = b.items.get(&key).copied();
-                if is_over_before(story, key, shown, a.band_us.0) {
-                    places.push((first, second, key, (a.band_us.0, b.band_us.1)));
+                if ended_before(scenario, key, shown, a.band_us.0) {
+                    candidates.push((first, second, key, (a.band_us.0, b.band_us.1)));
                 }
             }
         }
     }
-    let (first, second, key, (from_us, to_us)) = one(dice, &places)?;
+    let (first, second, key, (from_us, to_us)) = pick(rng, &candidates)?;
     let body = Body::of(666_666);
-    put(story, from_us, to_us, key, body);
-    set(&mut story.artefacts[first], key, Some(body));
-    // Each alone fits, for all that the other items say.
+    put(scenario, from_us, to_us, key, body);
+    set(&mut scenario.artefacts[first], key, Some(body));
+    // Each snapshot must be legal without the other.
     for left_out in [first, second] {
-        let mut alone = story.clone();
+        let mut alone = scenario.clone();
         alone.artefacts.remove(left_out);
         let verdict = lookback_checker::judge(
             &alone.history(),
-            &story.world.contract(),
+            &scenario.store_kind.contract(),
             &Default::default(),
         );
         if !verdict.is_pass() {
@@ -217,39 +229,43 @@ pub fn contradicting(story: &mut Story, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-/// Two puts during a statement, one after the other: it shows the later one and not the earlier one.
-pub fn two_cuts(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let mut places = Vec::new();
-    for (index, artefact) in story.artefacts.iter().enumerate() {
+/// Adds two sequential puts during a statement, which shows only the later one.
+pub fn torn_statement(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let mut candidates = Vec::new();
+    for (index, artefact) in scenario.artefacts.iter().enumerate() {
         let (from_us, to_us) = artefact.band_us;
-        if artefact.kind != "snapshot" || to_us - from_us < 8 || !is_lasting(story, artefact.table)
+        if artefact.kind != "snapshot"
+            || to_us - from_us < 8
+            || !is_never_replaced(scenario, artefact.table)
         {
             continue;
         }
-        let keys: Vec<Key> = keys(story)
+        let keys: Vec<Key> = keys(scenario)
             .into_iter()
             .filter(|key| key.table == artefact.table)
             .collect();
         for a in &keys {
             let shown = artefact.items.get(a).copied();
-            if is_exact(story, *a, shown) && is_over_before(story, *a, shown, from_us) {
-                places.extend(
+            if is_exact(scenario, *a, shown) && ended_before(scenario, *a, shown, from_us) {
+                candidates.extend(
                     keys.iter()
-                        .filter(|b| a != *b && is_exact(story, **b, artefact.items.get(b).copied()))
+                        .filter(|b| {
+                            a != *b && is_exact(scenario, **b, artefact.items.get(b).copied())
+                        })
                         .map(|b| (index, *a, *b, from_us)),
                 );
             }
         }
     }
-    let (index, a, b, from_us) = one(dice, &places)?;
-    put(story, from_us + 1, from_us + 2, a, Body::of(666_666));
-    put(story, from_us + 4, from_us + 5, b, Body::of(666_667));
-    set(&mut story.artefacts[index], b, Some(Body::of(666_667)));
+    let (index, a, b, from_us) = pick(rng, &candidates)?;
+    put(scenario, from_us + 1, from_us + 2, a, Body::of(666_666));
+    put(scenario, from_us + 4, from_us + 5, b, Body::of(666_667));
+    set(&mut scenario.artefacts[index], b, Some(Body::of(666_667)));
     Some(())
 }
 
-fn index(story: &mut Story, global: bool) -> Option<()> {
-    let indexes = story
+fn index(scenario: &mut Scenario, global: bool) -> Option<()> {
+    let indexes = scenario
         .artefacts
         .iter_mut()
         .flat_map(|artefact| &mut artefact.indexes);
@@ -261,22 +277,22 @@ fn index(story: &mut Story, global: bool) -> Option<()> {
     Some(())
 }
 
-pub fn stale_local_index(story: &mut Story, _: &mut Dice) -> Option<()> {
-    index(story, false)
+pub fn stale_local_index(scenario: &mut Scenario, _: &mut Rng) -> Option<()> {
+    index(scenario, false)
 }
 
-pub fn stale_global_index(story: &mut Story, _: &mut Dice) -> Option<()> {
-    index(story, true)
+pub fn stale_global_index(scenario: &mut Scenario, _: &mut Rng) -> Option<()> {
+    index(scenario, true)
 }
 
-/// Items all of whose writes have a position, with the positions and what is there after them, ascending.
-fn log_of(story: &Story, key: Key) -> Option<Vec<(u64, State)>> {
+/// The log positions of an item's writes with the resulting states, ascending; `None` unless all have a position.
+fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, State)>> {
     let mut log = Vec::new();
-    for call in &story.calls {
+    for call in &scenario.calls {
         for part in parts(call).iter().filter(|part| part.key == key) {
-            let value = match part.act {
-                Act::Put(body) => Some(body),
-                Act::Delete => None,
+            let value = match part.action {
+                Action::Put(body) => Some(body),
+                Action::Delete => None,
                 _ => return None,
             };
             match (call.is_answered() && !call.duplicated, call.position) {
@@ -289,40 +305,40 @@ fn log_of(story: &Story, key: Key) -> Option<Vec<(u64, State)>> {
         }
     }
     log.sort_unstable();
-    let sure = writers(story, key).iter().all(|it| it.must);
+    let sure = writers(scenario, key).iter().all(|it| it.must);
     sure.then_some(log)
 }
 
-fn by_position(story: &mut Story, dice: &mut Dice, beyond: bool) -> Option<()> {
-    let mut places = Vec::new();
-    for (index, artefact) in story.artefacts.iter().enumerate() {
+fn by_position(scenario: &mut Scenario, rng: &mut Rng, beyond: bool) -> Option<()> {
+    let mut candidates = Vec::new();
+    for (index, artefact) in scenario.artefacts.iter().enumerate() {
         let Some(position) = artefact
             .position
-            .filter(|_| is_lasting(story, artefact.table))
+            .filter(|_| is_never_replaced(scenario, artefact.table))
         else {
             continue;
         };
-        for key in keys(story)
+        for key in keys(scenario)
             .into_iter()
             .filter(|key| key.table == artefact.table)
         {
             let shown = artefact.items.get(&key).copied();
-            let log = log_of(story, key).unwrap_or_default();
+            let log = log_of(scenario, key).unwrap_or_default();
             let others = log
                 .iter()
                 .filter(|(at, state)| (*at > position) == beyond && *state != shown);
-            places.extend(others.map(|(_, state)| (index, key, *state)));
+            candidates.extend(others.map(|(_, state)| (index, key, *state)));
         }
     }
-    let (index, key, state) = one(dice, &places)?;
-    set(&mut story.artefacts[index], key, state);
+    let (index, key, state) = pick(rng, &candidates)?;
+    set(&mut scenario.artefacts[index], key, state);
     Some(())
 }
 
-pub fn beyond_its_position(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    by_position(story, dice, true)
+pub fn beyond_its_position(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    by_position(scenario, rng, true)
 }
 
-pub fn gap_before_its_position(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    by_position(story, dice, false)
+pub fn gap_before_its_position(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    by_position(scenario, rng, false)
 }

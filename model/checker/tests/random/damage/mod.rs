@@ -1,8 +1,8 @@
-//! Named kinds of damage to histories that a naive store made. Each is done at a random place at which it cannot be
-//! legal, by arithmetic on the calls alone ([`facts`]); each must then be a violation.
+//! Corrupts legal histories in named ways. Each corruption is applied at a random point where the calls alone prove it
+//! illegal ([`facts`]), and must then be reported as a violation.
 //!
-//! The rules across items are necessary and not always sufficient, so damage that only they can see is done where they
-//! are exact ([`facts::is_exact`]).
+//! The rules across items are necessary but not always sufficient, so corruptions that only they detect are applied where
+//! they are exact ([`facts::is_exact`]).
 
 mod artefacts;
 pub mod facts;
@@ -15,25 +15,17 @@ use lookback_checker::Options;
 use lookback_checker::judge::judge_trace;
 use lookback_checker::trace::Trace;
 
-use crate::dice::Dice;
-use crate::store::{Deed, Made, Outcome, Story, World};
+use crate::rng::Rng;
+use crate::store::{Operation, Outcome, RecordedCall, Scenario, StoreKind};
 use crate::witness::all_are_irreducible;
 
-/// Damages a history, if there is a place where this cannot be legal.
-type Damage = fn(&mut Story, &mut Dice) -> Option<()>;
+/// Corrupts a history; `None` if it has no suitable point.
+type Damage = fn(&mut Scenario, &mut Rng) -> Option<()>;
 
-/// A kind of damage: its name, the worlds whose histories it befalls, and what it does.
-const KINDS: &[(&str, &[World], Damage)] = &[
-    (
-        "a value from before the band",
-        ALL,
-        artefacts::older_than_the_band,
-    ),
-    (
-        "a value from after the band",
-        ALL,
-        artefacts::newer_than_the_band,
-    ),
+/// Each corruption with its name and the kinds of store that it applies to.
+const KINDS: &[(&str, &[StoreKind], Damage)] = &[
+    ("a value from before the band", ALL, artefacts::too_old),
+    ("a value from after the band", ALL, artefacts::too_new),
     ("an item dropped from an artefact", ALL, artefacts::dropped),
     (
         "an item long deleted in an artefact",
@@ -64,14 +56,18 @@ const KINDS: &[(&str, &[World], Damage)] = &[
     (
         "an anchor outside of its call",
         DYNAMODB,
-        artefacts::anchor_outside,
+        artefacts::creation_time_outside_call,
     ),
     (
         "two artefacts legal alone that contradict each other",
         SNAPSHOT,
         artefacts::contradicting,
     ),
-    ("two cuts in one statement", STATEMENT, artefacts::two_cuts),
+    (
+        "two cuts in one statement",
+        STATEMENT,
+        artefacts::torn_statement,
+    ),
     (
         "a local index behind its table",
         DYNAMODB,
@@ -151,12 +147,12 @@ const KINDS: &[(&str, &[World], Damage)] = &[
     (
         "a refused write that shows",
         ALL,
-        writes::refused_that_shows,
+        writes::visible_rejected_write,
     ),
     (
         "an acknowledged write shown as lost by everyone",
         ALL,
-        writes::lost_by_everyone,
+        writes::lost_write,
     ),
     (
         "a transaction split in strong reads",
@@ -191,7 +187,7 @@ const KINDS: &[(&str, &[World], Damage)] = &[
     (
         "an item of the table's previous life",
         ALL,
-        tables::previous_life,
+        tables::item_of_deleted_table,
     ),
     (
         "a SYSTEM backup without the last acknowledged write",
@@ -205,52 +201,52 @@ const KINDS: &[(&str, &[World], Damage)] = &[
     ),
 ];
 
-const ALL: &[World] = &[
-    World::Dynamodb,
-    World::Observed,
-    World::Skewed,
-    World::Snapshot,
-    World::LogPrefix,
-    World::Statement,
+const ALL: &[StoreKind] = &[
+    StoreKind::Dynamodb,
+    StoreKind::Observed,
+    StoreKind::Skewed,
+    StoreKind::Snapshot,
+    StoreKind::LogPrefix,
+    StoreKind::Statement,
 ];
-const DYNAMODB: &[World] = &[World::Dynamodb, World::Observed, World::Skewed];
-const SNAPSHOT: &[World] = &[World::Snapshot];
-const STATEMENT: &[World] = &[World::Statement];
-const POSITION: &[World] = &[World::Position];
-const IN_PLACE: &[World] = &[World::Snapshot, World::LogPrefix];
+const DYNAMODB: &[StoreKind] = &[StoreKind::Dynamodb, StoreKind::Observed, StoreKind::Skewed];
+const SNAPSHOT: &[StoreKind] = &[StoreKind::Snapshot];
+const STATEMENT: &[StoreKind] = &[StoreKind::Statement];
+const POSITION: &[StoreKind] = &[StoreKind::Position];
+const IN_PLACE: &[StoreKind] = &[StoreKind::Snapshot, StoreKind::LogPrefix];
 
-/// How often each kind is done at most and at least, and how many histories are looked at for that.
+/// The maximum and minimum number of applications of each corruption, and how many histories are tried.
 const TIMES: usize = 20;
 const TIMES_MIN: usize = 5;
 const HISTORIES: u64 = 3_000;
 
-fn every_one_is_caught(kinds: &[(&str, &[World], Damage)]) {
+fn every_one_is_caught(kinds: &[(&str, &[StoreKind], Damage)]) {
     let mut wrong = Vec::new();
     let (mut about_one_item, mut without_a_cause) = (0, Vec::new());
-    for (name, worlds, damage) in kinds {
+    for (name, store_kinds, damage) in kinds {
         let mut applied = 0;
         for seed in 0..HISTORIES {
-            let world = worlds[seed as usize % worlds.len()];
-            let mut story = Story::draw(seed, world);
-            if damage(&mut story, &mut Dice::new(seed)).is_none() {
+            let store_kind = store_kinds[seed as usize % store_kinds.len()];
+            let mut scenario = Scenario::draw(seed, store_kind);
+            if damage(&mut scenario, &mut Rng::new(seed)).is_none() {
                 continue;
             }
-            let contract = world.contract();
-            let trace = Trace::new(&story.history(), &contract);
+            let contract = store_kind.contract();
+            let trace = Trace::new(&scenario.history(), &contract);
             let verdict = judge_trace(&trace, &contract, &Options::default());
             if verdict.violations.is_empty() {
-                let text = story.text();
+                let text = scenario.text();
                 wrong.push(format!(
-                    "{name} in {world:?}, seed {seed}, is not caught:\n{verdict:#?}\n{text}"
+                    "{name} in {store_kind:?}, seed {seed}, is not caught:\n{verdict:#?}\n{text}"
                 ));
                 break;
             }
             match all_are_irreducible(&trace, &verdict) {
-                Ok(told) => {
-                    about_one_item += told.about_one_item;
-                    without_a_cause.extend(told.without_a_cause);
+                Ok(stats) => {
+                    about_one_item += stats.about_one_item;
+                    without_a_cause.extend(stats.without_a_cause);
                 }
-                Err(why) => wrong.push(format!("{name} in {world:?}, seed {seed}: {why}")),
+                Err(why) => wrong.push(format!("{name} in {store_kind:?}, seed {seed}: {why}")),
             }
             applied += 1;
             if applied == TIMES {
@@ -264,7 +260,7 @@ fn every_one_is_caught(kinds: &[(&str, &[World], Damage)]) {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    // Nearly every sentence names what is lost, too new or never written.
+    // Nearly every summary names a cause: lost, too new or never written.
     assert!(
         without_a_cause.len() * 10 < about_one_item,
         "{} of {about_one_item}:\n{}",
@@ -288,17 +284,22 @@ fn each_kind_of_damage_to_writes_transactions_and_tables_is_caught() {
     every_one_is_caught(&KINDS[26..]);
 }
 
-/// One more call that was answered, by a client of its own.
-fn insert(story: &mut Story, from_us: i64, to_us: i64, deed: Deed) -> &mut Made {
-    let id = 50_000 + story.calls.len() as u64;
-    story.end_us = story.end_us.max(to_us + 1);
-    story.calls.push(Made {
+/// Adds a successful call by a new client.
+fn insert(
+    scenario: &mut Scenario,
+    from_us: i64,
+    to_us: i64,
+    operation: Operation,
+) -> &mut RecordedCall {
+    let id = 50_000 + scenario.calls.len() as u64;
+    scenario.end_us = scenario.end_us.max(to_us + 1);
+    scenario.calls.push(RecordedCall {
         id,
         client: id,
         from_us,
         to_us,
         returns: true,
-        deed,
+        operation,
         outcome: Outcome::Done,
         change: None,
         seen: Vec::new(),
@@ -306,10 +307,10 @@ fn insert(story: &mut Story, from_us: i64, to_us: i64, deed: Deed) -> &mut Made 
         position: None,
         duplicated: false,
     });
-    story.calls.last_mut().unwrap()
+    scenario.calls.last_mut().unwrap()
 }
 
-/// One of several places.
-fn one<T: Clone>(dice: &mut Dice, places: &[T]) -> Option<T> {
-    (!places.is_empty()).then(|| dice.of(places).clone())
+/// A random candidate, if there is any.
+fn pick<T: Clone>(rng: &mut Rng, candidates: &[T]) -> Option<T> {
+    (!candidates.is_empty()).then(|| rng.of(candidates).clone())
 }

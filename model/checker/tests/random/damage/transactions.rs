@@ -1,15 +1,16 @@
-//! Damage to transactions: they happen whole, at one instant.
+//! Corruptions of the atomicity of transactions.
 
 use super::artefacts::set;
 use super::facts::{
-    is_exact, is_exact_under_conditions, is_lasting, is_over_before, is_sure, parts, sources,
+    ended_before, happened_once, is_exact, is_exact_under_conditions, is_never_replaced, parts,
+    sources,
 };
 use super::writes::get;
-use super::{insert, one};
-use crate::dice::Dice;
-use crate::store::{Act, Body, Deed, Key, Outcome, Part, Returns, State, Story};
+use super::{insert, pick};
+use crate::rng::Rng;
+use crate::store::{Action, Body, ItemWrite, Key, Operation, Outcome, Returns, Scenario, State};
 
-/// Two puts of one transaction, and what the second item was before for sure and never again.
+/// Two puts of one transaction, and a state that the second item can have had only before it.
 #[derive(Clone, Debug)]
 struct Pair {
     from_us: i64,
@@ -19,50 +20,50 @@ struct Pair {
     before: State,
 }
 
-fn pairs(story: &Story, answered: bool, long_us: i64) -> Vec<Pair> {
-    pairs_of(story, answered, long_us, false)
+fn pairs(scenario: &Scenario, answered: bool, duration_us: i64) -> Vec<Pair> {
+    pairs_of(scenario, answered, duration_us, false)
 }
 
-/// `conditions`: those of transactions with a condition, on items that are written under conditions.
-fn pairs_of(story: &Story, answered: bool, long_us: i64, conditions: bool) -> Vec<Pair> {
+/// With `conditions`, selects conditional transactions and allows other conditional writes to their items.
+fn pairs_of(scenario: &Scenario, answered: bool, duration_us: i64, conditions: bool) -> Vec<Pair> {
     let exact = match conditions {
         true => is_exact_under_conditions,
         false => is_exact,
     };
     let mut pairs = Vec::new();
-    for call in &story.calls {
-        let Deed::Transact { token, .. } = call.deed else {
+    for call in &scenario.calls {
+        let Operation::Transact { token, .. } = call.operation else {
             continue;
         };
         let fits = match answered {
-            true => is_sure(story, call),
-            false => call.outcome == Outcome::Lost && !call.duplicated && token.is_none(),
+            true => happened_once(scenario, call),
+            false => call.outcome == Outcome::Unanswered && !call.duplicated && token.is_none(),
         };
         let conditional = parts(call).iter().any(|part| part.condition.is_some());
-        if !fits || call.to_us - call.from_us < long_us || conditions && !conditional {
+        if !fits || call.to_us - call.from_us < duration_us || conditions && !conditional {
             continue;
         }
         // A value with one source.
         let puts = parts(call)
             .iter()
-            .filter_map(|part| match (part.act, part.condition) {
-                (Act::Put(body), condition)
+            .filter_map(|part| match (part.action, part.condition) {
+                (Action::Put(body), condition)
                     if body.ttl_s.is_none()
                         && (conditions || condition.is_none())
-                        && is_lasting(story, part.key.table) =>
+                        && is_never_replaced(scenario, part.key.table) =>
                 {
-                    (sources(story, part.key, Some(body)).len() == 1).then_some((part.key, body))
+                    (sources(scenario, part.key, Some(body)).len() == 1).then_some((part.key, body))
                 }
                 _ => None,
             });
         let puts: Vec<(Key, Body)> = puts.collect();
         for first in &puts {
             for second in puts.iter().filter(|second| second.0 != first.0) {
-                for before in super::facts::states(story, second.0) {
+                for before in super::facts::states(scenario, second.0) {
                     if before != Some(second.1)
-                        && exact(story, first.0, Some(first.1))
-                        && exact(story, second.0, before)
-                        && is_over_before(story, second.0, before, call.from_us)
+                        && exact(scenario, first.0, Some(first.1))
+                        && exact(scenario, second.0, before)
+                        && ended_before(scenario, second.0, before, call.from_us)
                     {
                         let (first, second) = (*first, *second);
                         pairs.push(Pair {
@@ -80,18 +81,18 @@ fn pairs_of(story: &Story, answered: bool, long_us: i64, conditions: bool) -> Ve
     pairs
 }
 
-/// One item as after it, and then the other one as before it.
-pub fn split_in_reads(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let pair = one(dice, &pairs(story, true, 3))?;
+/// One read shows the transaction's first item as written; a later read shows its second item as unwritten.
+pub fn split_in_reads(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let pair = pick(rng, &pairs(scenario, true, 3))?;
     get(
-        story,
+        scenario,
         pair.from_us,
         pair.from_us + 1,
         pair.first.0,
         Some(pair.first.1),
     );
     get(
-        story,
+        scenario,
         pair.from_us + 2,
         pair.from_us + 3,
         pair.second.0,
@@ -100,19 +101,24 @@ pub fn split_in_reads(story: &mut Story, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-pub fn split_in_transact_get(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let pair = one(dice, &pairs(story, true, 0))?;
-    read_in_part(story, &pair)
+pub fn split_in_transact_get(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let pair = pick(rng, &pairs(scenario, true, 0))?;
+    read_in_part(scenario, &pair)
 }
 
-pub fn split_under_conditions(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let pair = one(dice, &pairs_of(story, true, 0, true))?;
-    read_in_part(story, &pair)
+pub fn split_under_conditions(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let pair = pick(rng, &pairs_of(scenario, true, 0, true))?;
+    read_in_part(scenario, &pair)
 }
 
-fn read_in_part(story: &mut Story, pair: &Pair) -> Option<()> {
+fn read_in_part(scenario: &mut Scenario, pair: &Pair) -> Option<()> {
     let keys = vec![pair.first.0, pair.second.0];
-    let read = insert(story, pair.from_us, pair.to_us, Deed::TransactGet { keys });
+    let read = insert(
+        scenario,
+        pair.from_us,
+        pair.to_us,
+        Operation::TransactGet { keys },
+    );
     read.seen = vec![
         (pair.first.0, Some(pair.first.1)),
         (pair.second.0, pair.before),
@@ -120,51 +126,51 @@ fn read_in_part(story: &mut Story, pair: &Pair) -> Option<()> {
     Some(())
 }
 
-/// In a snapshot while it went on.
-pub fn split_in_snapshot(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let mut places = Vec::new();
-    for pair in pairs(story, true, 0) {
-        for (index, artefact) in story.artefacts.iter().enumerate() {
+/// A snapshot during the transaction shows only part of it.
+pub fn split_in_snapshot(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let mut candidates = Vec::new();
+    for pair in pairs(scenario, true, 0) {
+        for (index, artefact) in scenario.artefacts.iter().enumerate() {
             let table =
                 pair.first.0.table == artefact.table && pair.second.0.table == artefact.table;
             if table && artefact.kind == "snapshot" {
-                places.push((index, pair.clone()));
+                candidates.push((index, pair.clone()));
             }
         }
     }
-    let (index, pair) = one(dice, &places)?;
-    // As if it had been taken in the middle.
-    let at_us = dice.between(pair.from_us, pair.to_us);
-    let artefact = &mut story.artefacts[index];
-    artefact.anchor_us = Some(story.clocks.on_target(at_us));
+    let (index, pair) = pick(rng, &candidates)?;
+    // Move the snapshot into the transaction's interval.
+    let at_us = rng.between(pair.from_us, pair.to_us);
+    let artefact = &mut scenario.artefacts[index];
+    artefact.anchor_us = Some(scenario.clocks.on_target(at_us));
     set(artefact, pair.first.0, Some(pair.first.1));
     set(artefact, pair.second.0, pair.before);
     Some(())
 }
 
-/// Its first item was read before a put of its second one began, which it overwrote.
-pub fn coupled_wrongly(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let pair = one(dice, &pairs(story, true, 5))?;
+/// The transaction's first item is visible before a put of its second item begins, yet it overwrites that put.
+pub fn coupled_wrongly(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let pair = pick(rng, &pairs(scenario, true, 5))?;
     get(
-        story,
+        scenario,
         pair.from_us,
         pair.from_us + 1,
         pair.first.0,
         Some(pair.first.1),
     );
-    let part = Part {
+    let part = ItemWrite {
         key: pair.second.0,
-        act: Act::Put(Body::of(666_666)),
+        action: Action::Put(Body::of(666_666)),
         condition: None,
     };
-    let put = Deed::Write {
+    let put = Operation::Write {
         part,
         returns: Returns::Nothing,
-        tell: false,
+        item_on_failure: false,
     };
-    insert(story, pair.from_us + 3, pair.from_us + 4, put);
+    insert(scenario, pair.from_us + 3, pair.from_us + 4, put);
     get(
-        story,
+        scenario,
         pair.to_us + 1,
         pair.to_us + 2,
         pair.second.0,
@@ -173,16 +179,16 @@ pub fn coupled_wrongly(story: &mut Story, dice: &mut Dice) -> Option<()> {
     Some(())
 }
 
-pub fn half_applied(story: &mut Story, dice: &mut Dice) -> Option<()> {
-    let pair = one(dice, &pairs(story, false, 0))?;
+pub fn half_applied(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+    let pair = pick(rng, &pairs(scenario, false, 0))?;
     get(
-        story,
+        scenario,
         pair.to_us + 1,
         pair.to_us + 2,
         pair.first.0,
         Some(pair.first.1),
     );
-    let end_us = story.end_us;
-    get(story, end_us, end_us + 1, pair.second.0, pair.before);
+    let end_us = scenario.end_us;
+    get(scenario, end_us, end_us + 1, pair.second.0, pair.before);
     Some(())
 }

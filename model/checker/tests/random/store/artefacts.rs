@@ -1,26 +1,26 @@
-//! Cuts artefacts: each as its contract allows.
+//! Takes backups, restores and exports at random instants that the contract permits.
 
 use super::run::Run;
-use super::{Artefact, Deed, Index, Items, SECOND_US, World};
+use super::{Artefact, Index, Items, Operation, SECOND_US, StoreKind};
 
-pub fn cut(run: &mut Run) {
+pub fn take_all(run: &mut Run) {
     for call in 0..run.calls.len() {
-        let made = &run.calls[call];
-        let (id, from_us, to_us) = (made.id, made.from_us, made.to_us);
-        match made.deed {
-            Deed::Ask { kind, table } if kind != "in-place-restore" => {
+        let recorded = &run.calls[call];
+        let (id, from_us, to_us) = (recorded.id, recorded.from_us, recorded.to_us);
+        match recorded.operation {
+            Operation::RequestArtefact { kind, table } if kind != "in-place-restore" => {
                 artefact(run, id, (from_us, to_us), kind, table);
             }
-            Deed::DeleteTable => system_backup(run, id, (from_us, to_us)),
+            Operation::DeleteTable => system_backup(run, id, (from_us, to_us)),
             _ => {}
         }
     }
 }
 
 fn system_backup(run: &mut Run, call: u64, band_us: (i64, i64)) {
-    let deleted = |span: &super::run::Span| span.table == 0 && span.gone_us.is_some();
+    let deleted = |span: &super::run::Span| span.table == 0 && span.deleted_us.is_some();
     if let Some(span) = run.spans.iter().position(deleted) {
-        let items = run.items_at(span, run.units.len());
+        let items = run.items_at(span, run.commit_times.len());
         push(run, "system-backup", (0, Some(call)), None, items, band_us);
     }
 }
@@ -34,7 +34,7 @@ fn push(
     band_us: (i64, i64),
 ) {
     let id = run.artefacts.len() as u64 + 1;
-    let indexes = match run.world.is_dynamodb() && run.dice.one_in(3) {
+    let indexes = match run.store_kind.is_dynamodb() && run.rng.one_in(3) {
         true => indexes(run, &items),
         false => Vec::new(),
     };
@@ -52,15 +52,15 @@ fn push(
     });
 }
 
-/// A local and a global index; a global one may lag behind until it has settled.
+/// A local and a global index; the global one may lag behind.
 fn indexes(run: &mut Run, items: &Items) -> Vec<Index> {
     let entries: Items = items
         .iter()
         .filter(|(_, body)| body.v.is_some())
         .map(|(key, body)| (*key, *body))
         .collect();
-    let whole = run.dice.one_in(2);
-    let settled = run.dice.one_in(2);
+    let whole = run.rng.one_in(2);
+    let settled = run.rng.one_in(2);
     let mut behind = entries.clone();
     if !settled {
         behind.pop_first();
@@ -82,55 +82,55 @@ fn indexes(run: &mut Run, items: &Items) -> Vec<Index> {
 }
 
 fn artefact(run: &mut Run, call: u64, call_us: (i64, i64), kind: &'static str, table: u8) {
-    let at_us = run.dice.between(call_us.0, call_us.1);
+    let at_us = run.rng.between(call_us.0, call_us.1);
     let alive = |span: &super::run::Span| {
         span.table == table
-            && span.made_us.1 <= at_us
-            && span.gone_us.is_none_or(|gone_us| at_us < gone_us)
+            && span.created_us.1 <= at_us
+            && span.deleted_us.is_none_or(|deleted_us| at_us < deleted_us)
     };
     let Some(span) = run.spans.iter().position(alive) else {
         return;
     };
-    let made_us = run.spans[span].made_us.1;
-    if met(run, table, call_us) > 1 {
+    let created_us = run.spans[span].created_us.1;
+    if overlapping_tables(run, table, call_us) > 1 {
         run.ambiguous = true;
     }
-    if run.world.is_dynamodb() {
+    if run.store_kind.is_dynamodb() {
         return of_dynamodb(run, (call, span), call_us, kind, table);
     }
-    let anchor_us = match run.world {
-        World::Statement => at_us,
-        _ => run.dice.between(made_us, at_us),
+    let anchor_us = match run.store_kind {
+        StoreKind::Statement => at_us,
+        _ => run.rng.between(created_us, at_us),
     };
-    let cut = run.cut_by_log(anchor_us);
+    let log_length = run.log_length_at(anchor_us);
     let first = run.artefacts.len();
     let slack_us = slack_us(run);
-    let band_us = match run.world {
-        World::Statement => call_us,
+    let band_us = match run.store_kind {
+        StoreKind::Statement => call_us,
         _ => (anchor_us - slack_us, anchor_us + slack_us),
     };
-    let named_us = (run.world != World::Position).then(|| run.clocks.on_target(anchor_us));
-    let items = run.items_at(span, cut);
+    let named_us = (run.store_kind != StoreKind::Position).then(|| run.clocks.on_target(anchor_us));
+    let items = run.items_at(span, log_length);
     push(run, kind, (table, Some(call)), named_us, items, band_us);
     let other = run.spans.iter().position(|span| {
-        span.table != table && span.gone_us.is_none() && span.made_us.1 <= anchor_us
+        span.table != table && span.deleted_us.is_none() && span.created_us.1 <= anchor_us
     });
-    if let Some(other) = other.filter(|_| run.dice.one_in(2))
-        && met(run, 1 - table, call_us) == 1
+    if let Some(other) = other.filter(|_| run.rng.one_in(2))
+        && overlapping_tables(run, 1 - table, call_us) == 1
     {
-        let items = run.items_at(other, cut);
+        let items = run.items_at(other, log_length);
         push(run, kind, (1 - table, Some(call)), named_us, items, band_us);
     }
     for artefact in &mut run.artefacts[first..] {
         artefact.group = Some(call);
-        if run.world == World::Position {
-            artefact.position = Some(cut as u64);
+        if run.store_kind == StoreKind::Position {
+            artefact.position = Some(log_length as u64);
         }
     }
 }
 
-/// How many tables of this name something can have met.
-fn met(run: &Run, table: u8, (from_us, to_us): (i64, i64)) -> usize {
+/// How many tables of this name overlap the interval.
+fn overlapping_tables(run: &Run, table: u8, (from_us, to_us): (i64, i64)) -> usize {
     let spans: Vec<_> = run
         .spans
         .iter()
@@ -139,16 +139,16 @@ fn met(run: &Run, table: u8, (from_us, to_us): (i64, i64)) -> usize {
     let ends = spans
         .iter()
         .skip(1)
-        .map(|span| span.made_us.2)
+        .map(|span| span.created_us.2)
         .chain([i64::MAX]);
-    let met = spans
+    let found = spans
         .iter()
         .zip(ends)
-        .filter(|(span, end_us)| span.made_us.0 <= to_us && from_us <= *end_us);
-    met.count()
+        .filter(|(span, end_us)| span.created_us.0 <= to_us && from_us <= *end_us);
+    found.count()
 }
 
-/// What clocks may add to a band, at most.
+/// The most by which clock uncertainty can widen a permitted interval.
 pub fn slack_us(run: &Run) -> i64 {
     let clocks = &run.clocks;
     match clocks.every_us {
@@ -157,7 +157,7 @@ pub fn slack_us(run: &Run) -> i64 {
     }
 }
 
-/// Each item at an instant of its own.
+/// Reads each item at a separate instant.
 fn of_dynamodb(
     run: &mut Run,
     (call, span): (u64, usize),
@@ -166,30 +166,30 @@ fn of_dynamodb(
     table: u8,
 ) {
     let named = matches!(kind, "on-demand-backup" | "export");
-    let width_us = match (kind, run.world) {
+    let width_us = match (kind, run.store_kind) {
         ("point-in-time-restore", _) => SECOND_US,
-        ("on-demand-backup" | "export", World::Observed) => SECOND_US,
+        ("on-demand-backup" | "export", StoreKind::Observed) => SECOND_US,
         _ => 60 * SECOND_US,
     };
-    let width_us = width_us + run.world.skew_us();
-    let made_us = run.spans[span].made_us.1;
+    let width_us = width_us + run.store_kind.skew_us();
+    let created_us = run.spans[span].created_us.1;
     let (first_us, last_us) = match named {
         true => (call_us.0 - SECOND_US, call_us.1 + SECOND_US),
-        false => (made_us, call_us.0.max(made_us)),
+        false => (created_us, call_us.0.max(created_us)),
     };
-    let anchor_us = run.dice.between(first_us, last_us);
+    let anchor_us = run.rng.between(first_us, last_us);
     let named_us = run.clocks.on_target(anchor_us).div_euclid(1_000) * 1_000;
-    let tight = run.dice.one_in(3);
+    let tight = run.rng.one_in(3);
     let mut items = Items::new();
     for key in run.keys_of(table) {
-        let at_us = match (tight, run.dice.below(4)) {
+        let at_us = match (tight, run.rng.below(4)) {
             (false, 0) => anchor_us - width_us,
             (false, 1) => anchor_us + width_us,
-            (false, _) => run.dice.between(anchor_us - width_us, anchor_us + width_us),
+            (false, _) => run.rng.between(anchor_us - width_us, anchor_us + width_us),
             (true, _) => anchor_us,
         };
-        let cut = run.cut_by_log(at_us);
-        if let Some(body) = run.state_at(span, key, cut) {
+        let log_length = run.log_length_at(at_us);
+        if let Some(body) = run.state_at(span, key, log_length) {
             items.insert(key, body);
         }
     }

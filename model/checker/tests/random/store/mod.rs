@@ -1,12 +1,12 @@
-//! A naive store with many clients: one log, each call at a random instant between its beginning and its end, each
-//! artefact cut anywhere that its contract allows. What it makes is legal by the way it is made.
+//! A simple store with one log and many clients. Each call takes effect at a random instant of its interval, and each
+//! artefact is read at any instant that its contract permits, so its histories are legal by construction.
 //!
-//! [`plan`] draws calls, [`run`] lets the writes happen one after the other, [`look`] answers reads from the log,
-//! [`artefacts`] cuts, [`wire`] writes it all down as a history.
+//! [`plan`] draws calls, [`run`] executes the writes, [`reads`] answers reads from the log, [`artefacts`] takes backups and
+//! exports, and [`wire`] serialises the history.
 
 mod artefacts;
-mod look;
 mod plan;
+mod reads;
 mod run;
 mod wire;
 
@@ -17,14 +17,14 @@ use lookback_checker::Contract;
 use lookback_checker::contract::Anchor;
 
 use crate::damage::facts::Writer;
-use crate::dice::Dice;
+use crate::rng::Rng;
 pub use plan::Plan;
 
 pub const SECOND_US: i64 = 1_000_000;
 
-/// What a history is made by: a contract, and how the store behaves under it.
+/// A contract and the matching behaviour of the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum World {
+pub enum StoreKind {
     Dynamodb,
     Observed,
     Skewed,
@@ -35,7 +35,7 @@ pub enum World {
     Statement,
 }
 
-impl World {
+impl StoreKind {
     pub fn contract(self) -> Contract {
         match self {
             Self::Dynamodb => Contract::dynamodb(),
@@ -99,7 +99,7 @@ pub type State = Option<Body>;
 pub type Items = BTreeMap<Key, Body>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Act {
+pub enum Action {
     Put(Body),
     Delete,
     Add(i64),
@@ -125,13 +125,13 @@ impl Condition {
 
 /// What a writing call does to one item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Part {
+pub struct ItemWrite {
     pub key: Key,
-    pub act: Act,
+    pub action: Action,
     pub condition: Option<Condition>,
 }
 
-/// What a write asks back.
+/// The `ReturnValues` of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Returns {
     Nothing,
@@ -140,19 +140,19 @@ pub enum Returns {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Deed {
+pub enum Operation {
     Write {
-        part: Part,
+        part: ItemWrite,
         returns: Returns,
-        tell: bool,
+        item_on_failure: bool,
     },
     Batch {
-        parts: Vec<Part>,
+        parts: Vec<ItemWrite>,
     },
     Transact {
-        parts: Vec<Part>,
+        parts: Vec<ItemWrite>,
         token: Option<u64>,
-        tell: bool,
+        item_on_failure: bool,
     },
     Get {
         key: Key,
@@ -166,7 +166,7 @@ pub enum Deed {
     TransactGet {
         keys: Vec<Key>,
     },
-    /// One page. `pk`: a query of it.
+    /// One page of a Query of partition `pk`, or of a Scan.
     Page {
         table: u8,
         pk: Option<u8>,
@@ -180,8 +180,8 @@ pub enum Deed {
     DeleteTable,
     CreateTable,
     EnableTtl,
-    /// Asks for an artefact of this kind.
-    Ask {
+    /// Requests an artefact of this kind.
+    RequestArtefact {
         kind: &'static str,
         table: u8,
     },
@@ -191,35 +191,35 @@ pub enum Deed {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Outcome {
     Done,
-    /// For each item what it was before, and whether its condition held.
+    /// The previous state of each item, and whether its condition held.
     Cancelled(Vec<(State, bool)>),
-    Refused(&'static str),
-    Lost,
+    Rejected(&'static str),
+    Unanswered,
 }
 
-/// A call as it went.
+/// A call with its outcome.
 #[derive(Clone, Debug)]
-pub struct Made {
+pub struct RecordedCall {
     pub id: u64,
     pub client: u64,
     pub from_us: i64,
     pub to_us: i64,
-    /// Without a return, the recorder was never told.
+    /// Whether the history has a return entry for it.
     pub returns: bool,
-    pub deed: Deed,
+    pub operation: Operation,
     pub outcome: Outcome,
-    /// Before and after, of a write that was done.
+    /// The states before and after a successful write.
     pub change: Option<(State, State)>,
-    /// What a read saw, by key; of all keys it asked for, or of the page.
+    /// The result of a read: all requested keys, or the items of a page.
     pub seen: Vec<(Key, State)>,
-    /// The end of a page, if there are more.
+    /// The `LastEvaluatedKey` of a page.
     pub next: Option<Key>,
     pub position: Option<u64>,
-    /// Went through twice.
+    /// Whether the request was delivered twice.
     pub duplicated: bool,
 }
 
-impl Made {
+impl RecordedCall {
     pub fn is_answered(&self) -> bool {
         self.outcome == Outcome::Done
     }
@@ -246,11 +246,11 @@ pub struct Artefact {
     pub group: Option<u64>,
     pub items: Items,
     pub indexes: Vec<Index>,
-    /// When its items were surely read, on the recorder's clock, uncertainty included.
+    /// An interval on the recorder's clock that contains all its reads, including clock uncertainty.
     pub band_us: (i64, i64),
 }
 
-/// The relation of the clocks: the target's is ahead by this much and drifts.
+/// The offset and drift of the target's clock relative to the recorder's.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Clocks {
     pub ahead_us: i64,
@@ -266,7 +266,7 @@ impl Clocks {
         at_us + self.ahead_us + at_us * self.drift_ppm / 1_000_000
     }
 
-    /// The first instant at which the target's clock shows at least so much.
+    /// The first instant at which the target's clock has reached `target_us`.
     pub fn first_at(&self, target_us: i64) -> i64 {
         let mut at_us = target_us - self.ahead_us;
         for _ in 0..4 {
@@ -279,36 +279,36 @@ impl Clocks {
     }
 }
 
-/// A history with all that is known of it.
+/// A generated history with its ground truth.
 #[derive(Clone, Debug)]
-pub struct Story {
-    pub world: World,
+pub struct Scenario {
+    pub store_kind: StoreKind,
     pub clocks: Clocks,
-    pub calls: Vec<Made>,
+    pub calls: Vec<RecordedCall>,
     pub artefacts: Vec<Artefact>,
-    /// Tables that are there from the beginning, with their items.
+    /// The initial items of each table.
     pub initial: Vec<Items>,
     pub estimates: Vec<(i64, i64, i64)>,
     pub end_us: i64,
-    /// Whether an artefact was asked for while its table was replaced: nobody can tell of which one it is.
+    /// Whether an artefact was requested while its table was being replaced, so that its source is ambiguous.
     pub ambiguous: bool,
-    /// What can have changed each item, once somebody has asked.
+    /// A cache of the possible writes of each item.
     pub writers: OnceCell<BTreeMap<Key, Vec<Writer>>>,
 }
 
-impl Story {
-    /// The history that a plan leads to.
-    pub fn of(plan: &Plan, world: World) -> Self {
-        let mut run = run::Run::of(plan, world);
-        run.happen();
-        look::answer(&mut run);
-        artefacts::cut(&mut run);
-        run.into_story()
+impl Scenario {
+    /// Executes a plan.
+    pub fn of(plan: &Plan, store_kind: StoreKind) -> Self {
+        let mut run = run::Run::of(plan, store_kind);
+        run.execute();
+        reads::answer(&mut run);
+        artefacts::take_all(&mut run);
+        run.into_scenario()
     }
 
     /// A history drawn from a seed.
-    pub fn draw(seed: u64, world: World) -> Self {
-        let mut dice = Dice::new(seed);
-        Self::of(&Plan::draw(&mut dice), world)
+    pub fn draw(seed: u64, store_kind: StoreKind) -> Self {
+        let mut rng = Rng::new(seed);
+        Self::of(&Plan::draw(&mut rng), store_kind)
     }
 }

@@ -1,59 +1,59 @@
-//! Calls before they happen. Each call is drawn from a number of its own, so that leaving one out changes no other.
+//! Plans the calls. Each has its own seed, so that shrinking can remove one without changing the others.
 
-use super::{Act, Body, Condition, Deed, Key, Part, Returns, SECOND_US, World};
-use crate::dice::Dice;
+use super::{Action, Body, Condition, ItemWrite, Key, Operation, Returns, SECOND_US, StoreKind};
+use crate::rng::Rng;
 
-/// What a history is drawn from.
+/// The seeds of a history.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// What all calls have in common.
-    pub nature: u64,
-    /// One for each call, or each chain of pages.
+    /// The seed of the workload settings.
+    pub workload: u64,
+    /// One seed for each call or sequence of pages.
     pub calls: Vec<u64>,
 }
 
 impl Plan {
-    pub fn draw(dice: &mut Dice) -> Self {
-        let count = 10 + dice.below(70);
+    pub fn draw(rng: &mut Rng) -> Self {
+        let count = 10 + rng.below(70);
         Self {
-            nature: dice.draw(),
-            calls: (0..count).map(|_| dice.draw()).collect(),
+            workload: rng.draw(),
+            calls: (0..count).map(|_| rng.draw()).collect(),
         }
     }
 }
 
-/// What all calls of a history have in common.
+/// The workload settings of one history.
 #[derive(Clone, Debug)]
-pub struct Nature {
-    pub world: World,
+pub struct Workload {
+    pub store_kind: StoreKind,
     pub keys: Vec<Key>,
     /// Keys that only counters use.
     pub counters: Vec<Key>,
     pub last_us: i64,
-    /// Times are multiples of it: the larger, the more happens at one instant.
-    pub grain_us: i64,
-    pub long_us_max: i64,
+    /// Times are multiples of this. Larger values make more events simultaneous.
+    pub resolution_us: i64,
+    pub duration_us_max: i64,
     pub repeats: bool,
     pub expires: bool,
     pub faults: bool,
     pub replaced: bool,
 }
 
-impl Nature {
-    pub fn draw(seed: u64, world: World) -> Self {
-        let mut dice = Dice::new(seed);
-        let count = 2 + dice.below(6);
+impl Workload {
+    pub fn draw(seed: u64, store_kind: StoreKind) -> Self {
+        let mut rng = Rng::new(seed);
+        let count = 2 + rng.below(6);
         let keys = (0..count).map(|index| Key {
             table: u8::from(index % 3 == 2),
             pk: (index / 3 % 2) as u8,
             sk: index as u8,
         });
-        let last_us = match world.is_dynamodb() {
+        let last_us = match store_kind.is_dynamodb() {
             true => 400 * SECOND_US,
-            false => *dice.of(&[100, 20_000, 30 * SECOND_US]),
+            false => *rng.of(&[100, 20_000, 30 * SECOND_US]),
         };
         Self {
-            world,
+            store_kind,
             keys: keys.collect(),
             counters: vec![
                 Key {
@@ -68,85 +68,85 @@ impl Nature {
                 },
             ],
             last_us,
-            grain_us: *dice.of(&[1, last_us / 400 + 1, last_us / 40]),
-            long_us_max: *dice.of(&[0, last_us / 1_000 + 1, last_us / 40, last_us / 8]),
-            repeats: dice.one_in(3),
-            expires: dice.one_in(3),
-            faults: !dice.one_in(3),
-            replaced: dice.one_in(3),
+            resolution_us: *rng.of(&[1, last_us / 400 + 1, last_us / 40]),
+            duration_us_max: *rng.of(&[0, last_us / 1_000 + 1, last_us / 40, last_us / 8]),
+            repeats: rng.one_in(3),
+            expires: rng.one_in(3),
+            faults: !rng.one_in(3),
+            replaced: rng.one_in(3),
         }
     }
 
-    /// From when to when a call lasts.
-    pub fn interval(&self, dice: &mut Dice) -> (i64, i64) {
-        let last = self.last_us / self.grain_us;
-        let from_us = dice.between(1, last) * self.grain_us;
-        let long = dice.between(0, self.long_us_max / self.grain_us);
-        (from_us, from_us + long * self.grain_us)
+    /// Draws the start and end of a call.
+    pub fn interval(&self, rng: &mut Rng) -> (i64, i64) {
+        let last = self.last_us / self.resolution_us;
+        let from_us = rng.between(1, last) * self.resolution_us;
+        let long = rng.between(0, self.duration_us_max / self.resolution_us);
+        (from_us, from_us + long * self.resolution_us)
     }
 
-    pub fn key(&self, dice: &mut Dice) -> Key {
-        *dice.of(&self.keys)
+    pub fn key(&self, rng: &mut Rng) -> Key {
+        *rng.of(&self.keys)
     }
 
-    fn some_keys(&self, dice: &mut Dice) -> Vec<Key> {
-        let mut keys: Vec<Key> = (0..2 + dice.below(2)).map(|_| self.key(dice)).collect();
+    fn some_keys(&self, rng: &mut Rng) -> Vec<Key> {
+        let mut keys: Vec<Key> = (0..2 + rng.below(2)).map(|_| self.key(rng)).collect();
         keys.sort_unstable();
         keys.dedup();
         keys
     }
 
-    fn body(&self, dice: &mut Dice, unique: i64) -> Body {
-        let value = match self.repeats && dice.one_in(2) {
-            true => dice.between(1, 3),
+    fn body(&self, rng: &mut Rng, unique: i64) -> Body {
+        let value = match self.repeats && rng.one_in(2) {
+            true => rng.between(1, 3),
             false => unique,
         };
-        let expires = self.expires && dice.one_in(3);
+        let expires = self.expires && rng.one_in(3);
         Body {
-            ttl_s: expires.then(|| dice.between(0, self.last_us / SECOND_US + 1)),
+            ttl_s: expires.then(|| rng.between(0, self.last_us / SECOND_US + 1)),
             ..Body::of(value)
         }
     }
 
-    fn condition(&self, dice: &mut Dice) -> Option<Condition> {
-        match dice.below(8) {
+    fn condition(&self, rng: &mut Rng) -> Option<Condition> {
+        match rng.below(8) {
             0 => Some(Condition::Absent),
             1 => Some(Condition::Present),
-            2 => Some(Condition::HasV(dice.between(1, 3))),
+            2 => Some(Condition::HasV(rng.between(1, 3))),
             _ => None,
         }
     }
 
-    fn part(&self, dice: &mut Dice, unique: i64, conditional: bool) -> Part {
-        if conditional && dice.one_in(5) {
-            return Part {
-                key: *dice.of(&self.counters),
-                act: Act::Add(dice.between(1, 3)),
+    fn part(&self, rng: &mut Rng, unique: i64, conditional: bool) -> ItemWrite {
+        if conditional && rng.one_in(5) {
+            return ItemWrite {
+                key: *rng.of(&self.counters),
+                action: Action::Add(rng.between(1, 3)),
                 condition: None,
             };
         }
-        let act = match dice.below(8) {
-            0 | 1 => Act::Delete,
-            2 if conditional && self.repeats => Act::Add(dice.between(-1, 2)),
-            _ => Act::Put(self.body(dice, unique)),
+        let action = match rng.below(8) {
+            0 | 1 => Action::Delete,
+            2 if conditional && self.repeats => Action::Add(rng.between(-1, 2)),
+            _ => Action::Put(self.body(rng, unique)),
         };
         let condition = if conditional {
-            self.condition(dice)
+            self.condition(rng)
         } else {
             None
         };
-        Part {
-            key: self.key(dice),
-            act,
+        ItemWrite {
+            key: self.key(rng),
+            action,
             condition,
         }
     }
 
-    /// Parts of one call: each key once.
-    fn parts(&self, dice: &mut Dice, unique: i64, conditional: bool) -> Vec<Part> {
-        let mut parts: Vec<Part> = Vec::new();
-        for index in 0..2 + dice.below(2) {
-            let part = self.part(dice, unique + index as i64, conditional);
+    /// Draws the item writes of one call, with distinct keys.
+    fn parts(&self, rng: &mut Rng, unique: i64, conditional: bool) -> Vec<ItemWrite> {
+        let mut parts: Vec<ItemWrite> = Vec::new();
+        for index in 0..2 + rng.below(2) {
+            let part = self.part(rng, unique + index as i64, conditional);
             if parts.iter().all(|known| known.key != part.key) {
                 parts.push(part);
             }
@@ -154,101 +154,101 @@ impl Nature {
         parts
     }
 
-    /// What a call does. `unique` is a number that no other call has, with those up to 9 more.
-    pub fn deed(&self, dice: &mut Dice, unique: i64) -> Deed {
-        let strong = !dice.one_in(3);
-        match dice.below(30) {
+    /// Draws an operation. The values `unique..unique + 10` are reserved for this call.
+    pub fn operation(&self, rng: &mut Rng, unique: i64) -> Operation {
+        let strong = !rng.one_in(3);
+        match rng.below(30) {
             0..=8 => {
-                let part = self.part(dice, unique, true);
-                let returns = match (dice.below(4), part.act) {
-                    (0, Act::Add(_)) => Returns::AllNew,
+                let part = self.part(rng, unique, true);
+                let returns = match (rng.below(4), part.action) {
+                    (0, Action::Add(_)) => Returns::AllNew,
                     (0 | 1, _) => Returns::AllOld,
                     _ => Returns::Nothing,
                 };
-                Deed::Write {
+                Operation::Write {
                     part,
                     returns,
-                    tell: dice.one_in(2),
+                    item_on_failure: rng.one_in(2),
                 }
             }
-            9 | 10 => Deed::Batch {
-                parts: self.parts(dice, unique, false),
+            9 | 10 => Operation::Batch {
+                parts: self.parts(rng, unique, false),
             },
             11..=13 => {
-                let conditional = dice.one_in(2);
-                let mut parts = self.parts(dice, unique, conditional);
-                if conditional && dice.one_in(3) {
-                    let key = self.key(dice);
-                    if let Some(condition) = self.condition(dice)
+                let conditional = rng.one_in(2);
+                let mut parts = self.parts(rng, unique, conditional);
+                if conditional && rng.one_in(3) {
+                    let key = self.key(rng);
+                    if let Some(condition) = self.condition(rng)
                         && parts.iter().all(|part| part.key != key)
                     {
-                        parts.push(Part {
+                        parts.push(ItemWrite {
                             key,
-                            act: Act::Check,
+                            action: Action::Check,
                             condition: Some(condition),
                         });
                     }
                 }
-                let token = dice.one_in(3).then_some(unique as u64);
-                Deed::Transact {
+                let token = rng.one_in(3).then_some(unique as u64);
+                Operation::Transact {
                     parts,
                     token,
-                    tell: dice.one_in(2),
+                    item_on_failure: rng.one_in(2),
                 }
             }
             14..=18 => {
-                let key = if dice.one_in(4) {
-                    *dice.of(&self.counters)
+                let key = if rng.one_in(4) {
+                    *rng.of(&self.counters)
                 } else {
-                    self.key(dice)
+                    self.key(rng)
                 };
-                Deed::Get {
+                Operation::Get {
                     key,
                     strong,
-                    projected: dice.one_in(5),
+                    projected: rng.one_in(5),
                 }
             }
-            19 => Deed::BatchGet {
-                keys: self.some_keys(dice),
+            19 => Operation::BatchGet {
+                keys: self.some_keys(rng),
                 strong,
             },
-            20 | 21 => Deed::TransactGet {
-                keys: self.some_keys(dice),
+            20 | 21 => Operation::TransactGet {
+                keys: self.some_keys(rng),
             },
             22 | 23 => {
-                let table = u8::from(dice.one_in(3));
-                let pk = dice.one_in(2).then(|| dice.below(2) as u8);
-                Deed::Page {
+                let table = u8::from(rng.one_in(3));
+                let pk = rng.one_in(2).then(|| rng.below(2) as u8);
+                Operation::Page {
                     table,
                     pk,
                     strong,
-                    limit: 1 + dice.below(6),
+                    limit: 1 + rng.below(6),
                     start: None,
                 }
             }
-            24 => Deed::IndexQuery {
-                v: dice.between(1, 3),
+            24 => Operation::IndexQuery {
+                v: rng.between(1, 3),
             },
-            _ => Deed::Ask {
-                kind: self.kind(dice),
-                table: u8::from(dice.one_in(4)),
+            _ => Operation::RequestArtefact {
+                kind: self.kind(rng),
+                table: u8::from(rng.one_in(4)),
             },
         }
     }
 
-    fn kind(&self, dice: &mut Dice) -> &'static str {
-        let kinds: &[&'static str] = match self.world {
-            World::Dynamodb | World::Observed | World::Skewed => &[
+    fn kind(&self, rng: &mut Rng) -> &'static str {
+        let kinds: &[&'static str] = match self.store_kind {
+            StoreKind::Dynamodb | StoreKind::Observed | StoreKind::Skewed => &[
                 "on-demand-backup",
                 "export",
                 "export-at",
                 "point-in-time-restore",
             ],
-            World::Position | World::Statement => &["snapshot"],
-            World::Snapshot | World::LogPrefix => {
+            StoreKind::Position | StoreKind::Statement => &["snapshot"],
+            StoreKind::Snapshot | StoreKind::LogPrefix => {
                 &["snapshot", "snapshot", "export-at", "in-place-restore"]
             }
         };
-        kinds[dice.below(kinds.len())]
+        kinds[rng.below(kinds.len())]
     }
 }

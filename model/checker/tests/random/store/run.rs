@@ -1,31 +1,34 @@
-//! Lets the calls happen: one event after the other, in the order of their instants.
+//! A discrete-event simulation of the calls.
 
-mod happen;
+mod execute;
 mod log;
 mod schedule;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::plan::{Nature, Plan};
-use super::{Artefact, Body, Clocks, Deed, Items, Key, Made, Outcome, SECOND_US, State, World};
-use crate::dice::Dice;
+use super::plan::{Plan, Workload};
+use super::{
+    Artefact, Body, Clocks, Items, Key, Operation, Outcome, RecordedCall, SECOND_US, State,
+    StoreKind,
+};
+use crate::rng::Rng;
 
 /// A change of one item in the log.
 #[derive(Clone, Copy, Debug)]
 pub struct Commit {
-    pub unit: usize,
+    pub commit_index: usize,
     pub span: usize,
     pub key: Key,
     pub after: State,
 }
 
-/// A table from its creation, or its restore in place, on.
+/// The lifetime of a table, from its creation or in-place restore.
 #[derive(Clone, Debug)]
 pub struct Span {
     pub table: u8,
     /// When its creation began, happened and was acknowledged.
-    pub made_us: (i64, i64, i64),
-    pub gone_us: Option<i64>,
+    pub created_us: (i64, i64, i64),
+    pub deleted_us: Option<i64>,
     pub initial: Items,
     pub expires: bool,
 }
@@ -35,7 +38,7 @@ enum Event {
     Write {
         call: usize,
         part: Option<usize>,
-        ghost: bool,
+        is_duplicate: bool,
     },
     Expire {
         span: usize,
@@ -54,18 +57,18 @@ enum Event {
 }
 
 pub struct Run {
-    pub world: World,
-    pub nature: Nature,
-    pub dice: Dice,
+    pub store_kind: StoreKind,
+    pub workload: Workload,
+    pub rng: Rng,
     pub clocks: Clocks,
-    pub calls: Vec<Made>,
-    /// For each step of the log when it happened, and when the log says it did.
-    pub units: Vec<(i64, i64)>,
+    pub calls: Vec<RecordedCall>,
+    /// For each commit: when it became visible, and its timestamp in the log.
+    pub commit_times: Vec<(i64, i64)>,
     pub log: Vec<Commit>,
     pub spans: Vec<Span>,
     pub artefacts: Vec<Artefact>,
     pub ambiguous: bool,
-    /// Calls that are pages of one look.
+    /// The calls of each paginated read.
     pub chains: Vec<Vec<usize>>,
     pub left_out: BTreeSet<usize>,
     queue: BTreeMap<(i64, u64, usize), Event>,
@@ -73,36 +76,36 @@ pub struct Run {
     current: [Option<usize>; 2],
     tokens: BTreeSet<u64>,
     versions: usize,
-    /// What each part of a batch met: whether there was a table.
-    met: BTreeMap<usize, Vec<bool>>,
+    /// For each write of a batch: whether its table existed.
+    found: BTreeMap<usize, Vec<bool>>,
 }
 
 impl Run {
-    pub fn of(plan: &Plan, world: World) -> Self {
-        let nature = Nature::draw(plan.nature, world);
-        let mut dice = Dice::new(plan.nature ^ 0x51de);
-        let last_us = nature.last_us;
-        let clocks = match dice.one_in(2) {
+    pub fn of(plan: &Plan, store_kind: StoreKind) -> Self {
+        let workload = Workload::draw(plan.workload, store_kind);
+        let mut rng = Rng::new(plan.workload ^ 0x51de);
+        let last_us = workload.last_us;
+        let clocks = match rng.one_in(2) {
             true => Clocks::default(),
             false => Clocks {
-                ahead_us: *dice.of(&[0, 5_000 * SECOND_US]),
-                drift_ppm: dice.between(-200, 200),
-                uncertain_us: dice.between(0, last_us / 50),
+                ahead_us: *rng.of(&[0, 5_000 * SECOND_US]),
+                drift_ppm: rng.between(-200, 200),
+                uncertain_us: rng.between(0, last_us / 50),
                 every_us: last_us / 5,
             },
         };
         let mut initial = [Items::new(), Items::new()];
-        for (index, key) in nature.keys.iter().enumerate() {
-            if dice.one_in(2) {
+        for (index, key) in workload.keys.iter().enumerate() {
+            if rng.one_in(2) {
                 initial[usize::from(key.table)].insert(*key, Body::of(900_000 + index as i64));
             }
         }
         let mut run = Self {
-            world,
-            dice,
+            store_kind,
+            rng,
             clocks,
             calls: Vec::new(),
-            units: Vec::new(),
+            commit_times: Vec::new(),
             log: Vec::new(),
             spans: Vec::new(),
             artefacts: Vec::new(),
@@ -114,15 +117,15 @@ impl Run {
             current: [None, None],
             tokens: BTreeSet::new(),
             versions: 0,
-            met: BTreeMap::new(),
-            nature,
+            found: BTreeMap::new(),
+            workload,
         };
         for (table, items) in initial.into_iter().enumerate() {
-            run.begin_span(table as u8, (0, 0, 0), items, run.nature.expires);
+            run.begin_span(table as u8, (0, 0, 0), items, run.workload.expires);
         }
-        if run.nature.expires {
+        if run.workload.expires {
             for client in [5_001, 5_002] {
-                run.call(client, (0, 0), Deed::EnableTtl, Outcome::Done);
+                run.call(client, (0, 0), Operation::EnableTtl, Outcome::Done);
             }
         }
         for (index, seed) in plan.calls.iter().enumerate() {
@@ -136,16 +139,16 @@ impl Run {
         &mut self,
         client: u64,
         (from_us, to_us): (i64, i64),
-        deed: Deed,
+        operation: Operation,
         outcome: Outcome,
     ) -> usize {
-        self.calls.push(Made {
+        self.calls.push(RecordedCall {
             id: self.calls.len() as u64 + 1,
             client,
             from_us,
             to_us,
             returns: true,
-            deed,
+            operation,
             outcome,
             change: None,
             seen: Vec::new(),
@@ -157,26 +160,32 @@ impl Run {
     }
 
     fn at(&mut self, at_us: i64, event: Event) {
-        let order = (at_us, self.dice.draw(), self.queue.len());
+        let order = (at_us, self.rng.draw(), self.queue.len());
         self.queue.insert(order, event);
     }
-    fn begin_span(&mut self, table: u8, made_us: (i64, i64, i64), initial: Items, expires: bool) {
+    fn begin_span(
+        &mut self,
+        table: u8,
+        created_us: (i64, i64, i64),
+        initial: Items,
+        expires: bool,
+    ) {
         let span = self.spans.len();
         self.spans.push(Span {
             table,
-            made_us,
-            gone_us: None,
+            created_us,
+            deleted_us: None,
             initial: initial.clone(),
             expires,
         });
         self.current[usize::from(table)] = Some(span);
         self.live.retain(|key, _| key.table != table);
         for (key, body) in initial {
-            self.set(span, key, Some(body), made_us.1);
+            self.set(span, key, Some(body), created_us.1);
         }
     }
 
-    /// What is there from now on, and when it may vanish.
+    /// Sets the state of an item and schedules its expiry.
     fn set(&mut self, span: usize, key: Key, state: State, now_us: i64) {
         self.versions += 1;
         let version = self.versions;
@@ -186,10 +195,10 @@ impl Run {
         };
         self.live.insert(key, (body, version));
         if let Some(ttl_s) = body.ttl_s.filter(|_| self.spans[span].expires)
-            && !self.dice.one_in(3)
+            && !self.rng.one_in(3)
         {
             let from_us = self.clocks.first_at(ttl_s * SECOND_US).max(now_us);
-            let at_us = from_us + self.dice.between(0, self.nature.last_us / 4);
+            let at_us = from_us + self.rng.between(0, self.workload.last_us / 4);
             self.at(
                 at_us,
                 Event::Expire {

@@ -1,4 +1,4 @@
-//! Writes a story down as a history.
+//! Serialises a scenario as a history.
 
 mod parts;
 
@@ -6,7 +6,8 @@ use lookback_checker::history::{self, History};
 use serde_json::{Map, Value, json};
 
 use super::{
-    Act, Artefact, Body, Deed, Index, Items, Key, Made, Outcome, Part, Returns, State, Story,
+    Action, Artefact, Body, Index, ItemWrite, Items, Key, Operation, Outcome, RecordedCall,
+    Returns, Scenario, State,
 };
 
 fn table_name(table: u8) -> &'static str {
@@ -53,21 +54,21 @@ fn answer(key: Key, state: State, projected: bool) -> Value {
 
 const ON_FAILURE: &str = "ReturnValuesOnConditionCheckFailure";
 
-impl Made {
-    /// Whether its request has the notation from before expressions, where there is one.
-    fn speaks_as_before(&self) -> bool {
+impl RecordedCall {
+    /// Whether its request uses legacy parameters, if the operation has them.
+    fn uses_legacy_parameters(&self) -> bool {
         self.id.is_multiple_of(3)
     }
 
     fn request(&self) -> (&'static str, Value) {
-        match &self.deed {
-            Deed::Write {
+        match &self.operation {
+            Operation::Write {
                 part,
                 returns,
-                tell,
+                item_on_failure,
             } => {
-                let mut input = match self.speaks_as_before() {
-                    true => parts::before_expressions(part, self.id),
+                let mut input = match self.uses_legacy_parameters() {
+                    true => parts::with_legacy_parameters(part, self.id),
                     false => parts::with_expressions(part),
                 };
                 match returns {
@@ -75,16 +76,16 @@ impl Made {
                     Returns::AllOld => input["ReturnValues"] = json!("ALL_OLD"),
                     Returns::AllNew => input["ReturnValues"] = json!("ALL_NEW"),
                 }
-                if *tell {
+                if *item_on_failure {
                     input[ON_FAILURE] = json!("ALL_OLD");
                 }
                 (parts::operation(part), input)
             }
-            Deed::Batch { parts } => {
+            Operation::Batch { parts } => {
                 let mut requests: Map<String, Value> = Map::new();
                 for part in parts {
-                    let request = match part.act {
-                        Act::Put(body) => {
+                    let request = match part.action {
+                        Action::Put(body) => {
                             json!({"PutRequest": {"Item": item_json(part.key, body)}})
                         }
                         _ => json!({"DeleteRequest": {"Key": key_json(part.key)}}),
@@ -96,10 +97,14 @@ impl Made {
                 }
                 ("BatchWriteItem", json!({"RequestItems": requests}))
             }
-            Deed::Transact { parts, token, tell } => {
+            Operation::Transact {
+                parts,
+                token,
+                item_on_failure,
+            } => {
                 let members = parts.iter().map(|part| {
                     let mut input = parts::with_expressions(part);
-                    if *tell {
+                    if *item_on_failure {
                         input[ON_FAILURE] = json!("ALL_OLD");
                     }
                     json!({parts::member(part): input})
@@ -110,20 +115,22 @@ impl Made {
                 }
                 ("TransactWriteItems", input)
             }
-            Deed::Get {
+            Operation::Get {
                 key,
                 strong,
                 projected,
             } => {
                 let mut input = json!({"TableName": table_name(key.table), "Key": key_json(*key), "ConsistentRead": strong});
                 match *projected {
-                    true if self.speaks_as_before() => input["AttributesToGet"] = json!(["v"]),
+                    true if self.uses_legacy_parameters() => {
+                        input["AttributesToGet"] = json!(["v"])
+                    }
                     true => input["ProjectionExpression"] = json!("v"),
                     false => {}
                 }
                 ("GetItem", input)
             }
-            Deed::BatchGet { keys, strong } => {
+            Operation::BatchGet { keys, strong } => {
                 let mut asked: Map<String, Value> = Map::new();
                 for key in keys {
                     let of_table = asked
@@ -136,14 +143,14 @@ impl Made {
                 }
                 ("BatchGetItem", json!({"RequestItems": asked}))
             }
-            Deed::TransactGet { keys } => {
+            Operation::TransactGet { keys } => {
                 let gets = keys.iter().map(|key| json!({"Get": {"TableName": table_name(key.table), "Key": key_json(*key)}}));
                 (
                     "TransactGetItems",
                     json!({"TransactItems": gets.collect::<Vec<_>>()}),
                 )
             }
-            Deed::Page {
+            Operation::Page {
                 table,
                 pk,
                 strong,
@@ -155,7 +162,7 @@ impl Made {
                     input["ExclusiveStartKey"] = key_json(*start);
                 }
                 let Some(pk) = pk else { return ("Scan", input) };
-                if self.speaks_as_before() {
+                if self.uses_legacy_parameters() {
                     input["KeyConditions"] = parts::key_conditions(*pk);
                 } else {
                     input["KeyConditionExpression"] = json!("pk = :p");
@@ -163,15 +170,15 @@ impl Made {
                 }
                 ("Query", input)
             }
-            Deed::IndexQuery { v } => (
+            Operation::IndexQuery { v } => (
                 "Query",
                 json!({
                     "TableName": "t", "IndexName": "by-v", "KeyConditionExpression": "v = :v",
                     "ExpressionAttributeValues": {":v": number(*v)},
                 }),
             ),
-            Deed::DeleteTable => ("DeleteTable", json!({"TableName": "t"})),
-            Deed::CreateTable => {
+            Operation::DeleteTable => ("DeleteTable", json!({"TableName": "t"})),
+            Operation::CreateTable => {
                 let (key_schema, definitions) = schema();
                 (
                     "CreateTable",
@@ -181,7 +188,7 @@ impl Made {
                     }),
                 )
             }
-            Deed::EnableTtl => {
+            Operation::EnableTtl => {
                 let name = table_name((self.client - 5_001) as u8);
                 (
                     "UpdateTimeToLive",
@@ -190,7 +197,7 @@ impl Made {
                     }),
                 )
             }
-            Deed::Ask { kind, table } => {
+            Operation::RequestArtefact { kind, table } => {
                 let name = table_name(*table);
                 match *kind {
                     "on-demand-backup" => (
@@ -215,24 +222,24 @@ impl Made {
     }
 
     fn output(&self) -> Value {
-        match &self.deed {
-            Deed::Write { part, returns, .. } => {
+        match &self.operation {
+            Operation::Write { part, returns, .. } => {
                 let (before, after) = self.change.unwrap_or_default();
-                let told = match returns {
+                let returned = match returns {
                     Returns::Nothing => None,
                     Returns::AllOld => before,
                     Returns::AllNew => after,
                 };
-                told.map_or(
+                returned.map_or(
                     json!({}),
                     |body| json!({"Attributes": item_json(part.key, body)}),
                 )
             }
-            Deed::Get { projected, .. } => self
+            Operation::Get { projected, .. } => self
                 .seen
                 .first()
                 .map_or(json!({}), |(key, state)| answer(*key, *state, *projected)),
-            Deed::BatchGet { .. } => {
+            Operation::BatchGet { .. } => {
                 let mut responses: Map<String, Value> = Map::new();
                 for (key, state) in &self.seen {
                     if let Some(body) = state {
@@ -247,14 +254,14 @@ impl Made {
                 }
                 json!({"Responses": responses})
             }
-            Deed::TransactGet { .. } => {
+            Operation::TransactGet { .. } => {
                 let responses = self
                     .seen
                     .iter()
                     .map(|(key, state)| answer(*key, *state, false));
                 json!({"Responses": responses.collect::<Vec<_>>()})
             }
-            Deed::Page { .. } | Deed::IndexQuery { .. } => {
+            Operation::Page { .. } | Operation::IndexQuery { .. } => {
                 let seen = self
                     .seen
                     .iter()
@@ -272,13 +279,13 @@ impl Made {
     fn returned(&self) -> Option<Value> {
         let mut returned = match &self.outcome {
             Outcome::Done => json!({"out": self.output()}),
-            Outcome::Refused(error) => json!({"error": error, "out": {}}),
-            Outcome::Lost if !self.returns => return None,
-            Outcome::Lost if self.id.is_multiple_of(2) => {
+            Outcome::Rejected(error) => json!({"error": error, "out": {}}),
+            Outcome::Unanswered if !self.returns => return None,
+            Outcome::Unanswered if self.id.is_multiple_of(2) => {
                 json!({"error": "InternalServerError", "out": {}})
             }
-            Outcome::Lost => json!({"uncertain": "timed out"}),
-            Outcome::Cancelled(met) => self.cancelled(met),
+            Outcome::Unanswered => json!({"uncertain": "timed out"}),
+            Outcome::Cancelled(found) => self.cancelled(found),
         };
         returned["id"] = json!(self.id);
         returned["at_us"] = json!(self.to_us);
@@ -288,23 +295,33 @@ impl Made {
         Some(returned)
     }
 
-    fn cancelled(&self, met: &[(State, bool)]) -> Value {
-        let item = |part: &Part, state: State, tell: bool| {
-            state.filter(|_| tell).map(|body| item_json(part.key, body))
+    fn cancelled(&self, found: &[(State, bool)]) -> Value {
+        let item = |part: &ItemWrite, state: State, item_on_failure: bool| {
+            state
+                .filter(|_| item_on_failure)
+                .map(|body| item_json(part.key, body))
         };
-        match &self.deed {
-            Deed::Write { part, tell, .. } => {
-                let body =
-                    item(part, met[0].0, *tell).map_or(json!({}), |item| json!({"Item": item}));
+        match &self.operation {
+            Operation::Write {
+                part,
+                item_on_failure,
+                ..
+            } => {
+                let body = item(part, found[0].0, *item_on_failure)
+                    .map_or(json!({}), |item| json!({"Item": item}));
                 json!({"error": "ConditionalCheckFailedException", "out": body})
             }
-            Deed::Transact { parts, tell, .. } => {
-                let reasons = parts.iter().zip(met).map(|(part, (state, holds))| {
+            Operation::Transact {
+                parts,
+                item_on_failure,
+                ..
+            } => {
+                let reasons = parts.iter().zip(found).map(|(part, (state, holds))| {
                     if *holds {
                         return json!({"Code": "None"});
                     }
                     let mut reason = json!({"Code": "ConditionalCheckFailed"});
-                    if let Some(item) = item(part, *state, *tell) {
+                    if let Some(item) = item(part, *state, *item_on_failure) {
                         reason["Item"] = item;
                     }
                     reason
@@ -375,7 +392,7 @@ impl Artefact {
     }
 }
 
-impl Story {
+impl Scenario {
     /// The lines of the history, as a recorder writes them.
     pub fn text(&self) -> String {
         let mut lines: Vec<(i64, u8, Value)> = Vec::new();
@@ -394,10 +411,10 @@ impl Story {
         }
         for call in &self.calls {
             let (operation, input) = call.request();
-            let made = json!({
+            let recorded = json!({
                 "id": call.id, "at_us": call.from_us, "client": call.client, "op": operation, "in": input,
             });
-            lines.push((call.from_us, 2, json!({"call": made})));
+            lines.push((call.from_us, 2, json!({"call": recorded})));
             if call.duplicated {
                 let fault = json!({"at_us": call.to_us, "kind": "duplicated", "call": call.id});
                 lines.push((call.to_us, 3, json!({"fault": fault})));

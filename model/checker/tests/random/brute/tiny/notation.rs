@@ -1,8 +1,8 @@
-//! Members of a request in either notation: with expressions, and as before them.
+//! Request parameters as expressions or in the legacy notation.
 
 use serde_json::{Value, json};
 
-use super::When;
+use super::PutCondition;
 
 pub(super) fn set_all(input: &mut Value, members: Value) {
     for (name, member) in members.as_object().unwrap() {
@@ -10,7 +10,7 @@ pub(super) fn set_all(input: &mut Value, members: Value) {
     }
 }
 
-/// One more.
+/// An update that adds one.
 pub(super) fn addition(legacy: bool) -> Value {
     let one = json!({"N": "1"});
     match legacy {
@@ -21,27 +21,27 @@ pub(super) fn addition(legacy: bool) -> Value {
     }
 }
 
-/// What a put asks for.
-pub(super) fn condition(when: When, legacy: bool) -> Value {
+/// The condition of a put.
+pub(super) fn condition(when: PutCondition, legacy: bool) -> Value {
     let n = |value: u8| json!({"N": value.to_string()});
     match (when, legacy) {
-        (When::Absent, true) => json!({"Expected": {"pk": {"Exists": false}}}),
-        (When::Absent, false) => json!({"ConditionExpression": "attribute_not_exists(pk)"}),
-        (When::Has(value), true) => json!({
+        (PutCondition::Absent, true) => json!({"Expected": {"pk": {"Exists": false}}}),
+        (PutCondition::Absent, false) => json!({"ConditionExpression": "attribute_not_exists(pk)"}),
+        (PutCondition::Has(value), true) => json!({
             "Expected": {"v": {"Value": n(value)}, "pk": {"ComparisonOperator": "NOT_NULL"}},
             "ConditionalOperator": "AND",
         }),
-        (When::Has(value), false) => json!({
+        (PutCondition::Has(value), false) => json!({
             "ConditionExpression": "v = :v", "ExpressionAttributeValues": {":v": n(value)},
         }),
-        (When::AbsentOrHas(value), true) => json!({
+        (PutCondition::AbsentOrHas(value), true) => json!({
             "Expected": {
                 "v": {"ComparisonOperator": "EQ", "AttributeValueList": [n(value)]},
                 "pk": {"ComparisonOperator": "NULL"},
             },
             "ConditionalOperator": "OR",
         }),
-        (When::AbsentOrHas(value), false) => json!({
+        (PutCondition::AbsentOrHas(value), false) => json!({
             "ConditionExpression": "attribute_not_exists(pk) OR v = :v",
             "ExpressionAttributeValues": {":v": n(value)},
         }),

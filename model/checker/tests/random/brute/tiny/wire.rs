@@ -1,10 +1,10 @@
-//! Writes a tiny history down.
+//! Serialises a tiny history.
 
 use lookback_checker::history::{self, History};
 use serde_json::{Value, json};
 
 use super::notation::{addition, condition, set_all};
-use super::{Deed, EXPIRING, SECOND_US, State, Tiny, Went};
+use super::{EXPIRING, Operation, PutOutcome, SECOND_US, State, TinyHistory};
 
 fn key(item: usize) -> Value {
     let name = ["a", "b", "c"][item];
@@ -34,7 +34,7 @@ fn items_of(states: &[State]) -> Vec<Value> {
         .collect()
 }
 
-impl Tiny {
+impl TinyHistory {
     pub fn history(&self) -> History {
         let mut lines: Vec<(i64, usize, Value)> = Vec::new();
         let table = json!({"table": {
@@ -50,14 +50,14 @@ impl Tiny {
         }
         for (index, op) in self.ops.iter().enumerate() {
             let (from_us, to_us) = (op.from_s * SECOND_US, op.to_s * SECOND_US);
-            if let Deed::Artefact { how, seen } = &op.deed {
+            if let Operation::Artefact { mode, seen } = &op.operation {
                 let artefact = json!({"artefact": {
-                    "id": index, "kind": how.kind(), "table": "t", "anchor_us": from_us, "items": items_of(seen),
+                    "id": index, "kind": mode.kind(), "table": "t", "anchor_us": from_us, "items": items_of(seen),
                 }});
                 lines.push((to_us, 1, artefact));
                 continue;
             }
-            let (name, input, mut returned) = op.deed.wire(op.legacy);
+            let (name, input, mut returned) = op.operation.wire(op.legacy);
             lines.push((from_us, 1, json!({"call": {"id": index, "at_us": from_us, "client": index, "op": name, "in": input}})));
             returned["id"] = json!(index);
             returned["at_us"] = json!(to_us);
@@ -75,10 +75,10 @@ impl Tiny {
     }
 }
 
-impl Deed {
+impl Operation {
     /// Operation, request and return.
     fn wire(&self, legacy: bool) -> (&'static str, Value, Value) {
-        let went = |lost: bool, out: Value| match lost {
+        let return_entry = |unanswered: bool, out: Value| match unanswered {
             true => json!({"uncertain": "timed out"}),
             false => json!({"out": out}),
         };
@@ -86,46 +86,52 @@ impl Deed {
             Self::Write {
                 item,
                 to: Some(to),
-                lost,
+                unanswered,
             } => (
                 "PutItem",
                 json!({"TableName": "t", "Item": json_of(*item, *to)}),
-                went(*lost, json!({})),
+                return_entry(*unanswered, json!({})),
             ),
             Self::Write {
                 item,
                 to: None,
-                lost,
+                unanswered,
             } => (
                 "DeleteItem",
                 json!({"TableName": "t", "Key": key(*item)}),
-                went(*lost, json!({})),
+                return_entry(*unanswered, json!({})),
             ),
-            Self::Add { item, lost, told } => {
+            Self::Add {
+                item,
+                unanswered,
+                returned,
+            } => {
                 let mut input = json!({"TableName": "t", "Key": key(*item)});
                 set_all(&mut input, addition(legacy));
                 let mut out = json!({});
-                if let Some(told) = told {
+                if let Some(returned) = returned {
                     input["ReturnValues"] = json!("ALL_NEW");
-                    out = json!({"Attributes": json_of(*item, *told)});
+                    out = json!({"Attributes": json_of(*item, *returned)});
                 }
-                ("UpdateItem", input, went(*lost, out))
+                ("UpdateItem", input, return_entry(*unanswered, out))
             }
-            Self::Claim {
+            Self::ConditionalPut {
                 item,
                 to,
                 when,
-                went: outcome,
+                put_outcome: outcome,
             } => {
                 let mut input = json!({"TableName": "t", "Item": json_of(*item, *to)});
                 set_all(&mut input, condition(*when, legacy));
                 let returned = match outcome {
-                    Went::Refused => json!({"error": "ConditionalCheckFailedException", "out": {}}),
-                    outcome => went(*outcome == Went::Lost, json!({})),
+                    PutOutcome::Rejected => {
+                        json!({"error": "ConditionalCheckFailedException", "out": {}})
+                    }
+                    outcome => return_entry(*outcome == PutOutcome::Unanswered, json!({})),
                 };
                 ("PutItem", input, returned)
             }
-            Self::Together { writes, lost } => {
+            Self::TransactWrite { writes, unanswered } => {
                 let members: Vec<Value> = writes
                     .iter()
                     .map(|(item, to)| match to {
@@ -136,7 +142,7 @@ impl Deed {
                 (
                     "TransactWriteItems",
                     json!({"TransactItems": members}),
-                    went(*lost, json!({})),
+                    return_entry(*unanswered, json!({})),
                 )
             }
             Self::Get { item, seen, strong } => (
@@ -144,7 +150,7 @@ impl Deed {
                 json!({"TableName": "t", "Key": key(*item), "ConsistentRead": strong}),
                 json!({"out": of_state(*item, *seen)}),
             ),
-            Self::GetTogether { seen } => {
+            Self::TransactGet { seen } => {
                 let gets: Vec<Value> = seen
                     .iter()
                     .map(|(item, _)| json!({"Get": {"TableName": "t", "Key": key(*item)}}))

@@ -1,48 +1,53 @@
-//! Looks at the log of what happened.
+//! Queries on the commit log.
 
 use super::Run;
-use crate::store::{Items, Key, State, Story};
+use crate::store::{Items, Key, Scenario, State};
 
 impl Run {
-    /// A cut at an instant of the log: of what is there at that very instant, any part.
-    pub fn cut_by_log(&mut self, at_us: i64) -> usize {
-        let least = self.units.partition_point(|(_, log_us)| *log_us < at_us);
-        let most = self.units.partition_point(|(_, log_us)| *log_us <= at_us);
-        self.dice.between(least as i64, most as i64) as usize
+    /// The length of the log at a log timestamp. It includes a random prefix of the commits with exactly that timestamp.
+    pub fn log_length_at(&mut self, at_us: i64) -> usize {
+        let least = self
+            .commit_times
+            .partition_point(|(_, log_us)| *log_us < at_us);
+        let most = self
+            .commit_times
+            .partition_point(|(_, log_us)| *log_us <= at_us);
+        self.rng.between(least as i64, most as i64) as usize
     }
 
-    /// The same at an instant as readers see it.
-    pub fn cut_at(&mut self, at_us: i64) -> usize {
-        let least = self.units.partition_point(|(it, _)| *it < at_us);
-        let most = self.units.partition_point(|(it, _)| *it <= at_us);
-        self.dice.between(least as i64, most as i64) as usize
+    /// The same by the time at which commits became visible.
+    pub fn visible_length_at(&mut self, at_us: i64) -> usize {
+        let least = self.commit_times.partition_point(|(it, _)| *it < at_us);
+        let most = self.commit_times.partition_point(|(it, _)| *it <= at_us);
+        self.rng.between(least as i64, most as i64) as usize
     }
 
-    /// What an item was at a cut.
-    pub fn state_at(&self, span: usize, key: Key, cut: usize) -> State {
+    /// The state of an item after a prefix of the log.
+    pub fn state_at(&self, span: usize, key: Key, log_length: usize) -> State {
         let commits = self.log.iter().rev();
-        let mut commits = commits.filter(|it| it.span == span && it.key == key && it.unit < cut);
+        let mut commits =
+            commits.filter(|it| it.span == span && it.key == key && it.commit_index < log_length);
         match commits.next() {
             Some(commit) => commit.after,
             None => self.spans[span].initial.get(&key).copied(),
         }
     }
 
-    /// The keys of a table that anybody ever used.
+    /// All keys of a table that the workload uses.
     pub fn keys_of(&self, table: u8) -> Vec<Key> {
-        let keys = self.nature.keys.iter().chain(&self.nature.counters);
+        let keys = self.workload.keys.iter().chain(&self.workload.counters);
         let mut keys: Vec<Key> = keys.copied().filter(|key| key.table == table).collect();
         keys.sort_unstable();
         keys
     }
 
-    pub fn items_at(&self, span: usize, cut: usize) -> Items {
+    pub fn items_at(&self, span: usize, log_length: usize) -> Items {
         let keys = self.keys_of(self.spans[span].table).into_iter();
-        keys.filter_map(|key| Some((key, self.state_at(span, key, cut)?)))
+        keys.filter_map(|key| Some((key, self.state_at(span, key, log_length)?)))
             .collect()
     }
 
-    pub fn into_story(self) -> Story {
+    pub fn into_scenario(self) -> Scenario {
         let mut kept = self.calls;
         let left_out = self.left_out;
         let mut index = 0;
@@ -51,19 +56,19 @@ impl Run {
             !left_out.contains(&(index - 1))
         });
         let ends = kept.iter().map(|call| call.to_us);
-        let end_us = ends.max().unwrap_or(0).max(self.nature.last_us) + 1;
+        let end_us = ends.max().unwrap_or(0).max(self.workload.last_us) + 1;
         let mut estimates = Vec::new();
-        let mut dice = self.dice.clone();
+        let mut rng = self.rng.clone();
         let mut at_us = 0;
         while self.clocks.every_us > 0 && at_us < end_us + self.clocks.every_us {
             let offset_us = self.clocks.on_target(at_us) - at_us;
-            let mut around = || dice.between(0, self.clocks.uncertain_us);
+            let mut around = || rng.between(0, self.clocks.uncertain_us);
             estimates.push((at_us, offset_us - around(), offset_us + around()));
             at_us += self.clocks.every_us;
         }
         let initial = self.spans.iter().take(2).map(|span| span.initial.clone());
-        Story {
-            world: self.world,
+        Scenario {
+            store_kind: self.store_kind,
             clocks: self.clocks,
             calls: kept,
             artefacts: self.artefacts,

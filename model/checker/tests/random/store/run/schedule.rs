@@ -1,71 +1,71 @@
 //! When calls happen, within their intervals.
 
 use super::{Event, Run};
-use crate::dice::Dice;
-use crate::store::{Deed, Outcome};
+use crate::rng::Rng;
+use crate::store::{Operation, Outcome};
 
 impl Run {
     pub(super) fn plan(&mut self, index: usize, seed: u64) {
-        let mut dice = Dice::new(seed);
-        let interval = self.nature.interval(&mut dice);
-        let deed = self.nature.deed(&mut dice, 1_000 + 10 * index as i64);
+        let mut rng = Rng::new(seed);
+        let interval = self.workload.interval(&mut rng);
+        let operation = self.workload.operation(&mut rng, 1_000 + 10 * index as i64);
         let client = index as u64;
-        match &deed {
-            Deed::Write { .. } | Deed::Batch { .. } => {
-                self.plan_write(client, interval, deed, &mut dice);
+        match &operation {
+            Operation::Write { .. } | Operation::Batch { .. } => {
+                self.plan_write(client, interval, operation, &mut rng);
             }
-            Deed::Transact { token, .. } => {
-                let again = token.is_some() && dice.one_in(2);
-                let first = self.plan_write(client, interval, deed.clone(), &mut dice);
+            Operation::Transact { token, .. } => {
+                let again = token.is_some() && rng.one_in(2);
+                let first = self.plan_write(client, interval, operation.clone(), &mut rng);
                 if again {
-                    let from_us = dice.between(interval.0, self.nature.last_us.max(interval.0));
+                    let from_us = rng.between(interval.0, self.workload.last_us.max(interval.0));
                     let to_us = from_us + interval.1 - interval.0;
-                    // Whoever attempts again has not had an answer.
-                    self.calls[first].outcome = Outcome::Lost;
-                    self.plan_write(client + 1_000, (from_us, to_us), deed, &mut dice);
+                    // A client retries only if the first attempt went unanswered.
+                    self.calls[first].outcome = Outcome::Unanswered;
+                    self.plan_write(client + 1_000, (from_us, to_us), operation, &mut rng);
                 }
             }
-            Deed::Page { .. } => {
+            Operation::Page { .. } => {
                 let mut chain = Vec::new();
                 let mut interval = interval;
                 for _ in 0..3 {
-                    chain.push(self.call(client, interval, deed.clone(), Outcome::Done));
-                    let gap = dice.between(0, 3) * self.nature.grain_us;
+                    chain.push(self.call(client, interval, operation.clone(), Outcome::Done));
+                    let gap = rng.between(0, 3) * self.workload.resolution_us;
                     interval = (interval.1 + gap, interval.1 + gap + interval.1 - interval.0);
                 }
                 self.chains.push(chain);
             }
-            Deed::Ask {
+            Operation::RequestArtefact {
                 kind: "in-place-restore",
                 ..
             } => {
                 let taken = self.calls.iter().any(|call| {
                     matches!(
-                        call.deed,
-                        Deed::Ask {
+                        call.operation,
+                        Operation::RequestArtefact {
                             kind: "in-place-restore",
                             ..
                         }
                     )
                 });
-                if !taken && !self.nature.replaced {
-                    let deed = Deed::Ask {
+                if !taken && !self.workload.replaced {
+                    let operation = Operation::RequestArtefact {
                         kind: "in-place-restore",
                         table: 0,
                     };
-                    let call = self.call(client, interval, deed, Outcome::Done);
-                    let at_us = dice.between(interval.0, interval.1);
+                    let call = self.call(client, interval, operation, Outcome::Done);
+                    let at_us = rng.between(interval.0, interval.1);
                     self.at(
                         at_us,
                         Event::Replace {
                             call,
-                            share: dice.between(0, 100),
+                            share: rng.between(0, 100),
                         },
                     );
                 }
             }
             _ => {
-                self.call(client, interval, deed, Outcome::Done);
+                self.call(client, interval, operation, Outcome::Done);
             }
         }
     }
@@ -75,45 +75,49 @@ impl Run {
         &mut self,
         client: u64,
         interval: (i64, i64),
-        deed: Deed,
-        dice: &mut Dice,
+        operation: Operation,
+        rng: &mut Rng,
     ) -> usize {
-        let parts = match &deed {
-            Deed::Batch { parts } => (0..parts.len()).map(Some).collect(),
+        let parts = match &operation {
+            Operation::Batch { parts } => (0..parts.len()).map(Some).collect(),
             _ => vec![None],
         };
-        let lost = self.nature.faults && dice.one_in(6);
+        let unanswered = self.workload.faults && rng.one_in(6);
         let call = self.call(
             client,
             interval,
-            deed,
-            if lost { Outcome::Lost } else { Outcome::Done },
+            operation,
+            if unanswered {
+                Outcome::Unanswered
+            } else {
+                Outcome::Done
+            },
         );
-        self.calls[call].returns = !lost || dice.one_in(2);
-        self.calls[call].duplicated = self.nature.faults && dice.one_in(12);
-        let late_us = self.nature.last_us.max(interval.1);
+        self.calls[call].returns = !unanswered || rng.one_in(2);
+        self.calls[call].duplicated = self.workload.faults && rng.one_in(12);
+        let late_us = self.workload.last_us.max(interval.1);
         for part in &parts {
-            let happens = !lost || !dice.one_in(3);
-            let last_us = if lost { late_us } else { interval.1 };
-            let at_us = dice.between(interval.0, last_us);
+            let happens = !unanswered || !rng.one_in(3);
+            let last_us = if unanswered { late_us } else { interval.1 };
+            let at_us = rng.between(interval.0, last_us);
             if happens {
                 self.at(
                     at_us,
                     Event::Write {
                         call,
                         part: *part,
-                        ghost: false,
+                        is_duplicate: false,
                     },
                 );
             }
-            if self.calls[call].duplicated && !dice.one_in(3) {
-                let at_us = dice.between(interval.0, late_us);
+            if self.calls[call].duplicated && !rng.one_in(3) {
+                let at_us = rng.between(interval.0, late_us);
                 self.at(
                     at_us,
                     Event::Write {
                         call,
                         part: *part,
-                        ghost: true,
+                        is_duplicate: true,
                     },
                 );
             }
@@ -121,32 +125,32 @@ impl Run {
         call
     }
 
-    /// The table is deleted and made again.
+    /// Schedules the deletion and recreation of the table.
     pub(super) fn plan_replacement(&mut self) {
-        if !self.nature.replaced {
+        if !self.workload.replaced {
             return;
         }
-        let mut dice = self.dice.clone();
-        let step = self.nature.last_us / 10;
-        let mut times: Vec<i64> = (0..4).map(|_| dice.between(4 * step, 7 * step)).collect();
+        let mut rng = self.rng.clone();
+        let step = self.workload.last_us / 10;
+        let mut times: Vec<i64> = (0..4).map(|_| rng.between(4 * step, 7 * step)).collect();
         times.sort_unstable();
-        // A table is made only when it is known that the one before is gone.
+        // The creation starts only after the deletion was acknowledged.
         times[2] = times[2].max(times[1] + 1);
         times[3] = times[3].max(times[2]);
         self.call(
             6_001,
             (times[0], times[1]),
-            Deed::DeleteTable,
+            Operation::DeleteTable,
             Outcome::Done,
         );
         let creation = self.call(
             6_001,
             (times[2], times[3]),
-            Deed::CreateTable,
+            Operation::CreateTable,
             Outcome::Done,
         );
-        self.at(dice.between(times[0], times[1]), Event::Drop);
-        let made_us = dice.between(times[2], times[3]);
-        self.at(made_us, Event::Create { call: creation });
+        self.at(rng.between(times[0], times[1]), Event::Drop);
+        let created_us = rng.between(times[2], times[3]);
+        self.at(created_us, Event::Create { call: creation });
     }
 }

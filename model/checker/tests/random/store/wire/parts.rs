@@ -3,45 +3,45 @@
 use serde_json::{Map, Value, json};
 
 use super::{item_json, key_json, number, table_name};
-use crate::store::{Act, Condition, Part};
+use crate::store::{Action, Condition, ItemWrite};
 
 /// An attribute that no item has.
 const NEVER_THERE: &str = "never-there";
 
-/// The operation that does a part by itself.
-pub(super) fn operation(part: &Part) -> &'static str {
-    match part.act {
-        Act::Put(_) => "PutItem",
-        Act::Delete => "DeleteItem",
-        Act::Check => unreachable!("only in transactions"),
-        Act::Add(_) => "UpdateItem",
+/// The single-item operation for a write.
+pub(super) fn operation(part: &ItemWrite) -> &'static str {
+    match part.action {
+        Action::Put(_) => "PutItem",
+        Action::Delete => "DeleteItem",
+        Action::Check => unreachable!("only in transactions"),
+        Action::Add(_) => "UpdateItem",
     }
 }
 
-/// A part's name in a transaction.
-pub(super) fn member(part: &Part) -> &'static str {
-    match part.act {
-        Act::Put(_) => "Put",
-        Act::Delete => "Delete",
-        Act::Check => "ConditionCheck",
-        Act::Add(_) => "Update",
+/// The name of a write's action in a transaction.
+pub(super) fn member(part: &ItemWrite) -> &'static str {
+    match part.action {
+        Action::Put(_) => "Put",
+        Action::Delete => "Delete",
+        Action::Check => "ConditionCheck",
+        Action::Add(_) => "Update",
     }
 }
 
-/// The item or key that a part is about.
-fn subject(part: &Part) -> Value {
+/// The table and the item or key of a write.
+fn subject(part: &ItemWrite) -> Value {
     let table = table_name(part.key.table);
-    match part.act {
-        Act::Put(body) => json!({"TableName": table, "Item": item_json(part.key, body)}),
+    match part.action {
+        Action::Put(body) => json!({"TableName": table, "Item": item_json(part.key, body)}),
         _ => json!({"TableName": table, "Key": key_json(part.key)}),
     }
 }
 
-/// A part with expressions.
-pub(super) fn with_expressions(part: &Part) -> Value {
+/// The request for a write, with expressions.
+pub(super) fn with_expressions(part: &ItemWrite) -> Value {
     let mut input = subject(part);
     let mut values = Map::new();
-    if let Act::Add(by) = part.act {
+    if let Action::Add(by) = part.action {
         input["UpdateExpression"] = json!("ADD n :by");
         values.insert(":by".to_owned(), number(by));
     }
@@ -61,10 +61,10 @@ pub(super) fn with_expressions(part: &Part) -> Value {
     input
 }
 
-/// The same in the notation from before expressions. `form` picks one of several ways of saying it.
-pub(super) fn before_expressions(part: &Part, form: u64) -> Value {
+/// The same with legacy parameters. `form` selects one of several equivalent spellings.
+pub(super) fn with_legacy_parameters(part: &ItemWrite, form: u64) -> Value {
     let mut input = subject(part);
-    if let Act::Add(by) = part.act {
+    if let Action::Add(by) = part.action {
         let mut updates = json!({"n": {"Action": "ADD", "Value": number(by)}});
         if form.is_multiple_of(2) {
             updates[NEVER_THERE] = json!({"Action": "DELETE"});

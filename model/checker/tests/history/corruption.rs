@@ -1,16 +1,16 @@
-//! Damage is an error with its place, or gives a history that is written differently; never a panic.
+//! A corrupted history gives a located error or another valid history, never a panic.
 
 use lookback_checker::history::{Truncation, read, to_lines};
 use proptest::prelude::*;
 
 use crate::{GOLDEN, any};
 
-/// The lines of a text that are whole at this length.
+/// The number of complete lines in the first `length` bytes.
 fn whole_lines(text: &[u8], length: usize) -> usize {
     text[..length].iter().filter(|byte| **byte == b'\n').count()
 }
 
-/// What must hold of a text cut at this length.
+/// Checks that a text truncated to this length parses to its complete lines.
 fn cut_gives_the_readable_prefix(text: &[u8], length: usize) -> Result<(), TestCaseError> {
     let lines = whole_lines(text, length);
     let begins = text[..length]
@@ -45,8 +45,7 @@ fn the_golden_history_may_be_cut_anywhere() {
     }
 }
 
-/// What must hold of a text with one damaged byte: an error whose place is in the text, or another text that is a
-/// history, too.
+/// Checks that one corrupted byte gives an error located inside the text, or another valid history.
 fn damage_is_located_or_legal(text: &[u8], at: usize, byte: u8) -> Result<(), TestCaseError> {
     let mut damaged = text.to_vec();
     damaged[at] = byte;
@@ -62,7 +61,7 @@ fn damage_is_located_or_legal(text: &[u8], at: usize, byte: u8) -> Result<(), Te
             let line = whole_lines(&damaged, (place.offset as usize).min(damaged.len())) as u64 + 1;
             prop_assert_eq!(place.line, line, "{}", error);
             prop_assert!(place.offset <= damaged.len() as u64, "{}", error);
-            // The error shows at the damaged line or at a later one that does not fit it; never before.
+            // The error is at the corrupted line or at a later one that contradicts it, never earlier.
             let first = whole_lines(&damaged, at) as u64 + 1;
             prop_assert!(
                 place.line >= first.min(whole_lines(text, at) as u64 + 1),
@@ -84,7 +83,7 @@ fn every_bit_of_the_golden_history_may_be_flipped() {
 }
 
 #[test]
-fn a_damaged_line_in_the_middle_is_told_with_its_place() {
+fn a_corrupted_line_is_reported_with_its_location() {
     let mut text = GOLDEN.to_vec();
     let line = text
         .split(|byte| *byte == b'\n')
@@ -94,7 +93,7 @@ fn a_damaged_line_in_the_middle_is_told_with_its_place() {
     text[line + 5] = b'\0';
     let error = read(&text).unwrap_err();
     assert_eq!(error.place.line, 4);
-    // The parser stands on the byte or before it.
+    // The parser reports this byte or the one before it.
     assert!((5..=6).contains(&error.place.column), "{error}");
     assert_eq!(error.place.offset, line as u64 + error.place.column - 1);
 }
@@ -130,7 +129,7 @@ proptest! {
     }
 
     #[test]
-    fn anything_else_is_refused(text in prop::collection::vec(any::<u8>(), 0..200)) {
+    fn random_bytes_are_rejected(text in prop::collection::vec(any::<u8>(), 0..200)) {
         prop_assert!(read(&text).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! The situations that were followed before.
+//! The set of visited search states.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 
@@ -7,33 +7,33 @@ use rustc_hash::FxBuildHasher;
 
 use crate::register::ValueId;
 
-/// A situation at a step, without its marks.
+/// A search state without its bit set of applied operations.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
     step: usize,
     value: ValueId,
-    /// The last one before it with the same step, value and necessary writes.
+    /// The previous entry with the same step, value and required writes.
     before: Option<u32>,
 }
 
-/// All situations that were followed.
+/// All visited states.
 #[derive(Debug)]
-pub(super) struct Known {
+pub(super) struct VisitedStates {
     entries: Vec<Entry>,
-    marks: Vec<u64>,
-    /// The last entry for each step, value and necessary writes.
+    bits: Vec<u64>,
+    /// The latest entry for each combination of step, value and required writes.
     last: HashTable<u32>,
-    /// Words of marks: of necessary writes, up to the end of reads, in all.
+    /// The word offsets at which the bits of required writes, of reads and of optional writes end.
     write_words: usize,
     read_to: usize,
     words: usize,
 }
 
-impl Known {
+impl VisitedStates {
     pub fn new(write_words: usize, read_words: usize, words: usize) -> Self {
         Self {
             entries: Vec::new(),
-            marks: Vec::new(),
+            bits: Vec::new(),
             last: HashTable::new(),
             write_words,
             read_to: write_words + read_words,
@@ -41,24 +41,24 @@ impl Known {
         }
     }
 
-    /// Takes a situation in, unless it is covered by one that is known.
-    pub fn insert(&mut self, step: usize, value: ValueId, marks: &[u64]) -> bool {
-        let (writes, rest) = marks.split_at_checked(self.write_words).unwrap_or_default();
+    /// Adds a state; returns false if a visited state dominates it.
+    pub fn insert(&mut self, step: usize, value: ValueId, bits: &[u64]) -> bool {
+        let (writes, rest) = bits.split_at_checked(self.write_words).unwrap_or_default();
         let hash = hash(step, value, writes);
         let Self { entries, last, .. } = self;
-        let all_marks = &self.marks;
+        let all_bits = &self.bits;
         let (words, write_words) = (self.words, self.write_words);
-        let is_it = |index: &u32| {
+        let is_match = |index: &u32| {
             let entry = entries.get(*index as usize);
             entry.is_some_and(|it| it.step == step && it.value == value)
-                && of(all_marks, words, *index).get(..write_words) == Some(writes)
+                && of(all_bits, words, *index).get(..write_words) == Some(writes)
         };
-        let found = last.find_mut(hash, is_it);
+        let found = last.find_mut(hash, is_match);
         let mut next = found.as_deref().copied();
         let reads = self.read_to - write_words;
         while let Some(index) = next {
-            let known = of(all_marks, words, index).get(write_words..);
-            if covers(known.unwrap_or_default(), rest, reads) {
+            let known = of(all_bits, words, index).get(write_words..);
+            if dominates(known.unwrap_or_default(), rest, reads) {
                 return false;
             }
             next = entries.get(index as usize).and_then(|entry| entry.before);
@@ -68,8 +68,8 @@ impl Known {
             Some(last) => Some(std::mem::replace(last, new)),
             None => {
                 last.insert_unique(hash, new, |index| {
-                    let marks = of(all_marks, words, *index);
-                    let writes = marks.get(..write_words).unwrap_or_default();
+                    let bits = of(all_bits, words, *index);
+                    let writes = bits.get(..write_words).unwrap_or_default();
                     match entries.get(*index as usize) {
                         Some(entry) => self::hash(entry.step, entry.value, writes),
                         None => 0,
@@ -83,14 +83,14 @@ impl Known {
             value,
             before,
         });
-        self.marks.extend_from_slice(marks);
+        self.bits.extend_from_slice(bits);
         true
     }
 }
 
-fn of(marks: &[u64], words: usize, index: u32) -> &[u64] {
+fn of(bits: &[u64], words: usize, index: u32) -> &[u64] {
     let from = index as usize * words;
-    marks.get(from..from + words).unwrap_or_default()
+    bits.get(from..from + words).unwrap_or_default()
 }
 
 fn hash(step: usize, value: ValueId, writes: &[u64]) -> u64 {
@@ -101,8 +101,8 @@ fn hash(step: usize, value: ValueId, writes: &[u64]) -> u64 {
     hasher.finish()
 }
 
-/// Whether a situation has no read less and no unnecessary write more than another one.
-fn covers(known: &[u64], other: &[u64], reads: usize) -> bool {
+/// Whether `known` has a superset of the reads and a subset of the optional writes of `other`.
+fn dominates(known: &[u64], other: &[u64], reads: usize) -> bool {
     known
         .iter()
         .zip(other)

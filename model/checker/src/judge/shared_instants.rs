@@ -1,21 +1,22 @@
-//! What shares an instant: the items of a tied artefact, the members of a transaction, the items of one read.
+//! Checks groups of operations that must happen at one instant: the items of a snapshot, of a transaction or of an atomic
+//! read.
 //!
-//! For each member it is known when it can have been met; the rule asks for an instant that all of them allow. This is
-//! necessary, and for one tie also sufficient where each value that was read has one source.
+//! The possible instants of all members must intersect. This condition is necessary. For a single group it is also
+//! sufficient if each value that was read comes from exactly one write.
 
-use super::Court;
+use super::CheckContext;
 use super::Findings;
 use super::items::band_of;
 use crate::contract::Grade;
 use crate::register::windows::{Instants, intersection};
-use crate::trace::SourceOf;
+use crate::trace::OpSource;
 use crate::verdict::{Remark, Rule, Violation, Witness};
 use crate::witness::{artefact_name, call_name, fact, item_name, time};
 
-/// What is tied.
+/// Operations that must happen at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Group {
-    /// The operations of one call, in the trace's ties.
+    /// The operations of one call: an index into `Trace::ties`.
     Tie(u32),
     /// The items of one artefact.
     Artefact(u32),
@@ -23,46 +24,50 @@ pub(super) enum Group {
     Together(u64),
 }
 
-/// When one member of a tie can have been met.
+/// The possible instants of one member of a group.
 #[derive(Clone, Debug)]
-pub(super) struct SetOf {
+pub(super) struct MemberInstants {
     pub group: Group,
     pub item: u32,
-    /// Its place among the operations of the item.
-    pub place: u32,
+    /// Its index among the operations of the item.
+    pub op_index: u32,
     pub instants: Instants,
 }
 
 /// Looks for a common instant of each group.
-pub(super) fn judge(court: &Court<'_>, mut sets: Vec<SetOf>, findings: &mut Findings) {
+pub(super) fn judge(
+    context: &CheckContext<'_>,
+    mut member_instants: Vec<MemberInstants>,
+    findings: &mut Findings,
+) {
     // Stable: within a group the members stay in the order of the items.
-    sets.sort_by_key(|set| set.group);
-    for members in sets.chunk_by(|a, b| a.group == b.group) {
+    member_instants.sort_by_key(|set| set.group);
+    for members in member_instants.chunk_by(|a, b| a.group == b.group) {
         let Some(first) = members.first() else {
             continue;
         };
-        let rule = rule_of(court, first.group);
+        let rule = rule_of(context, first.group);
         findings.apply(rule, 1);
-        let apart = apart(members);
-        if apart.is_empty() {
+        let disjoint_members = disjoint_members(members);
+        if disjoint_members.is_empty() {
             continue;
         }
-        let (grade, clauses) = grade_of(court, first.group);
-        let summary = summary(court, first.group, &apart);
+        let (grade, clauses) = grade_of(context, first.group);
+        let summary = summary(context, first.group, &disjoint_members);
         if grade == Grade::Unspecified {
             findings.remarks.push(Remark {
                 rule,
-                subject: name_of(court, first.group),
+                subject: name_of(context, first.group),
                 text: summary,
             });
             continue;
         }
-        let mut facts: Vec<_> = apart
+        let mut facts: Vec<_> = disjoint_members
             .iter()
             .filter_map(|set| {
-                let item = court.trace.items.get(set.item as usize)?;
-                let placed = court.trace.ops_of(item).get(set.place as usize)?;
-                let mut fact = fact(court.trace, court.bands, item, placed);
+                let item = context.trace.items.get(set.item as usize)?;
+                let traced = context.trace.ops_of(item).get(set.op_index as usize)?;
+                let mut fact = fact(context.trace, context.bands, item, traced);
                 fact.allowed_us = set.instants.clone();
                 Some(fact)
             })
@@ -75,16 +80,16 @@ pub(super) fn judge(court: &Court<'_>, mut sets: Vec<SetOf>, findings: &mut Find
             also: 0,
             witness: Witness {
                 summary,
-                context: crate::witness::context(court.trace, &facts),
+                context: crate::witness::context(context.trace, &facts),
                 facts,
             },
         });
     }
 }
 
-/// Members that share no instant, of which none can be left out; empty if all share one.
-fn apart(members: &[SetOf]) -> Vec<&SetOf> {
-    let mut kept: Vec<&SetOf> = Vec::new();
+/// A minimal set of members without a common instant; empty if all members have one.
+fn disjoint_members(members: &[MemberInstants]) -> Vec<&MemberInstants> {
+    let mut kept: Vec<&MemberInstants> = Vec::new();
     let mut left = members;
     loop {
         let mut common: Instants = vec![(i64::MIN, i64::MAX)];
@@ -94,7 +99,7 @@ fn apart(members: &[SetOf]) -> Vec<&SetOf> {
         if common.is_empty() {
             return kept;
         }
-        // The first member with which nothing is left: needed, and so is somebody before it.
+        // The first member that empties the intersection is needed; the other needed members precede it.
         let empties = left.iter().position(|set| {
             common = intersection(&common, &set.instants);
             common.is_empty()
@@ -107,9 +112,9 @@ fn apart(members: &[SetOf]) -> Vec<&SetOf> {
     }
 }
 
-pub(super) fn rule_of(court: &Court<'_>, group: Group) -> Rule {
+pub(super) fn rule_of(context: &CheckContext<'_>, group: Group) -> Rule {
     match group {
-        Group::Tie(tie) => match court.trace.ties.get(tie as usize) {
+        Group::Tie(tie) => match context.trace.ties.get(tie as usize) {
             Some(tie) => tie.rule,
             None => Rule::ItemOrder,
         },
@@ -117,39 +122,39 @@ pub(super) fn rule_of(court: &Court<'_>, group: Group) -> Rule {
     }
 }
 
-pub(super) fn grade_of(court: &Court<'_>, group: Group) -> (Grade, Vec<String>) {
+pub(super) fn grade_of(context: &CheckContext<'_>, group: Group) -> (Grade, Vec<String>) {
     let artefact = match group {
         Group::Tie(_) => {
             return (Grade::Documented, vec!["ITEM-018".to_owned()]);
         }
         Group::Artefact(artefact) => Some(artefact),
-        Group::Together(group) => court
+        Group::Together(group) => context
             .trace
             .artefacts
             .iter()
-            .position(|taken| taken.group == Some(group))
+            .position(|artefact_info| artefact_info.group == Some(group))
             .and_then(|index| u32::try_from(index).ok()),
     };
-    match artefact.and_then(|artefact| band_of(court, artefact)) {
+    match artefact.and_then(|artefact| band_of(context, artefact)) {
         Some(band) => (band.promise.untied_is, band.promise.clauses.clone()),
         None => (Grade::Documented, Vec::new()),
     }
 }
 
-pub(super) fn name_of(court: &Court<'_>, group: Group) -> String {
+pub(super) fn name_of(context: &CheckContext<'_>, group: Group) -> String {
     match group {
-        Group::Tie(tie) => match court.trace.ties.get(tie as usize) {
-            Some(tie) => call_name(court.trace, SourceOf::Call(tie.call)),
+        Group::Tie(tie) => match context.trace.ties.get(tie as usize) {
+            Some(tie) => call_name(context.trace, OpSource::Call(tie.call)),
             None => String::new(),
         },
-        Group::Artefact(artefact) => match court.trace.artefacts.get(artefact as usize) {
-            Some(taken) => artefact_name(taken),
+        Group::Artefact(artefact) => match context.trace.artefacts.get(artefact as usize) {
+            Some(artefact_info) => artefact_name(artefact_info),
             None => String::new(),
         },
         Group::Together(group) => {
-            let taken = court.trace.artefacts.iter();
-            let mut names: Vec<String> = taken
-                .filter(|taken| taken.group == Some(group))
+            let artefact_info = context.trace.artefacts.iter();
+            let mut names: Vec<String> = artefact_info
+                .filter(|artefact_info| artefact_info.group == Some(group))
                 .map(artefact_name)
                 .collect();
             names.dedup();
@@ -162,9 +167,13 @@ pub(super) fn name_of(court: &Court<'_>, group: Group) -> String {
     }
 }
 
-fn summary(court: &Court<'_>, group: Group, apart: &[&SetOf]) -> String {
-    let name = name_of(court, group);
-    let rule = rule_of(court, group);
+fn summary(
+    context: &CheckContext<'_>,
+    group: Group,
+    disjoint_members: &[&MemberInstants],
+) -> String {
+    let name = name_of(context, group);
+    let rule = rule_of(context, group);
     let what = match rule {
         Rule::TransactionInstant => {
             "The items of a transaction cannot have changed at one instant".to_owned()
@@ -172,10 +181,10 @@ fn summary(court: &Court<'_>, group: Group, apart: &[&SetOf]) -> String {
         Rule::ReadInstant => "The items of a read were not there at one instant".to_owned(),
         _ => format!("The items of {name} share no cut"),
     };
-    let told: Vec<String> = apart
+    let descriptions: Vec<String> = disjoint_members
         .iter()
         .filter_map(|set| {
-            let item = court.trace.items.get(set.item as usize)?;
+            let item = context.trace.items.get(set.item as usize)?;
             let spans: Vec<String> = set
                 .instants
                 .iter()
@@ -190,8 +199,8 @@ fn summary(court: &Court<'_>, group: Group, apart: &[&SetOf]) -> String {
             } else {
                 spans.join(" or ")
             };
-            Some(format!("{} only {spans}", item_name(court.trace, item)))
+            Some(format!("{} only {spans}", item_name(context.trace, item)))
         })
         .collect();
-    format!("{what}. {name}: {}.", told.join(", "))
+    format!("{what}. {name}: {}.", descriptions.join(", "))
 }

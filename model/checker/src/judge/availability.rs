@@ -2,7 +2,7 @@
 //! table with point-in-time recovery leaves one (SYSTEM-BACKUP-001).
 
 use crate::contract::{Contract, Grade};
-use crate::trace::{Backup, Made, MissingSystemBackup, Trace};
+use crate::trace::{Backup, CallSummary, MissingSystemBackup, Trace};
 use crate::verdict::{Fact, Role, Rule, Source, Violation, Witness};
 use crate::witness::{context, seconds, time};
 
@@ -10,7 +10,7 @@ use crate::witness::{context, seconds, time};
 pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     let is_promised = |kind| contract.promise(kind).is_some();
     let promised = trace
-        .vanished
+        .unrestorable_backups
         .iter()
         .filter(|backup| is_promised(backup.origin.kind));
     let mut violations: Vec<_> = promised
@@ -89,7 +89,7 @@ pub(super) fn violation(
     }
 }
 
-pub(super) fn call_fact(role: Role, call: &Made, outcome: &str) -> Fact {
+pub(super) fn call_fact(role: Role, call: &CallSummary, outcome: &str) -> Fact {
     let lane = format!("client {}", call.client);
     let what = format!("{} {outcome}", call.operation);
     Fact {

@@ -1,29 +1,29 @@
-//! What is said of a text that is no history.
+//! The error messages for invalid histories.
 
 use std::fmt::Write;
 
 use insta::assert_snapshot;
 
-use crate::refusal;
+use crate::error_message;
 
 const HEADER: &str = "{\"history\":{\"version\":1}}\n";
 const CALL: &str = r#"{"call":{"id":1,"at_us":20000000,"op":"GetItem","in":{}}}"#;
 
-/// Each text with what is said of it.
-fn told(header: &str, texts: &[&[&str]]) -> String {
+/// Each text followed by its error message.
+fn messages(header: &str, texts: &[&[&str]]) -> String {
     let mut all = String::new();
     for lines in texts {
         let text = format!("{header}{}\n", lines.join("\n"));
         for line in *lines {
             writeln!(all, "{line}").unwrap();
         }
-        writeln!(all, "  {}\n", refusal(text.as_bytes())).unwrap();
+        writeln!(all, "  {}\n", error_message(text.as_bytes())).unwrap();
     }
     all
 }
 
 #[test]
-fn of_the_beginning() {
+fn invalid_headers() {
     let texts: [&[&str]; 12] = [
         &[""],
         &["", "{\"end\":{\"at_us\":7}}"],
@@ -41,12 +41,9 @@ fn of_the_beginning() {
             "{\"history\":{\"version\":1}}",
         ],
     ];
-    assert_snapshot!(told("", &texts));
-    assert_snapshot!(
-        "of_a_header_cut_without_a_newline",
-        refusal(b"{\"history\":{\"ver")
-    );
-    assert_snapshot!("of_nothing", refusal(b""));
+    assert_snapshot!(messages("", &texts));
+    assert_snapshot!("truncated_header", error_message(b"{\"history\":{\"ver"));
+    assert_snapshot!("empty_input", error_message(b""));
 }
 
 #[test]
@@ -56,15 +53,15 @@ fn another_encoding_is_named() {
         b"{\"fault\":{\"at_us\":1,\"kind\":\"\xe9t\xe9\"}}\n",
     ]
     .concat();
-    let told = refusal(&text);
+    let message = error_message(&text);
     assert!(
-        told.contains("line 2, column 29") && told.contains("0xe9 is not UTF-8"),
-        "{told}"
+        message.contains("line 2, column 29") && message.contains("0xe9 is not UTF-8"),
+        "{message}"
     );
 }
 
 #[test]
-fn of_a_line() {
+fn malformed_lines() {
     let texts: [&[&str]; 11] = [
         &[
             CALL,
@@ -82,11 +79,11 @@ fn of_a_line() {
         &["{\"call\":{\"id\":1,\"at_us\":2.5,\"op\":\"GetItem\",\"in\":{}}}"],
         &["{\"call\":{\"id\":-1,\"at_us\":2,\"op\":\"GetItem\",\"in\":{}}}"],
     ];
-    assert_snapshot!(told(HEADER, &texts));
+    assert_snapshot!(messages(HEADER, &texts));
 }
 
 #[test]
-fn of_what_does_not_go_together() {
+fn inconsistent_entries() {
     let returned = r#"{"return":{"id":1,"at_us":20000001,"out":{}}}"#;
     let artefact = r#"{"artefact":{"id":1,"kind":"export","table":"music","items":[]}}"#;
     let texts: [&[&str]; 18] = [
@@ -120,7 +117,7 @@ fn of_what_does_not_go_together() {
         &[r#"{"end":{"at_us":20000000}}"#, CALL],
         &[HEADER.trim_end()],
     ];
-    assert_snapshot!(told(HEADER, &texts));
+    assert_snapshot!(messages(HEADER, &texts));
 }
 
 #[test]

@@ -1,13 +1,19 @@
-//! One event after the other.
+//! Executes the events in time order.
 
 use super::{Commit, Event, Run};
-use crate::store::{Act, Artefact, Body, Deed, Items, Key, Outcome, Part, State, World};
+use crate::store::{
+    Action, Artefact, Body, ItemWrite, Items, Key, Operation, Outcome, State, StoreKind,
+};
 
 impl Run {
-    pub fn happen(&mut self) {
+    pub fn execute(&mut self) {
         while let Some(((at_us, ..), event)) = self.queue.pop_first() {
             match event {
-                Event::Write { call, part, ghost } => self.write(at_us, call, part, ghost),
+                Event::Write {
+                    call,
+                    part,
+                    is_duplicate,
+                } => self.write(at_us, call, part, is_duplicate),
                 Event::Expire {
                     span,
                     key,
@@ -22,8 +28,8 @@ impl Run {
                 Event::Drop => self.end_span(0, at_us),
                 Event::Create { call } => {
                     let call = &self.calls[call];
-                    let made_us = (call.from_us, at_us, call.to_us);
-                    self.begin_span(0, made_us, Items::new(), false);
+                    let created_us = (call.from_us, at_us, call.to_us);
+                    self.begin_span(0, created_us, Items::new(), false);
                 }
                 Event::Replace { call, share } => self.replace(at_us, call, share),
             }
@@ -32,7 +38,7 @@ impl Run {
 
     fn end_span(&mut self, table: u8, at_us: i64) {
         if let Some(span) = self.current[usize::from(table)].take() {
-            self.spans[span].gone_us = Some(at_us);
+            self.spans[span].deleted_us = Some(at_us);
         }
         self.live.retain(|key, _| key.table != table);
     }
@@ -40,14 +46,14 @@ impl Run {
     /// A restore in place to an earlier instant of the table.
     fn replace(&mut self, at_us: i64, call: usize, share: i64) {
         let Some(span) = self.current[0] else { return };
-        let from_us = self.spans[span].made_us.1;
+        let from_us = self.spans[span].created_us.1;
         let anchor_us = from_us + (at_us - from_us) / 100 * share;
-        let cut = self.cut_by_log(anchor_us).min(self.units.len());
-        let items = self.items_at(span, cut);
-        let made = &self.calls[call];
-        let made_us = (made.from_us, at_us, made.to_us);
+        let log_length = self.log_length_at(anchor_us).min(self.commit_times.len());
+        let items = self.items_at(span, log_length);
+        let recorded = &self.calls[call];
+        let created_us = (recorded.from_us, at_us, recorded.to_us);
         let expires = self.spans[span].expires;
-        let id = made.id;
+        let id = recorded.id;
         self.artefacts.push(Artefact {
             id: 1_000,
             kind: "in-place-restore",
@@ -61,24 +67,27 @@ impl Run {
             band_us: (anchor_us, anchor_us),
         });
         self.end_span(0, at_us);
-        self.begin_span(0, made_us, items, expires);
+        self.begin_span(0, created_us, items, expires);
     }
 
     fn commit(&mut self, at_us: i64, from_us: i64, changes: &[(Key, State)]) {
-        let unit = self.units.len();
-        // The log may have it before readers do.
-        let last_us = self.units.last().map_or(i64::MIN, |(_, log_us)| *log_us);
-        let log_us = match self.world {
-            World::LogPrefix => self.dice.between(last_us.max(from_us).min(at_us), at_us),
+        let commit_index = self.commit_times.len();
+        // The log timestamp may precede visibility.
+        let last_us = self
+            .commit_times
+            .last()
+            .map_or(i64::MIN, |(_, log_us)| *log_us);
+        let log_us = match self.store_kind {
+            StoreKind::LogPrefix => self.rng.between(last_us.max(from_us).min(at_us), at_us),
             _ => at_us,
         };
-        self.units.push((at_us, log_us));
+        self.commit_times.push((at_us, log_us));
         for (key, after) in changes {
             let Some(span) = self.current[usize::from(key.table)] else {
                 continue;
             };
             self.log.push(Commit {
-                unit,
+                commit_index,
                 span,
                 key: *key,
                 after: *after,
@@ -87,41 +96,41 @@ impl Run {
         }
     }
 
-    fn write(&mut self, at_us: i64, call: usize, part: Option<usize>, ghost: bool) {
-        let deed = self.calls[call].deed.clone();
+    fn write(&mut self, at_us: i64, call: usize, part: Option<usize>, is_duplicate: bool) {
+        let operation = self.calls[call].operation.clone();
         let from_us = self.calls[call].from_us;
-        let (parts, token) = match (&deed, part) {
-            (Deed::Batch { parts }, Some(part)) => (vec![parts[part]], None),
-            (Deed::Transact { parts, token, .. }, _) => (parts.clone(), *token),
-            (Deed::Write { part, .. }, _) => (vec![*part], None),
+        let (parts, token) = match (&operation, part) {
+            (Operation::Batch { parts }, Some(part)) => (vec![parts[part]], None),
+            (Operation::Transact { parts, token, .. }, _) => (parts.clone(), *token),
+            (Operation::Write { part, .. }, _) => (vec![*part], None),
             _ => unreachable!("a write"),
         };
-        let tells = !ghost && self.calls[call].outcome != Outcome::Lost;
+        let is_answered = !is_duplicate && self.calls[call].outcome != Outcome::Unanswered;
         let tables = parts
             .iter()
             .all(|part| self.current[usize::from(part.key.table)].is_some());
-        if matches!(deed, Deed::Batch { .. }) && tells {
-            let met = self.met.entry(call).or_default();
-            met.push(tables);
-            let (any, all) = (met.contains(&true), !met.contains(&false));
+        if matches!(operation, Operation::Batch { .. }) && is_answered {
+            let found = self.found.entry(call).or_default();
+            found.push(tables);
+            let (any, all) = (found.contains(&true), !found.contains(&false));
             if !all {
-                // Nobody can say what became of the others.
+                // A partly applied batch has an unknown outcome.
                 self.calls[call].outcome = match any {
-                    true => Outcome::Lost,
-                    false => Outcome::Refused("ResourceNotFoundException"),
+                    true => Outcome::Unanswered,
+                    false => Outcome::Rejected("ResourceNotFoundException"),
                 };
             }
         } else if !tables {
-            if tells {
-                self.calls[call].outcome = Outcome::Refused("ResourceNotFoundException");
+            if is_answered {
+                self.calls[call].outcome = Outcome::Rejected("ResourceNotFoundException");
             }
             return;
         }
         if !tables || token.is_some_and(|token| self.tokens.contains(&token)) {
             return;
         }
-        let before = |part: &Part| self.live.get(&part.key).map(|(body, _)| *body);
-        let met: Vec<(State, bool)> = parts
+        let before = |part: &ItemWrite| self.live.get(&part.key).map(|(body, _)| *body);
+        let found: Vec<(State, bool)> = parts
             .iter()
             .map(|part| {
                 let state = before(part);
@@ -132,24 +141,25 @@ impl Run {
                 )
             })
             .collect();
-        if met.iter().any(|(_, holds)| !holds) {
-            if tells {
-                self.calls[call].outcome = Outcome::Cancelled(met);
+        if found.iter().any(|(_, holds)| !holds) {
+            if is_answered {
+                self.calls[call].outcome = Outcome::Cancelled(found);
             }
             return;
         }
         let changes: Vec<(Key, State)> = parts
             .iter()
-            .zip(&met)
-            .filter(|(part, _)| part.act != Act::Check)
-            .map(|(part, (state, _))| (part.key, after(part.act, *state)))
+            .zip(&found)
+            .filter(|(part, _)| part.action != Action::Check)
+            .map(|(part, (state, _))| (part.key, after(part.action, *state)))
             .collect();
-        if tells {
+        if is_answered {
             self.calls[call].change =
-                Some((met[0].0, changes.first().and_then(|(_, after)| *after)));
-            let one = !matches!(deed, Deed::Batch { .. });
-            let position = self.units.len() as u64 + 1;
-            self.calls[call].position = (one && self.world == World::Position).then_some(position);
+                Some((found[0].0, changes.first().and_then(|(_, after)| *after)));
+            let one = !matches!(operation, Operation::Batch { .. });
+            let position = self.commit_times.len() as u64 + 1;
+            self.calls[call].position =
+                (one && self.store_kind == StoreKind::Position).then_some(position);
         }
         if let Some(token) = token {
             self.tokens.insert(token);
@@ -158,12 +168,12 @@ impl Run {
     }
 }
 
-fn after(act: Act, state: State) -> State {
-    match act {
-        Act::Put(body) => Some(body),
-        Act::Delete => None,
-        Act::Check => state,
-        Act::Add(by) => {
+fn after(action: Action, state: State) -> State {
+    match action {
+        Action::Put(body) => Some(body),
+        Action::Delete => None,
+        Action::Check => state,
+        Action::Add(by) => {
             let body = state.unwrap_or_default();
             Some(Body {
                 n: Some(body.n.unwrap_or(0) + by),

@@ -1,37 +1,37 @@
 //! Answers reads from the log.
 
 use super::run::Run;
-use super::{Deed, Key, Outcome, State};
+use super::{Key, Operation, Outcome, State};
 
 pub fn answer(run: &mut Run) {
     for call in 0..run.calls.len() {
-        let made = &run.calls[call];
-        let deed = made.deed.clone();
-        let (from_us, to_us) = (made.from_us, made.to_us);
-        let (keys, strong, together) = match &deed {
-            Deed::Get { key, strong, .. } => (vec![*key], *strong, false),
-            Deed::BatchGet { keys, strong } => (keys.clone(), *strong, false),
-            Deed::TransactGet { keys } => (keys.clone(), true, true),
-            Deed::IndexQuery { .. } => (run.keys_of(0), false, false),
+        let recorded = &run.calls[call];
+        let operation = recorded.operation.clone();
+        let (from_us, to_us) = (recorded.from_us, recorded.to_us);
+        let (keys, strong, together) = match &operation {
+            Operation::Get { key, strong, .. } => (vec![*key], *strong, false),
+            Operation::BatchGet { keys, strong } => (keys.clone(), *strong, false),
+            Operation::TransactGet { keys } => (keys.clone(), true, true),
+            Operation::IndexQuery { .. } => (run.keys_of(0), false, false),
             _ => continue,
         };
-        let at_us = run.dice.between(from_us, to_us);
-        let cut = run.cut_at(at_us);
+        let at_us = run.rng.between(from_us, to_us);
+        let log_length = run.visible_length_at(at_us);
         let mut seen = Vec::new();
         for key in keys {
-            match look(
+            match read_item(
                 run,
                 key,
                 (from_us, to_us),
                 at_us,
                 strong,
-                together.then_some(cut),
+                together.then_some(log_length),
             ) {
                 Some(state) => seen.push((key, state)),
-                None => run.calls[call].outcome = Outcome::Refused("ResourceNotFoundException"),
+                None => run.calls[call].outcome = Outcome::Rejected("ResourceNotFoundException"),
             }
         }
-        if let Deed::IndexQuery { v } = deed {
+        if let Operation::IndexQuery { v } = operation {
             seen.retain(|(_, state)| state.is_some_and(|body| body.v == Some(v)));
         }
         run.calls[call].seen = seen;
@@ -41,34 +41,34 @@ pub fn answer(run: &mut Run) {
     }
 }
 
-/// What a look at one item sees; `None`: there is no table.
-fn look(
+/// Reads one item; `None` if the table does not exist.
+fn read_item(
     run: &mut Run,
     key: Key,
     (from_us, to_us): (i64, i64),
     at_us: i64,
     strong: bool,
-    cut: Option<usize>,
+    log_length: Option<usize>,
 ) -> Option<State> {
     let span = run.spans.iter().position(|span| {
         span.table == key.table
-            && span.made_us.1 <= at_us
-            && span.gone_us.is_none_or(|gone_us| at_us < gone_us)
+            && span.created_us.1 <= at_us
+            && span.deleted_us.is_none_or(|deleted_us| at_us < deleted_us)
     })?;
-    let cut = cut.unwrap_or_else(|| {
-        let (made_us, gone_us) = (
-            run.spans[span].made_us.1,
-            run.spans[span].gone_us.unwrap_or(i64::MAX),
+    let log_length = log_length.unwrap_or_else(|| {
+        let (created_us, deleted_us) = (
+            run.spans[span].created_us.1,
+            run.spans[span].deleted_us.unwrap_or(i64::MAX),
         );
         let first_us = if strong {
-            from_us.max(made_us)
+            from_us.max(created_us)
         } else {
-            made_us
+            created_us
         };
-        let at_us = run.dice.between(first_us, to_us.min(gone_us));
-        run.cut_at(at_us)
+        let at_us = run.rng.between(first_us, to_us.min(deleted_us));
+        run.visible_length_at(at_us)
     });
-    Some(run.state_at(span, key, cut))
+    Some(run.state_at(span, key, log_length))
 }
 
 fn pages(run: &mut Run, chain: &[usize]) {
@@ -79,18 +79,18 @@ fn pages(run: &mut Run, chain: &[usize]) {
             run.left_out.insert(*call);
             continue;
         }
-        let Deed::Page {
+        let Operation::Page {
             table,
             pk,
             strong,
             limit,
             ..
-        } = run.calls[*call].deed
+        } = run.calls[*call].operation
         else {
             unreachable!("a page");
         };
         let interval = (run.calls[*call].from_us, run.calls[*call].to_us);
-        let at_us = run.dice.between(interval.0, interval.1);
+        let at_us = run.rng.between(interval.0, interval.1);
         let mut seen = Vec::new();
         let mut next = None;
         for key in run.keys_of(table) {
@@ -101,23 +101,23 @@ fn pages(run: &mut Run, chain: &[usize]) {
                 next = seen.last().map(|(key, _)| *key);
                 break;
             }
-            match look(run, key, interval, at_us, strong, None) {
+            match read_item(run, key, interval, at_us, strong, None) {
                 Some(Some(body)) => seen.push((key, Some(body))),
                 Some(None) => {}
                 None => {
-                    run.calls[*call].outcome = Outcome::Refused("ResourceNotFoundException");
+                    run.calls[*call].outcome = Outcome::Rejected("ResourceNotFoundException");
                     over = true;
                     break;
                 }
             }
         }
-        let made = &mut run.calls[*call];
-        if let Deed::Page { start, .. } = &mut made.deed {
+        let recorded = &mut run.calls[*call];
+        if let Operation::Page { start, .. } = &mut recorded.operation {
             *start = begun_after;
         }
         over |= next.is_none();
         begun_after = next;
-        made.seen = seen;
-        made.next = next;
+        recorded.seen = seen;
+        recorded.next = next;
     }
 }

@@ -1,4 +1,4 @@
-//! Texts, each once, by number.
+//! A string interner.
 
 use std::hash::BuildHasher;
 
@@ -7,19 +7,19 @@ use rustc_hash::FxBuildHasher;
 
 use super::builder::number;
 
-/// A set of texts, numbered from zero on in the order in which they came. They lie one after the other in one string:
-/// an allocation for each would cost more than most of them are long.
+/// Strings with consecutive ids in insertion order. They share one buffer, because most are too short to justify an
+/// allocation.
 #[derive(Debug, Default)]
-pub(super) struct Texts {
+pub(super) struct StringInterner {
     joined: String,
-    /// Where each ends.
+    /// The end offset of each string.
     ends: Vec<usize>,
-    /// The numbers, found by the hash of their text.
-    numbers: HashTable<u32>,
+    /// The ids, hashed by their string.
+    ids: HashTable<u32>,
 }
 
-impl Texts {
-    /// The number of a text, a new one where it is new.
+impl StringInterner {
+    /// Returns the id of a string, adding it if it is new.
     pub fn insert(&mut self, text: &str) -> u32 {
         let hash = FxBuildHasher.hash_one(text);
         if let Some(known) = self.find_hashed(hash, text) {
@@ -29,30 +29,29 @@ impl Texts {
         self.joined.push_str(text);
         self.ends.push(self.joined.len());
         let (joined, ends) = (&self.joined, &self.ends);
-        self.numbers.insert_unique(hash, new, |number| {
+        self.ids.insert_unique(hash, new, |number| {
             FxBuildHasher.hash_one(at(joined, ends, *number).unwrap_or_default())
         });
         new
     }
 
-    /// The number of a text that is among them.
+    /// The id of a string, if it is present.
     pub fn find(&self, text: &str) -> Option<u32> {
         self.find_hashed(FxBuildHasher.hash_one(text), text)
     }
 
-    /// The text of a number.
+    /// The string with this id.
     pub fn get(&self, number: u32) -> Option<&str> {
         at(&self.joined, &self.ends, number)
     }
 
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
     fn find_hashed(&self, hash: u64, text: &str) -> Option<u32> {
-        let is_it = |number: &u32| self.get(*number) == Some(text);
-        self.numbers.find(hash, is_it).copied()
+        let is_match = |number: &u32| self.get(*number) == Some(text);
+        self.ids.find(hash, is_match).copied()
     }
 }
 
@@ -71,8 +70,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_has_one_number_and_a_number_its_text() {
-        let mut texts = Texts::default();
+    fn strings_and_ids_round_trip() {
+        let mut texts = StringInterner::default();
         let known: Vec<String> = (0..1_000).map(|number| format!("{number:x}")).collect();
         for (number, text) in known.iter().enumerate() {
             assert_eq!(texts.find(text), None);
@@ -87,8 +86,8 @@ mod tests {
     }
 
     #[test]
-    fn the_empty_text_is_a_text() {
-        let mut texts = Texts::default();
+    fn the_empty_string_can_be_interned() {
+        let mut texts = StringInterner::default();
         assert_eq!([texts.insert(""), texts.insert("a")], [0, 1]);
         assert_eq!([texts.get(0), texts.get(1)], [Some(""), Some("a")]);
         assert_eq!(texts.insert(""), 0);

@@ -1,4 +1,4 @@
-//! Whatever a witness holds, there is a picture of it.
+//! Property tests: any witness can be drawn.
 
 use lookback_checker::contract::Grade;
 use lookback_checker::picture::{self, Glyphs, Meta};
@@ -102,11 +102,11 @@ proptest! {
     }
 
     #[test]
-    fn each_fact_is_told(violation in violation()) {
+    fn each_fact_is_listed(violation in violation()) {
         let text = picture::text(&violation, 120, Glyphs::ASCII);
         for number in 1..=violation.witness.facts.len() {
-            let told = text.lines().any(|line| line.trim_start().split(' ').next() == Some(&number.to_string()));
-            prop_assert!(told, "{number} in\n{text}");
+            let listed = text.lines().any(|line| line.trim_start().split(' ').next() == Some(&number.to_string()));
+            prop_assert!(listed, "{number} in\n{text}");
         }
     }
 }

@@ -1,12 +1,12 @@
-//! What no service accepts.
+//! Invalid legacy parameters.
 
 use serde_json::{Value, json};
 
-use super::{add_one, breaks_once, passes_whole, shows, update, with};
+use super::{add_one, has_one_violation, passes_without_remarks, shows, update, with};
 use crate::script::{Script, item, key};
 
-/// Requests that are refused, each for another reason (ITEM-014, ITEM-015).
-fn unfit() -> Vec<(&'static str, Value)> {
+/// Requests that must be rejected, each for a different reason (ITEM-014, ITEM-015).
+fn invalid_requests() -> Vec<(&'static str, Value)> {
     let put = |members: Value| {
         let mut input = json!({"TableName": "t", "Item": item("a", 9)});
         for (name, value) in members.as_object().unwrap() {
@@ -46,11 +46,11 @@ fn unfit() -> Vec<(&'static str, Value)> {
 }
 
 #[test]
-fn a_refused_write_has_no_effect() {
-    for (name, input) in unfit() {
+fn a_rejected_write_has_no_effect() {
+    for (name, input) in invalid_requests() {
         for (shown, is_legal) in [(1, true), (9, false)] {
             let mut script = with(json!({"v": {"N": "1"}}));
-            script.refused(
+            script.rejected(
                 10,
                 20,
                 name,
@@ -60,40 +60,40 @@ fn a_refused_write_has_no_effect() {
             );
             script.get(30, 40, "a", Some(shown));
             if is_legal {
-                passes_whole(&script);
+                passes_without_remarks(&script);
             } else {
-                breaks_once(&script);
+                has_one_violation(&script);
             }
         }
     }
 }
 
 #[test]
-fn a_write_that_no_service_accepts_cannot_have_been_done() {
-    for (name, input) in unfit() {
+fn an_invalid_write_cannot_succeed() {
+    for (name, input) in invalid_requests() {
         let mut script = with(json!({"v": {"N": "1"}}));
         script.call(10, 20, name, input, json!({}));
-        breaks_once(&script);
+        has_one_violation(&script);
     }
 }
 
 #[test]
-fn a_write_that_no_service_accepts_does_nothing_unseen() {
-    for (name, input) in unfit() {
+fn an_unanswered_invalid_write_has_no_effect() {
+    for (name, input) in invalid_requests() {
         let mut script = with(json!({"v": {"N": "1"}}));
-        script.lost(10, 20, name, input);
+        script.timed_out(10, 20, name, input);
         script.get(30, 40, "a", Some(1));
-        passes_whole(&script);
+        passes_without_remarks(&script);
         script.get(50, 60, "a", Some(9));
-        breaks_once(&script);
+        has_one_violation(&script);
     }
 }
 
 #[test]
-fn a_refused_update_of_the_key_leaves_the_item() {
+fn a_rejected_update_of_the_key_leaves_the_item_unchanged() {
     let mut script = with(json!({"v": {"N": "1"}}));
     let input = update(json!({"pk": {"Value": {"S": "b"}}, "v": {"Action": "DELETE"}}));
-    script.refused(
+    script.rejected(
         10,
         20,
         "UpdateItem",
@@ -102,13 +102,13 @@ fn a_refused_update_of_the_key_leaves_the_item() {
         json!({}),
     );
     shows(&mut script, 30, Some(json!({"v": {"N": "1"}})));
-    passes_whole(&script);
+    passes_without_remarks(&script);
 }
 
 #[test]
-fn an_addition_to_a_text_cannot_have_been_done() {
+fn adding_to_a_string_cannot_succeed() {
     let mut refused = with(json!({"v": {"S": "x"}}));
-    refused.refused(
+    refused.rejected(
         10,
         20,
         "UpdateItem",
@@ -117,14 +117,14 @@ fn an_addition_to_a_text_cannot_have_been_done() {
         json!({}),
     );
     shows(&mut refused, 30, Some(json!({"v": {"S": "x"}})));
-    passes_whole(&refused);
+    passes_without_remarks(&refused);
     let mut done = with(json!({"v": {"S": "x"}}));
     done.call(10, 20, "UpdateItem", add_one(), json!({}));
-    breaks_once(&done);
+    has_one_violation(&done);
 }
 
 #[test]
-fn an_expression_that_reads_like_old_parameters_is_none() {
+fn an_expression_is_not_confused_with_the_display_text_of_legacy_parameters() {
     let expected = json!({"v": {"Exists": false}});
     let put = json!({"TableName": "t", "Item": item("a", 9)});
     let mut legacy = put.clone();
@@ -139,6 +139,6 @@ fn an_expression_that_reads_like_old_parameters_is_none() {
         script.call(50, 60, "PutItem", second, json!({}));
         script
     };
-    passes_whole(&history(legacy.clone()));
-    breaks_once(&history(expression));
+    passes_without_remarks(&history(legacy.clone()));
+    has_one_violation(&history(expression));
 }

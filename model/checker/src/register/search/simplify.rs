@@ -1,4 +1,4 @@
-//! Makes a problem smaller where that changes no answer.
+//! Simplifies a search problem without changing its result.
 
 use rustc_hash::FxBuildHasher;
 
@@ -7,29 +7,29 @@ use crate::register::{ABSENT, Changes, Effect, OPEN, Op, ValueId};
 
 type Map<K, V> = indexmap::IndexMap<K, V, FxBuildHasher>;
 
-/// The most questions that telling values apart may ask.
-const QUESTIONS_MAX: usize = 50_000;
+/// The maximum number of evaluations spent on finding indistinguishable values.
+const EVALUATIONS_MAX: usize = 50_000;
 
-/// A problem that has the same answer as the one that it was made of.
+/// A smaller, equivalent problem.
 #[derive(Debug, Default)]
-pub(super) struct Shortened {
+pub(super) struct Simplified {
     pub ops: Vec<Op>,
-    /// Values that nobody can tell from another one, with that one.
+    /// Maps each merged value to its representative.
     pub aliases: Map<ValueId, ValueId>,
 }
 
 /// Makes a problem smaller.
-pub(super) fn shorten(initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> Shortened {
+pub(super) fn simplify(initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> Simplified {
     let mut ops = ops.to_vec();
     let plain = !ops.iter().any(|op| matches!(op.effect, Effect::Changes(_)));
     let mut aliases = Map::default();
-    let told = targets(&ops, changes);
-    if let Some(targets) = told {
-        pin(initial, &mut ops, &targets);
+    let results = write_results(&ops, changes);
+    if let Some(write_results) = results {
+        confirm_observed_writes(initial, &mut ops, &write_results);
         if plain {
             drop_unread(&mut ops, changes);
         } else {
-            aliases = alias(initial, &mut ops, &targets, changes);
+            aliases = merge_equivalent_values(initial, &mut ops, &write_results, changes);
         }
     }
     drop_repeated_reads(&mut ops, changes);
@@ -38,29 +38,33 @@ pub(super) fn shorten(initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -
             op.hi_us = OPEN;
         }
     }
-    Shortened { ops, aliases }
+    Simplified { ops, aliases }
 }
 
-/// What each writing operation leaves behind, by value; `None` where one depends on what it meets.
-fn targets(ops: &[Op], changes: &dyn Changes) -> Option<Vec<(ValueId, usize)>> {
-    let mut targets = Vec::new();
+/// The result and index of each write, sorted by value; `None` if any result depends on the previous value.
+fn write_results(ops: &[Op], changes: &dyn Changes) -> Option<Vec<(ValueId, usize)>> {
+    let mut write_results = Vec::new();
     for (index, op) in ops.iter().enumerate() {
         if is_read(changes, op) {
             continue;
         }
         match op.effect {
-            Effect::Writes(value) => targets.push((value, index)),
-            Effect::Changes(change) => targets.push((changes.writes(change)?, index)),
+            Effect::Writes(value) => write_results.push((value, index)),
+            Effect::Changes(change) => write_results.push((changes.writes(change)?, index)),
             Effect::Sees(_) => {}
         }
     }
-    targets.sort_unstable();
-    Some(targets)
+    write_results.sort_unstable();
+    Some(write_results)
 }
 
-/// A read of a value that only one write can have made says that the write happened, and by when. One that began no later
-/// than that write says nothing else.
-fn pin(initial: ValueId, ops: &mut Vec<Op>, targets: &[(ValueId, usize)]) {
+/// A read of a value that only one write can have produced proves that the write happened, and bounds its time. If the read
+/// began no later than the write, it adds nothing else and is dropped.
+fn confirm_observed_writes(
+    initial: ValueId,
+    ops: &mut Vec<Op>,
+    write_results: &[(ValueId, usize)],
+) {
     let mut keep = vec![true; ops.len()];
     for index in 0..ops.len() {
         let Some(Op {
@@ -72,13 +76,13 @@ fn pin(initial: ValueId, ops: &mut Vec<Op>, targets: &[(ValueId, usize)]) {
         else {
             continue;
         };
-        // Absence may come from an expiry as well, which is no write.
+        // Absence may also result from an expiry.
         if value == initial || value == ABSENT {
             continue;
         }
-        let from = targets.partition_point(|(known, _)| *known < value);
-        let to = targets.partition_point(|(known, _)| *known <= value);
-        if let Some([(_, only)]) = targets.get(from..to)
+        let from = write_results.partition_point(|(known, _)| *known < value);
+        let to = write_results.partition_point(|(known, _)| *known <= value);
+        if let Some([(_, only)]) = write_results.get(from..to)
             && let Some(write) = ops.get_mut(*only)
         {
             write.hi_us = write.hi_us.min(hi_us);
@@ -93,7 +97,7 @@ fn pin(initial: ValueId, ops: &mut Vec<Op>, targets: &[(ValueId, usize)]) {
     retain(ops, &keep);
 }
 
-/// A write that need not have happened and that nobody has seen did not happen, where nothing else asks for values.
+/// Drops optional writes whose value was never read. Valid only if all operations are plain reads and writes.
 fn drop_unread(ops: &mut Vec<Op>, changes: &mut dyn Changes) {
     let mut seen: Vec<ValueId> = ops
         .iter()
@@ -111,11 +115,11 @@ fn drop_unread(ops: &mut Vec<Op>, changes: &mut dyn Changes) {
     });
 }
 
-/// Values that nobody saw differ only in what conditions and other looks say of them.
-fn alias(
+/// Merges values that were never read and that no condition or partial read distinguishes.
+fn merge_equivalent_values(
     initial: ValueId,
     ops: &mut [Op],
-    targets: &[(ValueId, usize)],
+    write_results: &[(ValueId, usize)],
     changes: &mut dyn Changes,
 ) -> Map<ValueId, ValueId> {
     let mut aliases = Map::default();
@@ -131,10 +135,10 @@ fn alias(
     seen.sort_unstable();
     asked.sort_unstable();
     asked.dedup();
-    let mut unseen: Vec<ValueId> = targets.iter().map(|(value, _)| *value).collect();
+    let mut unseen: Vec<ValueId> = write_results.iter().map(|(value, _)| *value).collect();
     unseen.dedup();
     unseen.retain(|value| seen.binary_search(value).is_err());
-    if unseen.len() < 2 || unseen.len().saturating_mul(asked.len()) > QUESTIONS_MAX {
+    if unseen.len() < 2 || unseen.len().saturating_mul(asked.len()) > EVALUATIONS_MAX {
         return aliases;
     }
     let mut first_of: Map<Vec<Option<ValueId>>, ValueId> = Map::default();
@@ -165,7 +169,7 @@ fn alias(
     aliases
 }
 
-/// A read whose interval holds that of an equal one says nothing more.
+/// Drops each read whose interval contains that of an identical read.
 fn drop_repeated_reads(ops: &mut Vec<Op>, changes: &dyn Changes) {
     let mut reads: Vec<(bool, u32, i64, i64, usize)> = Vec::new();
     for (index, op) in ops.iter().enumerate() {
@@ -180,7 +184,7 @@ fn drop_repeated_reads(ops: &mut Vec<Op>, changes: &dyn Changes) {
     reads.sort_unstable();
     let mut keep = vec![true; ops.len()];
     for same in reads.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
-        // By their beginnings, from the last one on: one that ends no sooner than a later one holds it.
+        // In descending order of start, a read contains a later one if it ends no sooner.
         let mut first_end_us = None;
         for (_, _, _, hi_us, index) in same.iter().rev() {
             if first_end_us.is_some_and(|first| first <= *hi_us) {

@@ -1,9 +1,9 @@
-//! Numbers drawn from a seed (splitmix64): the same stream everywhere.
+//! A seeded random number generator (SplitMix64) that is identical on all platforms.
 
 #[derive(Clone, Debug)]
-pub struct Dice(u64);
+pub struct Rng(u64);
 
-impl Dice {
+impl Rng {
     pub fn new(seed: u64) -> Self {
         Self(seed)
     }

@@ -1,21 +1,21 @@
-//! Whether a service took the time that it was asked for: one that names another has restored something else, even where
-//! what it gives back is right for the time that it names.
+//! Checks that the service used the requested time. If it reports another one, it restored the wrong state, even if the
+//! data is right for the reported time.
 
 use super::Findings;
 use crate::contract::{Grade, Promise};
-use crate::trace::{Taken, Trace};
+use crate::trace::{Trace, TracedArtefact};
 use crate::verdict::{Rule, Violation, Witness};
 use crate::witness::{artefact_fact, artefact_name, seconds};
 
-/// The anchor is the time that the call asked for, as far as the promise goes (PITR-RESTORE-012).
-pub(super) fn anchor_as_asked(
+/// The reported time must equal the requested one within the contract's tolerance (PITR-RESTORE-012).
+pub(super) fn check_requested_time(
     trace: &Trace,
     promise: &Promise,
-    taken: &Taken,
+    artefact: &TracedArtefact,
     findings: &mut Findings,
 ) {
     let (Some(echo_us_max), Some(asked_us), Some(anchor_us)) =
-        (promise.echo_us_max, taken.asked_us, taken.anchor_us)
+        (promise.echo_us_max, artefact.asked_us, artefact.anchor_us)
     else {
         return;
     };
@@ -27,10 +27,10 @@ pub(super) fn anchor_as_asked(
     let how = if off_us < 0 { "before" } else { "after" };
     let (from_us, _) = trace.clock.on_recorder_us(anchor_us);
     let asked_for_us = trace.clock.on_recorder_us(asked_us);
-    let mut fact = artefact_fact(taken, asked_for_us, Some(from_us));
+    let mut fact = artefact_fact(artefact, asked_for_us, Some(from_us));
     fact.words = format!(
         "{} names a time that is {} {how} the one that its call asked for.",
-        artefact_name(taken),
+        artefact_name(artefact),
         seconds(off_us)
     );
     findings.violations.push(Violation {

@@ -33,10 +33,10 @@ fn a_transaction_is_seen_whole_or_not_at_all() {
     script.get(1_200, 1_210, "b", Some(1));
     script.passes("dynamodb");
     script.get(1_300, 1_310, "a", None);
-    let told = script.breaks("dynamodb");
+    let reported = script.violations("dynamodb");
     assert!(
-        told[0].contains("cannot have changed at one instant"),
-        "{told:?}"
+        reported[0].contains("cannot have changed at one instant"),
+        "{reported:?}"
     );
 }
 
@@ -70,18 +70,18 @@ fn a_reading_transaction_sees_one_instant() {
         reads(&["a", "b"]),
         answer(false, true),
     );
-    let told = script.breaks("dynamodb");
+    let reported = script.violations("dynamodb");
     assert!(
-        told[0].contains("were not there at one instant"),
-        "{told:?}"
+        reported[0].contains("were not there at one instant"),
+        "{reported:?}"
     );
 }
 
 #[test]
-fn of_an_unanswered_transaction_all_members_happened_when_one_was_seen() {
+fn reading_one_write_of_an_unanswered_transaction_confirms_all() {
     let mut script = Script::new();
     let input = writes(None, &[("a", 1), ("b", 1)]);
-    script.lost(1_000, 1_100, "TransactWriteItems", input);
+    script.timed_out(1_000, 1_100, "TransactWriteItems", input);
     script.get(2_000, 2_010, "b", None);
     script.passes("dynamodb");
     script.get(1_500, 1_510, "a", Some(1));
@@ -91,7 +91,7 @@ fn of_an_unanswered_transaction_all_members_happened_when_one_was_seen() {
 #[test]
 fn a_transaction_attempted_again_with_its_token_happens_once() {
     let mut script = Script::new();
-    script.lost(
+    script.timed_out(
         1_000,
         1_100,
         "TransactWriteItems",
@@ -112,7 +112,7 @@ fn a_transaction_attempted_again_with_its_token_happens_once() {
 }
 
 #[test]
-fn a_token_counts_for_ten_minutes() {
+fn a_token_is_valid_for_ten_minutes() {
     let judged = |minutes: i64, shown: i64| {
         let mut script = Script::new();
         let transaction = || writes(Some("x"), &[("a", 1)]);
@@ -135,7 +135,7 @@ fn a_token_counts_for_ten_minutes() {
 }
 
 #[test]
-fn a_token_may_or_may_not_count_once_the_table_is_another_one() {
+fn a_token_may_or_may_not_apply_to_a_recreated_table() {
     for (attempts, shown) in [(1, None), (1, Some(1)), (2, None), (2, Some(1))] {
         let mut script = Script::new();
         let transaction = || writes(Some("x"), &[("a", 1)]);
@@ -174,7 +174,7 @@ fn a_cancelled_transaction_changed_nothing_and_its_reason_is_a_read() {
     let body =
         json!({"CancellationReasons": [{"Code": "None"}, {"Code": "ConditionalCheckFailed"}]});
     let cancelled = "TransactionCanceledException";
-    script.refused(
+    script.rejected(
         2_000,
         2_010,
         "TransactWriteItems",
@@ -185,7 +185,7 @@ fn a_cancelled_transaction_changed_nothing_and_its_reason_is_a_read() {
     script.get(3_000, 3_010, "b", None);
     script.passes("dynamodb");
     script.delete(4_000, 4_010, "a");
-    script.refused(5_000, 5_010, "TransactWriteItems", input, cancelled, body);
+    script.rejected(5_000, 5_010, "TransactWriteItems", input, cancelled, body);
     assert!(!script.judge("dynamodb").is_pass());
 }
 
@@ -204,8 +204,8 @@ fn a_split_transaction_in_a_restore_to_a_time_is_a_remark() {
 fn attempts_of_one_transaction_may_overlap() {
     let mut script = Script::new();
     let input = || writes(Some("x"), &[("a", 1)]);
-    // The first attempt took effect, the second one was answered before anybody gave the first one up.
-    script.lost(1_000, 1_400, "TransactWriteItems", input());
+    // The first attempt took effect; the retry succeeded before the first one timed out.
+    script.timed_out(1_000, 1_400, "TransactWriteItems", input());
     script.get(1_100, 1_110, "a", Some(1));
     script.call(1_200, 1_300, "TransactWriteItems", input(), json!({}));
     script.passes("dynamodb");
@@ -214,7 +214,7 @@ fn attempts_of_one_transaction_may_overlap() {
 #[test]
 fn a_value_that_an_update_may_have_made_proves_no_transaction() {
     let mut script = Script::new();
-    script.lost(
+    script.timed_out(
         1_000,
         1_100,
         "TransactWriteItems",
@@ -231,8 +231,8 @@ fn a_value_that_an_update_may_have_made_proves_no_transaction() {
 }
 
 #[test]
-fn a_call_that_went_through_twice_and_was_refused_may_have_taken_effect() {
-    for (twice, fits) in [(true, true), (false, false)] {
+fn a_rejected_call_that_was_duplicated_may_have_taken_effect() {
+    for (twice, is_legal) in [(true, true), (false, false)] {
         let mut script = Script::new();
         let input = json!({"TransactItems": [
             {"Put": {"TableName": "t", "Item": item("a", 1)}},
@@ -241,14 +241,14 @@ fn a_call_that_went_through_twice_and_was_refused_may_have_taken_effect() {
         let body =
             json!({"CancellationReasons": [{"Code": "None"}, {"Code": "ConditionalCheckFailed"}]});
         let error = "TransactionCanceledException";
-        let call = script.refused(1_000, 1_010, "TransactWriteItems", input, error, body);
+        let call = script.rejected(1_000, 1_010, "TransactWriteItems", input, error, body);
         if twice {
             let fault = json!({"at_us": us(1_010), "kind": "duplicated", "call": call});
             script.line(1_010, json!({"fault": fault}));
         }
         script.get(2_000, 2_010, "a", Some(1));
         script.get(3_000, 3_010, "b", Some(1));
-        assert_eq!(script.judge("dynamodb").is_pass(), fits);
+        assert_eq!(script.judge("dynamodb").is_pass(), is_legal);
     }
 }
 
@@ -281,7 +281,7 @@ fn a_reading_transaction_sees_a_writing_one_whole_or_not_at_all() {
 
 #[test]
 fn a_snapshot_in_the_middle_of_a_transaction_shows_it_whole_or_not_at_all() {
-    for (shown, fits) in [
+    for (shown, is_legal) in [
         (vec![], true),
         (vec![item("a", 1), item("b", 1)], true),
         (vec![item("b", 1)], false),
@@ -290,6 +290,6 @@ fn a_snapshot_in_the_middle_of_a_transaction_shows_it_whole_or_not_at_all() {
         let input = writes(None, &[("a", 1), ("b", 1)]);
         script.call(1_000, 2_000, "TransactWriteItems", input, json!({}));
         script.snapshot(1_500, &shown);
-        assert_eq!(script.judge("snapshot").is_pass(), fits);
+        assert_eq!(script.judge("snapshot").is_pass(), is_legal);
     }
 }

@@ -1,0 +1,390 @@
+//! Describes a contradiction about one item.
+
+use super::{Candidate, Core, context, fact, is_read, item_name, seconds, time, value_name};
+use crate::judge::Band;
+use crate::register::{ABSENT, Changes as _, Effect, OPEN, Op, ValueId};
+use crate::trace::{ItemChanges, OpSource, Trace, TracedItem};
+use crate::verdict::{Fact, Role, Witness};
+
+/// Builds the witness for a core.
+pub(crate) fn build_witness(
+    trace: &Trace,
+    bands: &[Option<Band<'_>>],
+    item: &TracedItem,
+    core: &Core,
+) -> Witness {
+    let ops = trace.ops_of(item);
+    let candidates = core.candidates.iter();
+    let mut facts: Vec<Fact> = candidates
+        .filter_map(|candidate| {
+            let traced = ops.get(candidate.op_index)?;
+            let mut fact = fact(trace, bands, item, traced);
+            fact.allowed_us = vec![(candidate.op.lo_us, candidate.op.hi_us)];
+            Some(fact)
+        })
+        .collect();
+    facts.sort_by_key(|fact| fact.shown_us);
+    let mut summary = summary(trace, bands, item, core);
+    let main_read = main_read(trace, bands, item, &core.candidates);
+    if let Some(altered) =
+        main_read.and_then(|main_read| super::altered::sentence(trace, item, main_read.value))
+    {
+        summary = format!("{summary} {altered}");
+    }
+    Witness {
+        summary,
+        context: context(trace, &facts),
+        facts,
+    }
+}
+
+/// A fact in a sentence.
+pub(super) fn sentence(fact: &Fact) -> String {
+    let (from_us, to_us) = fact.shown_us;
+    let item = fact.item.as_deref().unwrap_or("an item");
+    let (lane, what) = (&fact.lane, &fact.what);
+    match (fact.role, fact.allowed_us.first()) {
+        (Role::ArtefactRead, Some((first_us, last_us))) => format!(
+            "{lane} {what} for {item}, which it read between {} and {}.",
+            time(*first_us),
+            time(*last_us)
+        ),
+        (Role::UncertainWrite, _) => format!(
+            "{lane}: {what} of {item} went out at {}, and may have taken effect or not.",
+            time(from_us)
+        ),
+        (Role::Read, _) => format!(
+            "{lane}: {what} for {item}, between {} and {}.",
+            time(from_us),
+            time(to_us)
+        ),
+        _ if to_us == OPEN => format!(
+            "{lane}: {what} of {item} went out at {}, was never answered, and took effect, as others saw.",
+            time(from_us)
+        ),
+        _ => format!(
+            "{lane}: {what} of {item} went out at {} and was acknowledged at {}.",
+            time(from_us),
+            time(to_us)
+        ),
+    }
+}
+
+/// The read on which the summary centres.
+struct MainRead<'a> {
+    subject: String,
+    /// A short form of `subject`.
+    short_subject: String,
+    op: &'a Op,
+    value: ValueId,
+    /// The reference times for durations before and after the read, and their names.
+    from_us: i64,
+    from: &'static str,
+    to_us: i64,
+    to: &'static str,
+}
+
+/// One sentence on what is wrong, followed by the item, times and values.
+fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &Core) -> String {
+    let name = item_name(trace, item);
+    let candidates = &*core.candidates;
+    let count = candidates.len();
+    let Some(main_read) = main_read(trace, bands, item, candidates) else {
+        return summary_without_a_value(trace, bands, item, core, &name);
+    };
+    let value = value_name(trace, item, main_read.value);
+    let (subject, short_subject) = (&main_read.subject, &main_read.short_subject);
+    let ops = trace.ops_of(item);
+    let known = main_read.value == item.initial
+        || ops.iter().any(|traced| match traced.op.effect {
+            Effect::Writes(written) => written == main_read.value,
+            Effect::Changes(_) => true,
+            Effect::Sees(_) => false,
+        });
+    if !known {
+        return format!(
+            "What {short_subject} shows was never written. {subject} shows {value} for {name}, which no client ever wrote."
+        );
+    }
+    if let Some(all) = core.truncated_from {
+        let others = candidates.iter().filter(|it| it.op != *main_read.op);
+        let though = neighbour(trace, bands, item, main_read.op, others);
+        let though = though.map_or_else(String::new, |neighbour| format!(", though {neighbour}"));
+        return format!(
+            "No order of the operations explains what {short_subject} shows. {subject} shows {value} for {name}{though}. No order \
+             of its {all} operations explains that; the {count} nearest are below."
+        );
+    }
+    // A core that is not minimal contains irrelevant operations, so naming a cause would be a guess.
+    if !core.irreducible {
+        return format!(
+            "No order of the operations explains what {short_subject} shows. {subject} shows {value} for {name}, and the {count} \
+             operations below fit into no order."
+        );
+    }
+    if count == 1 {
+        return format!(
+            "No write explains what {short_subject} shows. {subject} shows {value} for {name}, which no write explains."
+        );
+    }
+    let changes = ItemChanges::new(trace, item);
+    let written = |op: &Op| match op.effect {
+        Effect::Writes(written) => Some(written),
+        Effect::Changes(change) => changes.writes(change),
+        Effect::Sees(_) => None,
+    };
+    let writes = candidates
+        .iter()
+        .filter(|candidate| !is_read(&changes, &candidate.op));
+    let too_new = writes.clone().map(|candidate| &candidate.op).find(|op| {
+        op.lo_us > main_read.op.hi_us
+            && written(op).is_none_or(|written| written == main_read.value)
+    });
+    if let Some(write) = too_new {
+        return format!(
+            "What {short_subject} shows was written only later. {subject} shows {value} for {name}, which was written only at {}, \
+             {} after {}.",
+            time(write.lo_us),
+            seconds(write.lo_us.saturating_sub(main_read.to_us)),
+            main_read.to
+        );
+    }
+    let instead = if main_read.value == ABSENT {
+        "shows no item".to_owned()
+    } else {
+        format!("shows {value}")
+    };
+    // The core is minimal, so a later read in it is what contradicts the artefact.
+    let later = candidates
+        .iter()
+        .filter_map(|candidate| match candidate.op.effect {
+            Effect::Sees(value)
+                if value != main_read.value && candidate.op.lo_us > main_read.op.hi_us =>
+            {
+                Some((candidate, value, ops.get(candidate.op_index)?.source))
+            }
+            _ => None,
+        });
+    if let Some((read, value, source)) = later.min_by_key(|(read, ..)| read.op.lo_us) {
+        let shown = match value {
+            ABSENT => "no item".to_owned(),
+            value => value_name(trace, item, value),
+        };
+        return format!(
+            "What {short_subject} shows was not there yet for a later read. {name}: {subject} {instead}, and {} still showed {shown}, {} after {}.",
+            super::call_name(trace, source),
+            seconds(read.op.lo_us.saturating_sub(main_read.to_us)),
+            main_read.to
+        );
+    }
+    let lost: Vec<&Candidate> = writes
+        .filter(|candidate| {
+            candidate.op.hi_us < main_read.op.lo_us
+                && written(&candidate.op) != Some(main_read.value)
+        })
+        .collect();
+    if let Some(last) = lost.iter().max_by_key(|candidate| candidate.op.hi_us) {
+        let what = match written(&last.op) {
+            Some(ABSENT) => "the deletion".to_owned(),
+            Some(written) => value_name(trace, item, written),
+            None => match ops.get(last.op_index) {
+                Some(traced) => fact(trace, bands, item, traced).what,
+                None => "a write".to_owned(),
+            },
+        };
+        let before = format!(
+            "at {}, {} before {}",
+            time(last.op.hi_us),
+            seconds(main_read.from_us.saturating_sub(last.op.hi_us)),
+            main_read.from
+        );
+        // With several updates that depend on the previous value, it is unknown which one was lost.
+        return match lost.iter().all(|it| written(&it.op).is_none()) && lost.len() > 1 {
+            true => format!(
+                "An acknowledged update is missing from {short_subject}. {name}: {} updates were acknowledged, the last one ({what}) {before}, and at least one is missing: \
+                 {subject} {instead}.",
+                lost.len()
+            ),
+            false => {
+                let lost = match written(&last.op) {
+                    Some(ABSENT) => "deletion",
+                    _ => "write",
+                };
+                format!(
+                    "An acknowledged {lost} is missing from {short_subject}. {name}: {what} was acknowledged {before}, and is \
+                     missing: {subject} {instead}."
+                )
+            }
+        };
+    }
+    // An earlier read returned another value, or no item.
+    let earlier = candidates
+        .iter()
+        .filter_map(|candidate| match candidate.op.effect {
+            Effect::Sees(value)
+                if value != main_read.value && candidate.op.hi_us < main_read.op.lo_us =>
+            {
+                Some((candidate, value, ops.get(candidate.op_index)?.source))
+            }
+            _ => None,
+        });
+    if let Some((read, value, source)) = earlier.max_by_key(|(read, ..)| read.op.hi_us) {
+        let shown = match value {
+            ABSENT => "no item".to_owned(),
+            value => value_name(trace, item, value),
+        };
+        return format!(
+            "What {short_subject} shows is older than what was read before. {name}: {} had shown {shown}, {} before {}, and {subject} {instead}.",
+            super::call_name(trace, source),
+            seconds(main_read.from_us.saturating_sub(read.op.hi_us)),
+            main_read.from
+        );
+    }
+    let others = candidates.iter().filter(|it| it.op != *main_read.op);
+    match neighbour(trace, bands, item, main_read.op, others) {
+        Some(neighbour) => format!(
+            "No order of the operations explains what {short_subject} shows. {subject} {instead} for {name}, though {neighbour}."
+        ),
+        None => format!(
+            "No order of the operations explains what {short_subject} shows. {subject} {instead} for {name}, and the {count} \
+             operations below fit into no order."
+        ),
+    }
+}
+
+/// The summary when no read shows a whole value: only conditions and `ReturnValues` contradict each other.
+fn summary_without_a_value(
+    trace: &Trace,
+    bands: &[Option<Band<'_>>],
+    item: &TracedItem,
+    core: &Core,
+    name: &str,
+) -> String {
+    let count = core.candidates.len();
+    if let Some(all) = core.truncated_from {
+        return format!(
+            "The answers contradict each other. No order of the {all} operations on {name} explains their answers; {count} of them are below."
+        );
+    }
+    let changes = ItemChanges::new(trace, item);
+    let ops = trace.ops_of(item);
+    let with_outcome = core.candidates.iter().filter_map(|candidate| {
+        let Effect::Changes(change) = candidate.op.effect else {
+            return None;
+        };
+        Some((candidate, change, ops.get(candidate.op_index)?))
+    });
+    let last = with_outcome
+        .max_by_key(|(candidate, change, _)| (changes.is_read(*change), candidate.op.hi_us));
+    match last.filter(|_| core.irreducible) {
+        Some((candidate, change, traced)) => {
+            let call = super::call_name(trace, traced.source);
+            let description = changes.describe(change, &|value| value_name(trace, item, value));
+            if count == 1 {
+                return format!(
+                    "No write explains an answer. {call}: {description} for {name}, which no write explains."
+                );
+            }
+            let others = core
+                .candidates
+                .iter()
+                .filter(|it| it.op_index != candidate.op_index);
+            match neighbour(trace, bands, item, &candidate.op, others) {
+                Some(neighbour) => format!(
+                    "The answers contradict each other. {call}: {description} for {name}, though {neighbour}."
+                ),
+                None => format!(
+                    "The answers contradict each other. {call}: {description} for {name}, and the {count} \
+                     operations below fit into no order."
+                ),
+            }
+        }
+        None => format!(
+            "The answers contradict each other. {count} operations on {name} fit into no order."
+        ),
+    }
+}
+
+/// Describes the last operation that ended before `op`, or else the first that began after it.
+fn neighbour<'s>(
+    trace: &Trace,
+    bands: &[Option<Band<'_>>],
+    item: &TracedItem,
+    op: &Op,
+    others: impl Iterator<Item = &'s Candidate> + Clone,
+) -> Option<String> {
+    let what = |candidate: &Candidate| {
+        let traced = trace.ops_of(item).get(candidate.op_index)?;
+        let fact = fact(trace, bands, item, traced);
+        Some(format!("{}: {}", fact.lane, fact.what))
+    };
+    let before = others.clone().filter(|it| it.op.hi_us < op.lo_us);
+    if let Some(last) = before.max_by_key(|it| it.op.hi_us) {
+        let apart = seconds(op.lo_us.saturating_sub(last.op.hi_us));
+        return Some(format!(
+            "{} was over {apart} before it was asked for",
+            what(last)?
+        ));
+    }
+    let after = others.filter(|it| it.op.lo_us > op.hi_us);
+    let first = after.min_by_key(|it| it.op.lo_us)?;
+    let apart = seconds(first.op.lo_us.saturating_sub(op.hi_us));
+    Some(format!(
+        "{} went out only {apart} after it was answered",
+        what(first)?
+    ))
+}
+
+/// Chooses the read for the summary, preferring artefacts to ordinary reads, and later reads to earlier ones.
+fn main_read<'a>(
+    trace: &Trace,
+    bands: &[Option<Band<'_>>],
+    item: &TracedItem,
+    core: &'a [Candidate],
+) -> Option<MainRead<'a>> {
+    let ops = trace.ops_of(item);
+    let reads = core.iter().filter_map(|candidate| {
+        let Effect::Sees(value) = candidate.op.effect else {
+            return None;
+        };
+        Some((candidate, value, ops.get(candidate.op_index)?.source))
+    });
+    let (candidate, value, source) = reads.max_by_key(|(candidate, _, source)| match source {
+        OpSource::Artefact(_) => (1, candidate.op.hi_us),
+        OpSource::Call(_) => (0, candidate.op.hi_us),
+    })?;
+    let subject = super::call_name(trace, source);
+    let short_subject = match source {
+        OpSource::Artefact(_) => subject.clone(),
+        OpSource::Call(_) => "a read".to_owned(),
+    };
+    let anchor_us = match source {
+        OpSource::Artefact(artefact) => bands
+            .get(artefact as usize)
+            .and_then(Option::as_ref)
+            .and_then(|band| band.anchor_us),
+        OpSource::Call(_) => None,
+    };
+    Some(match anchor_us {
+        Some(anchor_us) => MainRead {
+            subject,
+            short_subject,
+            op: &candidate.op,
+            value,
+            from_us: anchor_us,
+            from: "its anchor",
+            to_us: anchor_us,
+            to: "its anchor",
+        },
+        None => MainRead {
+            subject,
+            short_subject,
+            op: &candidate.op,
+            value,
+            from_us: candidate.op.lo_us,
+            from: "it was asked for",
+            to_us: candidate.op.hi_us,
+            to: "it was answered",
+        },
+    })
+}
