@@ -1,6 +1,6 @@
-//! Mutants of making and describing backups: BACKUP-CREATE, BACKUP-DESCRIBE.
+//! Mutants of CreateBackup and DescribeBackup: BACKUP-CREATE, BACKUP-DESCRIBE.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
@@ -12,23 +12,23 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("a-backup-may-have-no-name", "BACKUP-CREATE-001")
             .does("CreateBackup makes up a name where none is given.")
             .on("CreateBackup")
-            .assumes("BackupName", "unnamed"),
+            .defaults("BackupName", "unnamed"),
         mutant("create-backup-answers-the-description", "BACKUP-CREATE-002")
             .does("CreateBackup answers as DescribeBackup does.")
             .on("CreateBackup")
-            .answers(|model, _, body| {
+            .edits_response(|model, _, body| {
                 let arn = body["BackupDetails"]["BackupArn"].take();
                 *body = json!({ "BackupDescription": model.backup(arn) });
             }),
         mutant("available-at-once", "BACKUP-CREATE-003")
             .does("CreateBackup answers AVAILABLE.")
-            .tells("/BackupDetails/BackupStatus", "AVAILABLE"),
+            .sets("/BackupDetails/BackupStatus", "AVAILABLE"),
         mutant("created-backups-are-active", "BACKUP-CREATE-003")
             .does("CreateBackup answers ACTIVE.")
-            .tells("/BackupDetails/BackupStatus", "ACTIVE"),
+            .sets("/BackupDetails/BackupStatus", "ACTIVE"),
         mutant("creation-time-is-when-it-was-done", "BACKUP-CREATE-004")
             .does("BackupCreationDateTime is when the backup became AVAILABLE, two minutes later.")
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 if let Some(created_s) = object.number("/BackupCreationDateTime") {
                     object["BackupCreationDateTime"] = json!(created_s + 120.0);
                 }
@@ -38,30 +38,30 @@ pub fn mutants() -> Vec<Mutant> {
             "BACKUP-CREATE-004",
         )
         .does("DescribeBackup rounds the creation time down to the second.")
-        .answers(|_, _, body| {
+        .edits_response(|_, _, body| {
             let created = "/BackupDescription/BackupDetails/BackupCreationDateTime";
             if let Some(created_s) = body.number(created) {
                 body.put(created, created_s.floor());
             }
         }),
         mutant("backup-ids-without-a-time", "BACKUP-CREATE-005")
-            .does("A backup's id does not tell when it was created.")
+            .does("A backup's id does not contain its creation time.")
             .renames("/backup/01", "/backup/99"),
         mutant("backup-names-are-unique", "BACKUP-CREATE-006")
-            .does("A second backup of a name is refused.")
+            .does("A second backup with the same name is rejected.")
             .on("CreateBackup")
             .when(|model, call| same_name(model, call).is_some())
             .rejects("BackupInUseException"),
         mutant("create-backup-is-idempotent", "BACKUP-CREATE-007")
-            .does("A second backup of a name is the first one.")
+            .does("CreateBackup returns the existing backup with that name.")
             .on("CreateBackup")
-            .acts(|model, call| match same_name(model, &call) {
+            .handles(|model, call| match same_name(model, &call) {
                 Some(arn) => {
                     let mut details = model.backup(arn)["BackupDetails"].take();
                     details.put("/BackupStatus", "CREATING");
                     Reply::ok(json!({ "BackupDetails": details }))
                 }
-                None => model.pass(&call),
+                None => model.forward(&call),
             }),
         mutant("backups-block-reads", "BACKUP-CREATE-009")
             .does("A table cannot be read while a backup is made.")
@@ -74,7 +74,7 @@ pub fn mutants() -> Vec<Mutant> {
             .instead_of("TableNotFoundException")
             .returns(creating()),
         mutant("tables-being-created-have-backups", "BACKUP-CREATE-011")
-            .does("A table that is CREATING is answered a backup.")
+            .does("CreateBackup succeeds on a table that is CREATING.")
             .on("CreateBackup")
             .while_table("TableName", "CREATING")
             .returns(creating()),
@@ -94,11 +94,11 @@ pub fn mutants() -> Vec<Mutant> {
             .when(is_backed_up)
             .rejects("ResourceInUseException"),
         mutant("local-indexes-are-not-recorded", "BACKUP-CREATE-015")
-            .does("A backup tells nothing of local indexes.")
+            .does("A backup's description omits local indexes.")
             .hides("/BackupDescription/SourceTableFeatureDetails/LocalSecondaryIndexes"),
         mutant("the-table-class-is-recorded", "BACKUP-CREATE-016")
-            .does("A backup tells the table's class.")
-            .tells(
+            .does("A backup reports the table's class.")
+            .sets(
                 "/BackupDescription/SourceTableFeatureDetails/TableClass",
                 "STANDARD_INFREQUENT_ACCESS",
             ),
@@ -107,16 +107,16 @@ pub fn mutants() -> Vec<Mutant> {
             .on("DescribeBackup")
             .hides("/BackupDescription/SourceTableDetails"),
         mutant("no-table-id-in-backups", "BACKUP-DESCRIBE-002")
-            .does("A backup does not tell its table's id.")
+            .does("A backup does not report its table's id.")
             .hides("/BackupDescription/SourceTableDetails/TableId"),
         mutant("no-maxima-in-backups", "BACKUP-DESCRIBE-002")
-            .does("A backup does not tell its table's on-demand maxima.")
+            .does("A backup does not report its table's on-demand maxima.")
             .hides("/BackupDescription/SourceTableDetails/OnDemandThroughput"),
         mutant("on-demand-backups-have-no-capacity", "BACKUP-DESCRIBE-003")
             .does("A backup of an on-demand table has no ProvisionedThroughput.")
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 if object["BillingMode"] == "PAY_PER_REQUEST" {
-                    object.cut("/ProvisionedThroughput");
+                    object.remove_at("/ProvisionedThroughput");
                 }
             }),
         mutant(
@@ -124,45 +124,45 @@ pub fn mutants() -> Vec<Mutant> {
             "BACKUP-DESCRIBE-004",
         )
         .does("A backup of a plain table has no SourceTableFeatureDetails.")
-        .alters(|object| {
+        .edits_response_objects(|object| {
             if object["SourceTableFeatureDetails"] == json!({}) {
-                object.cut("/SourceTableFeatureDetails");
+                object.remove_at("/SourceTableFeatureDetails");
             }
         }),
         mutant("every-feature-is-listed", "BACKUP-DESCRIBE-004")
             .does("Features that are off are listed too.")
-            .tells_also(
+            .sets_if_missing(
                 "/BackupDescription/SourceTableFeatureDetails/StreamDescription",
                 json!({ "StreamEnabled": false }),
             ),
         mutant("indexes-in-backups-are-active", "BACKUP-DESCRIBE-005")
             .does("Indexes in a backup carry an IndexStatus.")
             .on("DescribeBackup DeleteBackup")
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 if object.get("IndexName").is_some() {
                     object["IndexStatus"] = json!("ACTIVE");
                 }
             }),
         mutant("time-to-live-is-not-recorded", "BACKUP-DESCRIBE-006")
-            .does("A backup tells nothing of the time to live.")
+            .does("A backup's description omits time to live.")
             .hides("/BackupDescription/SourceTableFeatureDetails/TimeToLiveDescription"),
         mutant("capacity-of-the-live-table", "BACKUP-DESCRIBE-007")
-            .does("A backup tells its table's capacity as it is now.")
+            .does("A backup reports its table's capacity as it is now.")
             .on("DescribeBackup")
-            .answers(|model, _, body| {
-                as_now(model, body, "ProvisionedThroughput");
+            .edits_response(|model, _, body| {
+                use_current_value(model, body, "ProvisionedThroughput");
                 let decreases = "ProvisionedThroughput/NumberOfDecreasesToday";
-                body.cut(&format!(
+                body.remove_at(&format!(
                     "/BackupDescription/SourceTableDetails/{decreases}"
                 ));
             }),
         mutant("unknown-sizes-are-minus-one", "BACKUP-DESCRIBE-008")
             .does("A size that was never measured is -1.")
-            .tells_each("BackupSizeBytes", -1),
+            .sets_each("BackupSizeBytes", -1),
         mutant("the-id-of-the-live-table", "BACKUP-DESCRIBE-009")
-            .does("A backup tells the id of the table that has the name now.")
+            .does("A backup reports the id of the table that has the name now.")
             .on("DescribeBackup")
-            .answers(|model, _, body| as_now(model, body, "TableId")),
+            .edits_response(|model, _, body| use_current_value(model, body, "TableId")),
         mutant("no-description-without-the-table", "BACKUP-DESCRIBE-010")
             .does("A backup cannot be described once its table is gone.")
             .on("DescribeBackup")
@@ -175,13 +175,13 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup is described in every region.")
             .on("DescribeBackup")
             .instead_of("BackupNotFoundException")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let arn = call.backup();
-                model.pass_in(arn.split(':').nth(3).unwrap_or_default(), &call)
+                model.forward_in_region(arn.split(':').nth(3).unwrap_or_default(), &call)
             }),
         mutant("every-backup-has-an-expiry", "BACKUP-DESCRIBE-012")
-            .does("A USER backup tells when it expires.")
-            .alters(|object| {
+            .does("A USER backup reports when it expires.")
+            .edits_response_objects(|object| {
                 if let Some(created_s) = object.number("/BackupCreationDateTime") {
                     object["BackupExpiryDateTime"] = json!(created_s + 35.0 * 86_400.0);
                 }
@@ -189,34 +189,34 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// The answer to a CreateBackup that is taken, in short.
+/// A minimal successful response to CreateBackup.
 pub fn creating() -> Value {
     json!({ "BackupDetails": { "BackupStatus": "CREATING", "BackupType": "USER" } })
 }
 
-/// The ARN of a backup with the name that `call` asks for.
+/// The ARN of an existing backup with the requested name.
 fn same_name(model: &mut Model, call: &Call) -> Option<Value> {
     let mut known = model.backups(call.table()).into_iter();
     let same = known.find(|backup| backup["BackupName"] == call.body["BackupName"]);
     Some(same?["BackupArn"].clone())
 }
 
-/// Whether a backup of a call's table is being made.
+/// Whether a backup of the call's table is CREATING.
 fn is_backed_up(model: &mut Model, call: &Call) -> bool {
     let mut known = model.backups(call.table()).into_iter();
     known.any(|backup| backup["BackupStatus"] == "CREATING")
 }
 
-/// The table that has the name of a backup's source now.
+/// The current table with the name of a backup's source.
 fn live(model: &mut Model, backup: &Value) -> Value {
     model.table(backup["SourceTableDetails"]["TableName"].clone())
 }
 
-/// Tells a detail of the source as it is now, if there is a table of that name.
-fn as_now(model: &mut Model, body: &mut Value, member: &str) {
+/// Replaces a source detail by its current value, if a table of that name exists.
+fn use_current_value(model: &mut Model, body: &mut Value, member: &str) {
     let live = live(model, &body["BackupDescription"]);
-    if let Some(told) = live.get(member) {
-        let place = format!("/BackupDescription/SourceTableDetails/{member}");
-        body.put(&place, told.clone());
+    if let Some(reported) = live.get(member) {
+        let pointer = format!("/BackupDescription/SourceTableDetails/{member}");
+        body.put(&pointer, reported.clone());
     }
 }

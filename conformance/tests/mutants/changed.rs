@@ -1,4 +1,4 @@
-//! A target that is changed on its way to a case: in what it says of itself, what it answers, and what lies in its buckets.
+//! A wrapper that modifies a target's description, HTTP responses and S3 objects.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -14,31 +14,31 @@ use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unre
 
 /// Objects by key.
 pub type Objects = BTreeMap<String, Fetched>;
-/// Changes the objects of a bucket before anybody sees them.
-pub type Forge = Arc<dyn Fn(&mut Objects) + Send + Sync>;
-/// Changes an answer before anybody sees it.
-pub type Distort = fn(&Request, &mut RawAnswer);
-/// Changes the text of an object on its way into a bucket.
-pub type Misread = fn(String) -> String;
+/// Modifies the objects of a bucket as they are read.
+pub type EditObjects = Arc<dyn Fn(&mut Objects) + Send + Sync>;
+/// Modifies an HTTP response.
+pub type EditResponse = fn(&Request, &mut RawAnswer);
+/// Modifies the text of an object as it is uploaded.
+pub type EditUpload = fn(String) -> String;
 
-/// Such a target.
-pub struct Changed {
+/// A target with modifications.
+pub struct ModifiedTarget {
     pub inner: Arc<dyn Target>,
     pub description: Description,
-    pub distort: Distort,
-    pub forge: Forge,
-    pub misread: Misread,
+    pub edit_response: EditResponse,
+    pub edit_objects: EditObjects,
+    pub edit_upload: EditUpload,
 }
 
-impl Changed {
-    /// A target that is not changed yet.
+impl ModifiedTarget {
+    /// Wraps a target without modifying anything yet.
     pub fn new(inner: Arc<dyn Target>) -> Self {
         Self {
             description: inner.describe().clone(),
             inner,
-            distort: |_, _| {},
-            forge: Arc::new(|_| {}),
-            misread: |text| text,
+            edit_response: |_, _| {},
+            edit_objects: Arc::new(|_| {}),
+            edit_upload: |text| text,
         }
     }
 
@@ -52,12 +52,12 @@ impl Changed {
             let object = self.real().get(bucket, &listed.key).await?;
             objects.insert(listed.key, object);
         }
-        (self.forge)(&mut objects);
+        (self.edit_objects)(&mut objects);
         Ok(objects)
     }
 }
 
-impl Target for Changed {
+impl Target for ModifiedTarget {
     fn describe(&self) -> &Description {
         &self.description
     }
@@ -65,7 +65,7 @@ impl Target for Changed {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
             let mut answer = self.inner.call(request).await?;
-            (self.distort)(request, &mut answer);
+            (self.edit_response)(request, &mut answer);
             Ok(answer)
         })
     }
@@ -83,7 +83,7 @@ impl Target for Changed {
     }
 }
 
-impl Buckets for Changed {
+impl Buckets for ModifiedTarget {
     fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), Trouble>> {
         self.real().create(bucket)
     }
@@ -103,7 +103,7 @@ impl Buckets for Changed {
         bytes: Vec<u8>,
     ) -> BoxFuture<'a, Result<(), Trouble>> {
         let bytes = match String::from_utf8(bytes) {
-            Ok(text) => (self.misread)(text).into_bytes(),
+            Ok(text) => (self.edit_upload)(text).into_bytes(),
             Err(compressed) => compressed.into_bytes(),
         };
         self.real().put(bucket, key, bytes)
@@ -138,7 +138,7 @@ impl Buckets for Changed {
     }
 }
 
-/// Changes the text of every object whose key ends so.
+/// Modifies the text of every object whose key has this suffix.
 pub fn texts(ending: &'static str, change: impl Fn(&str) -> String) -> impl Fn(&mut Objects) {
     move |objects| {
         for (_, object) in objects.iter_mut().filter(|(key, _)| key.ends_with(ending)) {
@@ -148,7 +148,7 @@ pub fn texts(ending: &'static str, change: impl Fn(&str) -> String) -> impl Fn(&
     }
 }
 
-/// Changes every line of every data file: into none, one or several. The manifests stay as they are.
+/// Replaces each line of each data file by any number of lines. The manifests are not updated.
 pub fn lines(change: impl Fn(&str) -> Vec<String>) -> impl Fn(&mut Objects) {
     move |objects| {
         for (_, object) in objects.iter_mut().filter(|(key, _)| key.ends_with(".gz")) {

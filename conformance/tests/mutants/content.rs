@@ -1,25 +1,24 @@
 //! Mutants of what a backup holds: BACKUP-CREATE, CONSISTENCY, RESTORED-SETTINGS on items.
 //!
-//! The model keeps a backup out of reach, so a mutant changes what the backup is *of*: it edits the items of the
-//! live table, takes the backup and puts the items back, all at one instant. Or it takes another backup later, or
-//! another one's place, and restores from that.
+//! A mutant cannot reach into the model's backups. Instead it edits the live table, takes the backup and reverts the edit,
+//! all at one instant. Or it restores from a different backup than the requested one.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("a-backup-is-the-live-table", "BACKUP-CREATE-017")
             .does("A restore copies the source as it is then.")
             .on(RESTORE)
-            .acts(restore_of_now),
+            .handles(restore_current_state),
         mutant("live-items-in-an-old-backup", "SURVIVAL-005")
             .does("A restore copies the source's items as they are then.")
             .on(RESTORE)
-            .acts(restore_of_now),
+            .handles(restore_current_state),
         mutant("incremental-backups", "BACKUP-CREATE-008")
             .does("A later backup holds only what changed since the one before.")
             .on("CreateBackup")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = call.table();
                 let before = model.kept(name).list("");
                 let now = model.items(name);
@@ -39,7 +38,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("writes-of-two-minutes-are-missing", "CONSISTENCY-001")
             .does("A backup lacks what was written in the two minutes before it.")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let (now_s, written) = (model.now_s(), model.memory.clone());
                 let is_old = |item: &Value| {
                     let written_s = written.get(&item["pk"].to_string()).and_then(Value::as_f64);
@@ -47,7 +46,7 @@ pub fn mutants() -> Vec<Mutant> {
                 };
                 let reply = match call.is("CreateBackup") {
                     true => backup_with(model, &call, |items| items.retain("", is_old)),
-                    false => model.pass(&call),
+                    false => model.forward(&call),
                 };
                 for key in keys_written(&call) {
                     model.keep(key, now_s);
@@ -55,9 +54,9 @@ pub fn mutants() -> Vec<Mutant> {
                 reply
             }),
         mutant("writes-of-two-minutes-after-are-in", "CONSISTENCY-002")
-            .does("A backup takes up what is written in the two minutes after it.")
-            .acts(|model, call| {
-                let reply = restored_elsewhere(model, &call);
+            .does("A backup includes the writes of the following two minutes.")
+            .handles(|model, call| {
+                let reply = restore_substitute(model, &call);
                 let now_s = model.now_s();
                 if call.is("CreateBackup") && reply.is_ok() {
                     let arn = reply.body.text("/BackupDetails/BackupArn");
@@ -67,7 +66,7 @@ pub fn mutants() -> Vec<Mutant> {
                     for (name, until_s) in model.memory.clone() {
                         if let Some(arn) = name.strip_prefix("until ")
                             && until_s.as_f64() > Some(now_s)
-                            && let Some(fresh) = another(model, arn)
+                            && let Some(fresh) = fresh_backup(model, arn)
                         {
                             model.keep(arn, fresh);
                         }
@@ -76,15 +75,15 @@ pub fn mutants() -> Vec<Mutant> {
                 reply
             }),
         mutant("a-backup-is-cut-when-it-is-looked-at", "BACKUP-CREATE-020")
-            .does("The cut is made when the backup is first seen AVAILABLE.")
-            .acts(|model, call| {
+            .does("A backup captures the table when it is first seen AVAILABLE.")
+            .handles(|model, call| {
                 let arn = call.backup();
-                let reply = restored_elsewhere(model, &call);
+                let reply = restore_substitute(model, &call);
                 let status = "/BackupDescription/BackupDetails/BackupStatus";
                 if call.is("DescribeBackup")
                     && reply.body.text(status) == "AVAILABLE"
                     && !model.memory.contains_key(arn)
-                    && let Some(fresh) = another(model, arn)
+                    && let Some(fresh) = fresh_backup(model, arn)
                 {
                     model.keep(arn, fresh);
                 }
@@ -93,12 +92,12 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("torn-items", "CONSISTENCY-005")
             .does("A backup mixes an item's last two versions.")
             .on("PutItem UpdateItem CreateBackup")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 if !call.is("CreateBackup") {
                     for item in model.items(call.table()) {
                         model.keep(item["pk"].to_string(), item);
                     }
-                    return model.pass(&call);
+                    return model.forward(&call);
                 }
                 let earlier = model.memory.clone();
                 backup_with(model, &call, |items| {
@@ -114,9 +113,9 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("expired-items-are-left-out", "CONSISTENCY-011")
             .does("A backup lacks items whose time to live is over.")
             .on("CreateBackup")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let table = json!({ "TableName": call.table() });
-                let settings = model.ask("DescribeTimeToLive", table).body;
+                let settings = model.call("DescribeTimeToLive", table).body;
                 let attribute = settings.text("/TimeToLiveDescription/AttributeName");
                 let now_s = model.now_s();
                 backup_with(model, &call, |items| {
@@ -125,8 +124,8 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("later-backups-repeat-the-first", "CONSISTENCY-013")
             .does("Every restore takes the table's first backup.")
-            .acts(|model, call| {
-                let reply = restored_elsewhere(model, &call);
+            .handles(|model, call| {
+                let reply = restore_substitute(model, &call);
                 if call.is("CreateBackup") && reply.is_ok() {
                     let arn = reply.body["BackupDetails"]["BackupArn"].clone();
                     let first = model.first(call.table(), arn.clone());
@@ -159,28 +158,28 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Takes a backup of an edited table, and puts the table back.
+/// Edits the table, takes a backup and reverts the edit.
 pub fn backup_with(model: &mut Model, call: &Call, edit: impl FnOnce(&mut Value)) -> Reply {
     let table = call.table();
     let before = model.items(table);
     let mut after = json!(before);
     edit(&mut after);
     let after = after.list("");
-    exchange(model, table, &before, &after);
-    let reply = model.pass(call);
-    exchange(model, table, &after, &before);
+    replace_items(model, table, &before, &after);
+    let reply = model.forward(call);
+    replace_items(model, table, &after, &before);
     reply
 }
 
-/// Makes a table that holds `before` hold `after`.
-fn exchange(model: &mut Model, table: &str, before: &[Value], after: &[Value]) {
+/// Changes the items of a table from `before` to `after`.
+fn replace_items(model: &mut Model, table: &str, before: &[Value], after: &[Value]) {
     let names = model.table(table).list("/KeySchema");
     for item in before.iter().filter(|item| !after.contains(item)) {
         let key = key_of(item, &names);
-        model.ask("DeleteItem", json!({ "TableName": table, "Key": key }));
+        model.call("DeleteItem", json!({ "TableName": table, "Key": key }));
     }
     for item in after.iter().filter(|item| !before.contains(item)) {
-        model.ask("PutItem", json!({ "TableName": table, "Item": item }));
+        model.call("PutItem", json!({ "TableName": table, "Item": item }));
     }
 }
 
@@ -190,7 +189,7 @@ pub fn key_of(item: &Value, schema: &[Value]) -> Value {
     names.map(|name| (name, item[name].clone())).collect()
 }
 
-/// Makes every number what a double keeps of it.
+/// Rounds every number to a double.
 pub fn through_doubles(value: &mut Value) {
     value.objects(|object| {
         let number = object.text("/N").parse::<f64>().ok();
@@ -200,13 +199,13 @@ pub fn through_doubles(value: &mut Value) {
     });
 }
 
-/// Whether the time in an attribute of an item is over.
+/// Whether the timestamp in an attribute has passed.
 pub fn is_past(item: &Value, attribute: &str, now_s: f64) -> bool {
     let time_s = item[attribute].text("/N").parse::<f64>();
     time_s.is_ok_and(|time_s| time_s <= now_s)
 }
 
-/// The partition keys of what a call writes.
+/// The partition keys that a call writes.
 fn keys_written(call: &Call) -> Vec<String> {
     let mut keys = Vec::new();
     call.body.clone().objects(|object| {
@@ -225,33 +224,33 @@ pub fn table_of(backup: &str) -> &str {
     backup.split("/backup/").next().unwrap_or_default()
 }
 
-/// Takes another backup of the table that a backup is of, if it is still there, and gives its ARN.
-pub fn another(model: &mut Model, arn: &str) -> Option<String> {
+/// Takes a new backup of a backup's source table, if that still exists, and returns its ARN.
+pub fn fresh_backup(model: &mut Model, arn: &str) -> Option<String> {
     let fresh = json!({ "TableName": table_of(arn), "BackupName": "fresh" });
-    let fresh = model.ask("CreateBackup", fresh).body;
+    let fresh = model.call("CreateBackup", fresh).body;
     model.advance(0.2);
     let arn = fresh.text("/BackupDetails/BackupArn").to_owned();
     Some(arn).filter(|arn| !arn.is_empty())
 }
 
-/// Restores from a backup that is taken now, if the table is still there.
-pub fn restore_of_now(model: &mut Model, call: Call) -> Reply {
-    match another(model, call.backup()) {
+/// Restores from a new backup of the source table, if that still exists.
+pub fn restore_current_state(model: &mut Model, call: Call) -> Reply {
+    match fresh_backup(model, call.backup()) {
         Some(fresh) => restore_from(model, &call, &fresh),
-        None => model.pass(&call),
+        None => model.forward(&call),
     }
 }
 
-/// Restores from the backup that is remembered for the one asked for, if there is one; passes any other call on.
-fn restored_elsewhere(model: &mut Model, call: &Call) -> Reply {
+/// Restores from the substitute stored for the requested backup, if any. Other calls are forwarded.
+fn restore_substitute(model: &mut Model, call: &Call) -> Reply {
     match model.kept(call.backup()).as_str() {
         Some(other) if call.is(RESTORE) => restore_from(model, call, other),
-        _ => model.pass(call),
+        _ => model.forward(call),
     }
 }
 
-/// Restores from another backup than the one asked for, under the name of the one asked for.
+/// Restores from a different backup, but reports the requested ARN.
 pub fn restore_from(model: &mut Model, call: &Call, fresh: &str) -> Reply {
-    let reply = model.pass(&call.with("BackupArn", fresh));
+    let reply = model.forward(&call.with("BackupArn", fresh));
     reply.rewritten(|text| text.replace(fresh, call.backup()))
 }

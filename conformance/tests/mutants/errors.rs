@@ -1,6 +1,6 @@
 //! Mutants of errors: ERRORS.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
@@ -16,13 +16,13 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("missing-tables-without-a-name", "ERRORS-002")
             .does("TableNotFoundException does not say which table.")
             .instead_of("TableNotFoundException")
-            .says("TableNotFoundException", "Table not found"),
+            .rejects_with_message("TableNotFoundException", "Table not found"),
         mutant("missing-backups-without-an-arn", "ERRORS-003")
             .does("BackupNotFoundException does not quote the ARN.")
             .instead_of("BackupNotFoundException")
-            .says("BackupNotFoundException", "Backup not found"),
+            .rejects_with_message("BackupNotFoundException", "Backup not found"),
         mutant("busy-backups-are-tables-in-use", "ERRORS-004")
-            .does("A backup that feeds a restore is reported as TableInUseException.")
+            .does("A backup that is being restored is reported as TableInUseException.")
             .reports("BackupInUseException", "TableInUseException"),
         mutant("occupied-targets-are-resources-in-use", "ERRORS-005")
             .does("An occupied restore target is reported as ResourceInUseException.")
@@ -37,58 +37,58 @@ pub fn mutants() -> Vec<Mutant> {
             .instead_of(ANY_ERROR)
             .rejects("ResourceInUseException"),
         mutant("foreign-accounts-are-not-found", "ERRORS-017")
-            .does("Somebody else's backup is reported as not found.")
+            .does("A backup of another account is reported as not found.")
             .instead_of("AccessDeniedException")
             .rejects("BackupNotFoundException"),
         mutant("backups-have-tags", "ERRORS-018")
             .does("Backups can be tagged like tables.")
             .on("TagResource UntagResource ListTagsOfResource")
             .when(|_, call| call.text("ResourceArn").contains("/backup/"))
-            .acts(|_, call| match call.is("ListTagsOfResource") {
+            .handles(|_, call| match call.is("ListTagsOfResource") {
                 true => Reply::ok(json!({ "Tags": [] })),
                 false => Reply::ok(Value::Null),
             }),
         mutant("any-key-on-restore", "ERRORS-020")
             .does("The key of a restore is not looked up.")
-            .reads(|body| body.cut("/SSESpecificationOverride/KMSMasterKeyId")),
+            .edits_request(|body| body.remove_at("/SSESpecificationOverride/KMSMasterKeyId")),
         mutant("describe-table-names-nothing", "ERRORS-021")
             .does("DescribeTable does not name the table that is missing.")
             .on("DescribeTable")
             .instead_of("ResourceNotFoundException")
-            .says("ResourceNotFoundException", "Requested resource not found"),
+            .rejects_with_message("ResourceNotFoundException", "Requested resource not found"),
         mutant("item-calls-name-the-missing-table", "ERRORS-021")
             .does("Item calls name the table that is missing.")
             .on("PutItem GetItem Query Scan")
             .instead_of("ResourceNotFoundException")
-            .acts(|_, call| {
+            .handles(|_, call| {
                 let name = call.table();
                 let message = format!("Requested resource not found: Table: {name} not found");
                 Reply::error("ResourceNotFoundException", message)
             }),
-        mutant("a-refused-restore-leaves-a-table", "ERRORS-022")
+        mutant("a-rejected-restore-leaves-a-table", "ERRORS-022")
             .does("A restore makes its table before it checks the rest.")
             .on(RESTORE)
             .instead_of(ANY_ERROR)
-            .acts(|model, call| {
-                let reply = model.pass(&call);
+            .handles(|model, call| {
+                let reply = model.forward(&call);
                 let table = json!({
                     "TableName": call.text("TargetTableName"),
                     "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
                     "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
                     "BillingMode": "PAY_PER_REQUEST",
                 });
-                model.ask("CreateTable", table);
+                model.call("CreateTable", table);
                 reply
             }),
-        mutant("a-refused-backup-is-kept", "ERRORS-022")
-            .does("A refused CreateBackup leaves a backup of some other table.")
+        mutant("a-rejected-backup-is-kept", "ERRORS-022")
+            .does("A rejected CreateBackup leaves a backup of some other table.")
             .on("CreateBackup")
             .instead_of(ANY_ERROR)
-            .acts(|model, call| {
-                let reply = model.pass(&call);
-                for table in model.ask("ListTables", json!({})).body.list("/TableNames") {
+            .handles(|model, call| {
+                let reply = model.forward(&call);
+                for table in model.call("ListTables", json!({})).body.list("/TableNames") {
                     let backup = json!({ "TableName": table, "BackupName": "left-over" });
-                    model.ask("CreateBackup", backup);
+                    model.call("CreateBackup", backup);
                 }
                 reply
             }),

@@ -1,6 +1,6 @@
-//! Exports and imports as operations, gone wrong.
+//! Mutants of the export and import operations.
 
-use crate::words::*;
+use crate::prelude::*;
 
 const EXPORT: &str = "ExportTableToPointInTime";
 
@@ -10,34 +10,34 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A table is exported whether or not recovery is on.")
             .on(EXPORT)
             .instead_of("PointInTimeRecoveryUnavailableException")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 model.switch_recovery(call.text("TableArn"), true);
-                model.pass(&call)
+                model.forward(&call)
             }),
         mutant("exports-are-over-at-once", "EXPORT-FULL-003")
-            .does("The answer of the request says COMPLETED.")
+            .does("ExportTableToPointInTime returns COMPLETED.")
             .on(EXPORT)
-            .tells("/ExportDescription/ExportStatus", "COMPLETED"),
+            .sets("/ExportDescription/ExportStatus", "COMPLETED"),
         mutant("exports-are-of-now", "EXPORT-FULL-007")
-            .does("ExportTime is ignored: the export is of the request.")
+            .does("ExportTime is ignored: the current state is exported.")
             .ignores("ExportTime"),
-        mutant("missing-buckets-are-refused-at-once", "EXPORT-FULL-013")
-            .does("A missing bucket is a refusal of the request.")
+        mutant("missing-buckets-are-rejected-at-once", "EXPORT-FULL-013")
+            .does("An export to a missing bucket is rejected synchronously.")
             .on(EXPORT)
             .when(|_, call| call.text("S3Bucket").ends_with("nowhere"))
             .rejects("InvalidS3BucketException"),
         mutant("keys-are-never-looked-at", "EXPORT-FULL-013")
-            .does("An export by a key that does not exist is complete.")
+            .does("An export with a KMS key that does not exist completes.")
             .on(EXPORT)
-            .reads(|body| {
+            .edits_request(|body| {
                 if body.text("/S3SseKmsKeyId").ends_with("no-such-key") {
                     body["S3SseKmsKeyId"] = json!("alias/aws/s3");
                 }
             }),
         mutant("prefixes-of-one-character", "VALIDATION-019")
-            .does("S3Prefix may be as short as it likes.")
+            .does("S3Prefix has no minimum length.")
             .on(EXPORT)
-            .reads(|body| {
+            .edits_request(|body| {
                 if (1..3).contains(&body.text("/S3Prefix").len()) {
                     body["S3Prefix"] = json!("short");
                 }
@@ -54,9 +54,9 @@ pub fn mutants() -> Vec<Mutant> {
             .on("DescribeExport")
             .repeats("ExportArn"),
         mutant("exports-are-listed-for-ever", "EXPORT-API-016")
-            .does("A table that was made anew lists the exports of its predecessor.")
+            .does("A recreated table lists the exports of its predecessor.")
             .on("DescribeExport ListExports")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 if call.is("DescribeExport") {
                     let mut export = body["ExportDescription"].clone();
                     export["ExportType"] = json!("FULL_EXPORT");
@@ -71,7 +71,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A window of less than fifteen minutes is accepted.")
             .on(EXPORT)
             .instead_of("15 minutes")
-            .reads(|body| {
+            .edits_request(|body| {
                 let end = "/IncrementalExportSpecification/ExportToTime";
                 if let Some(to_s) = body.number(end) {
                     body.put(end, to_s + 1.0);
@@ -79,7 +79,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("old-images-are-left-out", "EXPORT-INCR-013")
             .does("An incremental export has new images only.")
-            .reads(|body| {
+            .edits_request(|body| {
                 body.put(
                     "/IncrementalExportSpecification/ExportViewType",
                     "NEW_IMAGE",
@@ -87,7 +87,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("bad-lines-do-no-harm", "IMPORT-016")
             .does("An import with bad lines is COMPLETED.")
-            .alters(|import| {
+            .edits_response_objects(|import| {
                 if import["FailureCode"] == "ItemValidationError" {
                     import["ImportStatus"] = json!("COMPLETED");
                 }
@@ -95,7 +95,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("duplicates-count-once", "IMPORT-013")
             .does("ImportedItemCount counts the items of the table.")
             .on("DescribeImport")
-            .answers(|model, _, body| {
+            .edits_response(|model, _, body| {
                 let import = &mut body["ImportTableDescription"];
                 if import["ImportStatus"] == "COMPLETED" {
                     let count = json!(model.items(import.text("/TableArn")).len());
@@ -103,9 +103,9 @@ pub fn mutants() -> Vec<Mutant> {
                     import["ProcessedItemCount"] = count;
                 }
             }),
-        mutant("compressed-bytes-are-told", "IMPORT-015")
+        mutant("compressed-bytes-are-reported", "IMPORT-015")
             .does("ProcessedSizeBytes counts what was read before it was decompressed.")
-            .alters(|import| {
+            .edits_response_objects(|import| {
                 if import["InputCompressionType"] == "GZIP"
                     && import["ProcessedSizeBytes"].is_number()
                 {
@@ -115,7 +115,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("prefixes-are-folders", "IMPORT-024")
             .does("S3KeyPrefix names a folder.")
             .on("ImportTable")
-            .reads(|body| {
+            .edits_request(|body| {
                 let prefix = body.text("/S3BucketSource/S3KeyPrefix");
                 if !prefix.is_empty() && !prefix.ends_with('/') {
                     let folder = format!("{prefix}/");
@@ -127,7 +127,7 @@ pub fn mutants() -> Vec<Mutant> {
             .ignores("InputCompressionType"),
         mutant("header-lists-are-ignored", "IMPORT-032")
             .does("The first line of CSV has the names, whatever HeaderList says.")
-            .reads(|body| body.cut("/InputFormatOptions/Csv/HeaderList")),
+            .edits_request(|body| body.remove_at("/InputFormatOptions/Csv/HeaderList")),
         mutant("tokens-of-imports-conflict-by-their-guide", "ERRORS-013")
             .does("A token with another table is IdempotentParameterMismatchException.")
             .reports(
@@ -136,28 +136,28 @@ pub fn mutants() -> Vec<Mutant> {
             ),
         mutant("csv-cells-keep-their-quotes", "IMPORT-053")
             .does("The quotes around a cell become part of its value.")
-            .misreads_sources(|text| text.replace("\n\"a\",", "\n\"\"\"a\"\"\",")),
+            .edits_import_text(|text| text.replace("\n\"a\",", "\n\"\"\"a\"\"\",")),
         mutant("csv-has-backslash-escapes", "IMPORT-053")
             .does("A backslash escapes a double quote.")
-            .misreads_sources(|text| text.replace("\\\"", "\"\"")),
+            .edits_import_text(|text| text.replace("\\\"", "\"\"")),
         mutant("empty-csv-cells-are-stored", "IMPORT-054")
             .does("An empty last cell becomes an attribute.")
-            .misreads_sources(|text| text.replace(",\n", ", \n")),
+            .edits_import_text(|text| text.replace(",\n", ", \n")),
         mutant("empty-imports-have-no-size", "IMPORT-044")
             .does("An import that read nothing has no ProcessedSizeBytes.")
-            .alters(|import| {
+            .edits_response_objects(|import| {
                 if import["ProcessedSizeBytes"] == 0 {
-                    import.cut("/ProcessedSizeBytes");
+                    import.remove_at("/ProcessedSizeBytes");
                 }
             }),
         mutant("changes-are-not-filtered", "EXPORT-INCR-027")
             .does("An incremental export echoes a filter that selects every change.")
             .given("IncrementalExportSpecification")
-            .misreads("n > :one", "n >= :one"),
+            .replaces_in_request("n > :one", "n >= :one"),
         mutant("regions-of-table-arns-are-ignored", "VALIDATION-030")
             .does("The ARN of another region names the local table.")
             .instead_of("Invalid AWS region")
-            .reads(|body| {
+            .edits_request(|body| {
                 let name = body
                     .text("/TableName")
                     .rsplit('/')
@@ -167,8 +167,8 @@ pub fn mutants() -> Vec<Mutant> {
                 body.put("/TableName", name);
             }),
         mutant("counts-while-it-runs", "IMPORT-011")
-            .does("Counts are told while the import runs.")
-            .alters(|import| {
+            .does("Counts are reported while the import runs.")
+            .edits_response_objects(|import| {
                 if import["ImportStatus"] == "IN_PROGRESS" && import["StartTime"].is_number() {
                     import["ProcessedItemCount"] = json!(1);
                 }

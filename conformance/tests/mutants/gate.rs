@@ -1,4 +1,4 @@
-//! The main promise, on any emulator: `check --profile quick` catches the classic mistakes where the clock cannot be moved, too.
+//! `check --profile quick` must catch the classic mistakes even on an emulator whose clock cannot be moved.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -11,11 +11,11 @@ use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Server};
 
 use crate::judge;
-use crate::model::{Behaviour, Mutated, sound};
+use crate::model::{Behaviour, Mutated, unmodified};
 use crate::mutant::{Layer, Mutant};
 use crate::trial;
 
-/// A backup that changes later, restores of the present, no SYSTEM backup, an export of the present; and where it shows.
+/// The mutant for each classic mistake, and the group of cases that must catch it.
 const CLASSIC: &[(&str, &str)] = &[
     ("a-backup-is-the-live-table", "backup-create"),
     ("the-latest-state-is-the-present", "pitr-restore"),
@@ -33,10 +33,10 @@ fn classic(mutants: &[Mutant]) -> impl Iterator<Item = (&'static str, &'static s
     })
 }
 
-/// One test for each; and the model as it is fails nothing.
+/// One test for each mistake, and one that the unmodified model passes.
 pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
-    let sound = trial("the-quick-gate-passes-the-model-as-it-is", || {
-        let mut runs = judge::plainly(&sound(), &corpus.cases);
+    let unmodified = trial("the-quick-gate-passes-the-unmodified-model", || {
+        let mut runs = judge::run_quick_profile(&unmodified(), &corpus.cases);
         runs.retain(|run| matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate));
         assert!(runs.is_empty(), "{runs:?}");
     });
@@ -47,14 +47,14 @@ pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
                 .iter()
                 .filter(|case| case.id.starts_with(group));
             let cases: Vec<_> = of_group.cloned().collect();
-            let failed = judge::failures(&judge::plainly(&behaviour, &cases));
+            let failed = judge::failures(&judge::run_quick_profile(&behaviour, &cases));
             assert!(failed.iter().any(|id| id.starts_with(group)), "{failed:?}");
         })
     });
-    caught.chain([sound]).collect()
+    caught.chain([unmodified]).collect()
 }
 
-/// The same as users meet it: the program, a server whose clock only runs, and the expectations of the model as it is.
+/// The same from end to end: the binary against a server with a real clock, with the expectations of the unmodified model.
 pub fn in_real_time(mutants: &[Mutant]) {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let folder = tempfile::tempdir().unwrap();
@@ -85,9 +85,9 @@ pub fn in_real_time(mutants: &[Mutant]) {
             begun.elapsed()
         );
     };
-    println!("the model as it is");
-    check(&sound(), &["--update-expectations"]);
-    check(&sound(), &[]);
+    println!("the unmodified model");
+    check(&unmodified(), &["--update-expectations"]);
+    check(&unmodified(), &[]);
     for (name, _, behaviour) in classic(mutants) {
         println!("{name}");
         check(&behaviour, &[]);

@@ -1,7 +1,7 @@
 //! Mutants of reads and of the indexes they read: ITEM-011, -013, -017, -020 to -024, -040 to -043, TABLE-030.
 
 use crate::content::key_of;
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     let empty_page = json!({ "Items": [], "Count": 0, "ScannedCount": 0 });
@@ -9,7 +9,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("absent-items-are-empty", "ITEM-011")
             .does("GetItem on an absent key answers an empty Item.")
             .on("GetItem")
-            .tells_also("/Item", json!({})),
+            .sets_if_missing("/Item", json!({})),
         mutant("strong-reads-of-global-indexes", "ITEM-013")
             .does("A global index may be read strongly.")
             .given("IndexName")
@@ -30,18 +30,20 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("sort-conditions-are-ignored", "ITEM-020")
             .does("Query returns the whole partition.")
             .on("Query")
-            .acts(|model, call| match model.pass(&call.edited(of_partition)) {
-                reply if reply.is_ok() => reply,
-                _ => model.pass(&call),
-            }),
+            .handles(
+                |model, call| match model.forward(&call.edited(keep_partition_condition)) {
+                    reply if reply.is_ok() => reply,
+                    _ => model.forward(&call),
+                },
+            ),
         mutant("one-megabyte-is-no-limit", "ITEM-021")
             .does("A page of a Scan is as long as the table.")
             .on("Scan")
             .lacking("Limit")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let mut items = body.list("/Items");
                 while let Some(last) = body.get("LastEvaluatedKey").cloned() {
-                    *body = model.pass(&call.with("ExclusiveStartKey", last)).body;
+                    *body = model.forward(&call.with("ExclusiveStartKey", last)).body;
                     items.extend(body.list("/Items"));
                     body.put("/Count", items.len());
                     body.put("/ScannedCount", items.len());
@@ -57,27 +59,27 @@ pub fn mutants() -> Vec<Mutant> {
             })
             .ignores("Segment TotalSegments"),
         mutant("segments-part-item-by-item", "ITEM-021")
-            .does("The segments of a parallel Scan take turns, whatever the partition key.")
+            .does("A parallel Scan assigns items to segments in turn, not by partition key.")
             .given("Segment TotalSegments")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let segment = call.body["Segment"].as_u64();
                 let total = call.body["TotalSegments"].as_u64();
-                let mut reply = model.pass(&call.without("Segment TotalSegments"));
-                let mut place = 0..;
+                let mut reply = model.forward(&call.without("Segment TotalSegments"));
+                let mut index = 0..;
                 reply.body.retain("/Items", |_| {
-                    place.next().map(|place| place % total.unwrap_or(1).max(1)) == segment
+                    index.next().map(|index| index % total.unwrap_or(1).max(1)) == segment
                 });
-                counted(&mut reply.body);
+                update_count(&mut reply.body);
                 reply
             }),
         mutant("limit-after-filter", "ITEM-022")
             .does("Limit counts the items that a filter leaves.")
             .on("Query Scan")
             .given("FilterExpression")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let limit = call.body["Limit"].as_u64();
                 let limit = limit.map_or(usize::MAX, |limit| limit as usize);
-                let mut reply = model.pass(&call.without("Limit"));
+                let mut reply = model.forward(&call.without("Limit"));
                 let mut found = reply.body.list("/Items");
                 if found.len() > limit {
                     found.truncate(limit);
@@ -85,13 +87,13 @@ pub fn mutants() -> Vec<Mutant> {
                     reply.body.put("/LastEvaluatedKey", last);
                 }
                 reply.body.put("/Items", found);
-                counted(&mut reply.body);
+                update_count(&mut reply.body);
                 reply
             }),
         mutant("every-page-has-a-key", "ITEM-022")
             .does("The last page of a Scan has a LastEvaluatedKey.")
             .on("Scan Query")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 if let Some(last) = body.list("/Items").pop() {
                     let schema = model.table(call.table()).list("/KeySchema");
                     body.add("/LastEvaluatedKey", key_of(&last, &schema));
@@ -99,9 +101,9 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("reads-lag-a-write-behind", "ITEM-024")
             .does("Strong reads miss the last write.")
-            .acts(|model, call| lagging(model, &call)),
+            .handles(|model, call| lagging(model, &call)),
         mutant("index-keys-have-two-attributes", "TABLE-030")
-            .does("A global index with more than two key attributes is refused.")
+            .does("A global index with more than two key attributes is rejected.")
             .on("CreateTable")
             .when(|_, call| {
                 let mut indexes = call.body.list("/GlobalSecondaryIndexes").into_iter();
@@ -117,7 +119,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Entries with the same first RANGE attribute are ordered by the table's key.")
             .on("Query")
             .given("IndexName")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 let mut items = body.list("/Items");
                 items.sort_by_key(|it| [it.text("/r1/S"), it.text("/pk/S")].map(str::to_owned));
                 body.put("/Items", items);
@@ -127,16 +129,16 @@ pub fn mutants() -> Vec<Mutant> {
             .on("Scan")
             .given("FilterExpression")
             .ignores("IndexName"),
-        mutant("unfit-operands-match-nothing", "ITEM-043")
-            .does("A comparison that no value can fulfil is no error.")
+        mutant("invalid-operands-match-nothing", "ITEM-043")
+            .does("A comparison with an invalid operand type is accepted.")
             .on("Query Scan")
             .instead_of("Incorrect operand type")
             .returns(empty_page),
     ]
 }
 
-/// Leaves of a query's condition only what is said of the partition key, and the names and values in that.
-fn of_partition(body: &mut Value) {
+/// Reduces a key condition to its partition key, and drops the placeholders that become unused.
+fn keep_partition_condition(body: &mut Value) {
     let condition = body.text("/KeyConditionExpression").to_owned();
     let Some((partition, _)) = condition.split_once(" AND ") else {
         return;
@@ -145,30 +147,30 @@ fn of_partition(body: &mut Value) {
         if let Some(Value::Object(names)) = body.get_mut(member) {
             names.retain(|name, _| words(partition).any(|used| used == name));
             if names.is_empty() {
-                body.cut(&format!("/{member}"));
+                body.remove_at(&format!("/{member}"));
             }
         }
     }
     body.put("/KeyConditionExpression", partition);
 }
 
-/// Counts the items of a page anew.
-fn counted(page: &mut Value) {
+/// Updates the `Count` of a page.
+fn update_count(page: &mut Value) {
     page.put("/Count", page.list("/Items").len());
 }
 
-/// A write is answered at once and done when the next write comes.
+/// Acknowledges a write at once, but applies it only at the next call that is not a read.
 fn lagging(model: &mut Model, call: &Call) -> Reply {
     let is_plain = !call.has("ConditionExpression") && !call.has("ReturnValues");
     let waits = call.is(WRITES) && is_plain;
     if !call.is("GetItem Query Scan")
         && let Some(waiting) = model.memory.remove("waiting")
     {
-        model.ask(waiting.text("/0"), waiting[1].clone());
+        model.call(waiting.text("/0"), waiting[1].clone());
     }
     if waits {
         model.keep("waiting", json!([call.operation(), call.body]));
         return Reply::ok(json!({}));
     }
-    model.pass(call)
+    model.forward(call)
 }

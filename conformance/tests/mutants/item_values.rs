@@ -1,7 +1,7 @@
-//! Mutants of values, keys and limits of items, and of what calls tell beside the item: ITEM-001 to -018, -023.
+//! Mutants of item values, keys and limits, and of response metadata: ITEM-001 to -018, -023.
 
 use crate::content::through_doubles;
-use crate::words::*;
+use crate::prelude::*;
 
 const SETS: [&str; 3] = ["SS", "NS", "BS"];
 
@@ -16,7 +16,7 @@ pub fn mutants() -> Vec<Mutant> {
             .returns(json!({})),
         mutant("empty-keys", "ITEM-002")
             .does("A key attribute may be an empty string.")
-            .reads(|body| {
+            .edits_request(|body| {
                 for key in ["/Item/pk", "/Key/pk"] {
                     if body.pointer(key) == Some(&json!({ "S": "" })) {
                         body.put(key, json!({ "S": "empty" }));
@@ -33,7 +33,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("put-merges", "ITEM-003")
             .does("PutItem keeps attributes of the item that it replaces.")
             .on("PutItem")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let after = call.body["Item"].clone();
                 let mut known = model.items(call.table()).into_iter();
                 let same = |it: &Value| it["pk"] == after["pk"] && it["sk"] == after["sk"];
@@ -41,7 +41,7 @@ pub fn mutants() -> Vec<Mutant> {
                 for (name, value) in after.as_object().into_iter().flatten() {
                     merged[name] = value.clone();
                 }
-                model.pass(&call.with("Item", merged))
+                model.forward(&call.with("Item", merged))
             }),
         mutant("keys-of-any-type", "ITEM-004")
             .does("A string key may be given as a number.")
@@ -51,11 +51,11 @@ pub fn mutants() -> Vec<Mutant> {
                 }
             }),
         mutant("further-key-attributes-are-ignored", "ITEM-005")
-            .does("A key may hold attributes that are no key.")
-            .acts(|model, call| {
+            .does("A Key may hold non-key attributes.")
+            .handles(|model, call| {
                 let schema = model.table(call.table()).list("/KeySchema");
                 let is_key = |name: &str| schema.iter().any(|it| it["AttributeName"] == *name);
-                model.pass(&call.edited(|body| {
+                model.forward(&call.edited(|body| {
                     if let Some(Value::Object(key)) = body.get_mut("Key") {
                         key.retain(|name, _| schema.is_empty() || is_key(name));
                     }
@@ -73,18 +73,18 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("ValidationException"),
         mutant("zero-with-any-exponent", "ITEM-007")
             .does("Zero is zero whatever its exponent.")
-            .misreads("\"0E126\"", "\"0\""),
+            .replaces_in_request("\"0E126\"", "\"0\""),
         mutant("numbers-are-doubles", "ITEM-007")
             .does("Numbers are kept as doubles.")
             .puts(through_doubles),
         mutant("numbers-come-back-as-written", "ITEM-007")
             .does("Numbers come back in the spelling in which they were put.")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 if call.is("PutItem") {
                     let item = call.body["Item"].clone();
                     model.keep(item["pk"].to_string(), item);
                 }
-                let mut reply = model.pass(&call);
+                let mut reply = model.forward(&call);
                 reply.body.objects(|object| {
                     let written = object.get("pk").map(|pk| model.kept(&pk.to_string()));
                     if let Some(written @ Value::Object(_)) = written {
@@ -115,15 +115,15 @@ pub fn mutants() -> Vec<Mutant> {
             .on(WRITES)
             .instead_of("nested levels beyond")
             .returns(json!({})),
-        mutant("empty-strings-are-refused", "ITEM-010")
+        mutant("empty-strings-are-rejected", "ITEM-010")
             .does("An attribute may not be an empty string.")
             .on("PutItem")
             .when(|_, call| call.body.list("/Item").contains(&json!({ "S": "" })))
             .rejects("ValidationException"),
         mutant("each-spelling-is-a-key", "ITEM-023")
             .does("1 and 1.0 are two number keys.")
-            .acts(|model, call| {
-                let told = call.edited(|body| {
+            .handles(|model, call| {
+                let edited = call.edited(|body| {
                     for key in ["/Item/pk/N", "/Key/pk/N"] {
                         if let Some(spelling) = body.pointer(key).and_then(Value::as_str) {
                             let serial = json!(model.memory.len().to_string());
@@ -132,59 +132,59 @@ pub fn mutants() -> Vec<Mutant> {
                         }
                     }
                 });
-                model.pass(&told)
+                model.forward(&edited)
             }),
         mutant("what-is-absent-consumes-nothing", "ITEM-011")
             .does("GetItem of an absent item consumes 0 units.")
             .on("GetItem")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 if body.get("Item").is_none() {
                     body.put("/ConsumedCapacity/CapacityUnits", 0.0);
                 }
             }),
-        mutant("capacity-is-told-unasked", "ITEM-012")
-            .does("DeleteItem tells what it consumed whoever asks for other values.")
+        mutant("capacity-is-reported-unrequested", "ITEM-012")
+            .does("DeleteItem returns ConsumedCapacity although it was not requested.")
             .on("DeleteItem")
             .given("ReturnValuesOnConditionCheckFailure")
-            .answers(|_, call, body| {
+            .edits_response(|_, call, body| {
                 let consumed = json!({ "TableName": call.table(), "CapacityUnits": 1.0 });
                 body.put("/ConsumedCapacity", consumed);
             }),
-        mutant("transactions-do-not-tell-reads-from-writes", "ITEM-018")
+        mutant("transactions-do-not-separate-reads-from-writes", "ITEM-018")
             .does(
-                "What a transaction consumed is told without ReadCapacityUnits and \
+                "What a transaction consumed is reported without ReadCapacityUnits and \
                  WriteCapacityUnits.",
             )
             .on("TransactGetItems TransactWriteItems")
-            .alters(|object| {
-                object.cut("/ReadCapacityUnits");
-                object.cut("/WriteCapacityUnits");
+            .edits_response_objects(|object| {
+                object.remove_at("/ReadCapacityUnits");
+                object.remove_at("/WriteCapacityUnits");
             }),
         mutant("writes-to-indexes-cost-nothing", "ITEM-003")
-            .does("Writes consume what the table takes alone.")
-            .alters(|object| {
+            .does("The consumed capacity of a write omits indexes.")
+            .edits_response_objects(|object| {
                 if let Some(of_table) = object.number("/Table/CapacityUnits") {
                     object["CapacityUnits"] = json!(of_table);
-                    object.cut("/GlobalSecondaryIndexes");
-                    object.cut("/LocalSecondaryIndexes");
+                    object.remove_at("/GlobalSecondaryIndexes");
+                    object.remove_at("/LocalSecondaryIndexes");
                 }
             }),
-        mutant("collections-are-never-told", "TABLE-008")
+        mutant("collections-are-never-reported", "TABLE-008")
             .does("ReturnItemCollectionMetrics is ignored.")
             .ignores("ReturnItemCollectionMetrics"),
-        mutant("updated-new-tells-whole-documents", "ITEM-015")
-            .does("UPDATED_NEW tells the whole item.")
-            .mistakes("ReturnValues", "UPDATED_NEW", "ALL_NEW"),
+        mutant("updated-new-reports-whole-documents", "ITEM-015")
+            .does("UPDATED_NEW reports the whole item.")
+            .treats_as("ReturnValues", "UPDATED_NEW", "ALL_NEW"),
         mutant("names-without-characters-are-read", "ITEM-001")
-            .does("AttributesToGet may name nothing.")
+            .does("AttributesToGet accepts an empty name.")
             .ignores("AttributesToGet"),
         mutant("capacity-was-lowered-in-1970", "TABLE-006")
-            .does("A table whose capacity was never changed tells when it was.")
-            .tells("/Table/ProvisionedThroughput/LastDecreaseDateTime", 0.0),
+            .does("A table whose capacity never changed has a LastDecreaseDateTime.")
+            .sets("/Table/ProvisionedThroughput/LastDecreaseDateTime", 0.0),
         mutant("placeholders-are-as-long-as-you-like", "ITEM-015")
-            .does("A placeholder of 256 bytes is read.")
-            .acts(|model, call| {
-                model.pass(&call.rewritten(|text| {
+            .does("A placeholder of 256 bytes is accepted.")
+            .handles(|model, call| {
+                model.forward(&call.rewritten(|text| {
                     let text = text.replace(&format!("#{}", "n".repeat(255)), "#n");
                     text.replace(&format!(":{}", "v".repeat(255)), ":v")
                 }))

@@ -1,24 +1,26 @@
 //! Mutants of writes and batches: ITEM-012, -014 to -017, -025; of the names in them: VALIDATION.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("absent-items-cannot-be-deleted", "ITEM-012")
-            .does("DeleteItem on an absent key is refused.")
+            .does("DeleteItem on an absent key is rejected.")
             .on("DeleteItem")
             .when(finds_nothing)
             .rejects("ResourceNotFoundException"),
         mutant("failed-conditions-write", "ITEM-014")
-            .does("A write whose condition fails is refused and done.")
+            .does("A write whose condition fails is rejected but applied.")
             .on(WRITES)
             .instead_of("ConditionalCheckFailedException")
-            .acts(|model, call| {
-                let reply = model.pass(&call);
-                // Names and values that only the condition uses would be refused: the write says what is left.
+            .handles(|model, call| {
+                let reply = model.forward(&call);
+                // Placeholders that only the condition used are now rejected as unused; retry without them.
                 let bare = call.without("ConditionExpression");
-                if !model.pass(&bare).is_ok() {
-                    model.pass(&bare.without("ExpressionAttributeNames ExpressionAttributeValues"));
+                if !model.forward(&bare).is_ok() {
+                    model.forward(
+                        &bare.without("ExpressionAttributeNames ExpressionAttributeValues"),
+                    );
                 }
                 reply
             }),
@@ -34,7 +36,7 @@ pub fn mutants() -> Vec<Mutant> {
             .when(|model, call| !json!(model.items(call.table())).to_string().is_ascii())
             .rejects("ConditionalCheckFailedException"),
         mutant("removals-need-a-document", "ITEM-015")
-            .does("REMOVE of a path below an attribute is refused where there is no item.")
+            .does("REMOVE of a path below an attribute is rejected where there is no item.")
             .when(|model, call| {
                 let update = call.text("UpdateExpression");
                 update.starts_with("REMOVE ")
@@ -43,13 +45,13 @@ pub fn mutants() -> Vec<Mutant> {
             })
             .rejects("ValidationException"),
         mutant("updates-need-an-item", "ITEM-015")
-            .does("UpdateItem on an absent key is refused.")
+            .does("UpdateItem on an absent key is rejected.")
             .on("UpdateItem")
             .when(finds_nothing)
             .rejects("ConditionalCheckFailedException"),
         mutant("add-replaces", "ITEM-015")
             .does("ADD sets the attribute.")
-            .reads(|body| {
+            .edits_request(|body| {
                 if let Some(rest) = body.text("/UpdateExpression").strip_prefix("ADD ") {
                     let sets = rest.split(", ").map(|part| part.replacen(' ', " = ", 1));
                     let sets: Vec<String> = sets.collect();
@@ -63,9 +65,9 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("batches-of-26", "ITEM-016")
             .does("BatchWriteItem takes more than 25 writes.")
             .on("BatchWriteItem")
-            .reads(|body| first_writes(body, 25)),
+            .edits_request(|body| first_writes(body, 25)),
         mutant("the-first-write-of-a-batch", "ITEM-016")
-            .does("BatchWriteItem does its first write alone.")
+            .does("BatchWriteItem applies only its first write.")
             .on("BatchWriteItem")
             .when(|_, call| {
                 call.body
@@ -73,16 +75,16 @@ pub fn mutants() -> Vec<Mutant> {
                     .iter()
                     .all(|it| it.list("").len() <= 25)
             })
-            .reads(|body| first_writes(body, 1)),
-        mutant("writes-without-change-are-refused", "ITEM-025")
-            .does("A put of the item that is there already is refused.")
+            .edits_request(|body| first_writes(body, 1)),
+        mutant("writes-without-change-are-rejected", "ITEM-025")
+            .does("A put of the item that is there already is rejected.")
             .on("PutItem")
             .when(|model, call| model.items(call.table()).contains(&call.body["Item"]))
             .rejects("ValidationException"),
         mutant("what-a-batch-did-not-read-is-lost", "ITEM-017")
-            .does("BatchGetItem says nothing of the keys beyond 16 MB.")
+            .does("BatchGetItem omits the keys beyond 16 MB from UnprocessedKeys.")
             .on("BatchGetItem")
-            .tells("/UnprocessedKeys", json!({})),
+            .sets("/UnprocessedKeys", json!({})),
         mutant("each-table-of-a-batch-has-its-notation", "ITEM-017")
             .does(
                 "BatchGetItem takes AttributesToGet for one table and ProjectionExpression for \
@@ -98,21 +100,21 @@ pub fn mutants() -> Vec<Mutant> {
             .instead_of("both expression")
             .returns(json!({ "Responses": {}, "UnprocessedKeys": {} })),
         mutant("a-batch-puts-what-it-can", "ITEM-016")
-            .does("The good writes of a refused batch are done.")
+            .does("The valid writes of a rejected batch are applied.")
             .on("BatchWriteItem")
             .instead_of("ValidationException")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let tables = call.body["RequestItems"].clone();
                 for (table, requests) in tables.as_object().into_iter().flatten() {
                     for request in requests.list("") {
                         let item = &request["PutRequest"]["Item"];
-                        model.ask("PutItem", json!({ "TableName": table, "Item": item }));
+                        model.call("PutItem", json!({ "TableName": table, "Item": item }));
                     }
                 }
-                model.pass(&call)
+                model.forward(&call)
             }),
         mutant("any-name-may-be-that-of-a-missing-table", "VALIDATION-003")
-            .does("Transactions and batches look for a table whose name no table can have.")
+            .does("Transactions and batches report an invalid table name as not found.")
             .on("TransactWriteItems BatchGetItem BatchWriteItem")
             .instead_of("regular expression pattern")
             .rejects("ResourceNotFoundException"),
@@ -121,11 +123,11 @@ pub fn mutants() -> Vec<Mutant> {
 
 /// Whether there is no item with the key of a call.
 fn finds_nothing(model: &mut Model, call: &Call) -> bool {
-    let found = model.ask("GetItem", call.key());
+    let found = model.call("GetItem", call.key());
     found.is_ok() && found.body["Item"].is_null()
 }
 
-/// Leaves only the first writes to each table of a batch.
+/// Truncates the writes to each table of a batch.
 fn first_writes(body: &mut Value, most: usize) {
     for writes in body.each("/RequestItems") {
         if let Value::Array(writes) = writes {

@@ -9,29 +9,37 @@ use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
 
-use crate::changed::Changed;
-use crate::model::{Behaviour, Mutated, sound};
+use crate::changed::ModifiedTarget;
+use crate::model::{Behaviour, Mutated, unmodified};
 use crate::mutant::Layer;
 
 /// Runs cases on a mutant; each case has a service of its own, except over HTTP.
 pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
     let options = options();
     match layer {
-        Layer::Model(behaviour) => ran(|| model(behaviour), cases, 1, &options),
-        Layer::Files(forge) => {
-            let forged = || changed(model(&sound()), |target| target.forge = Arc::clone(forge));
-            ran(forged, cases, 1, &options)
+        Layer::Model(behaviour) => run_cases(|| model(behaviour), cases, 1, &options),
+        Layer::Files(edit_objects) => {
+            let with_edited_objects = || {
+                changed(model(&unmodified()), |target| {
+                    target.edit_objects = Arc::clone(edit_objects)
+                })
+            };
+            run_cases(with_edited_objects, cases, 1, &options)
         }
-        Layer::Sources(misread) => {
-            let target = || changed(model(&sound()), |target| target.misread = *misread);
-            ran(target, cases, 1, &options)
+        Layer::Sources(edit_upload) => {
+            let target = || {
+                changed(model(&unmodified()), |target| {
+                    target.edit_upload = *edit_upload
+                })
+            };
+            run_cases(target, cases, 1, &options)
         }
-        Layer::Http(distort) => {
+        Layer::Http(edit_response) => {
             let runtime = runtime();
             let started = reference::start(Settings::default(), Identities::default());
             let started = runtime.block_on(started).unwrap();
             let endpoint = Arc::new(started.endpoint);
-            let target = changed(endpoint, |target| target.distort = *distort);
+            let target = changed(endpoint, |target| target.edit_response = *edit_response);
             let runs = run_many(|| Arc::clone(&target), cases, 1, &options, |_| {});
             let runs = runtime.block_on(runs).unwrap();
             runtime.block_on(started.running.shutdown());
@@ -40,8 +48,8 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
     }
 }
 
-/// Runs cases as the quick profile does on a target whose clock nobody can move: its waits take no time here, and count.
-pub fn plainly(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseRun> {
+/// Runs cases as the quick profile does without a movable clock. Waits are simulated, but count towards the time limits.
+pub fn run_quick_profile(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseRun> {
     let quick = CheckArgs {
         profile: Profile::Quick,
         ..CheckArgs::default()
@@ -59,12 +67,12 @@ pub fn plainly(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseRun> {
             target.description.lacks = [Need::MovableClock].into();
         })
     };
-    ran(plain, &cases, 8, &options)
+    run_cases(plain, &cases, 8, &options)
 }
 
 /// Runs one case on a target.
 pub fn run_on(target: Arc<dyn Target>, case: &Case) -> CaseRun {
-    ran(|| Arc::clone(&target), &[case], 1, &options()).remove(0)
+    run_cases(|| Arc::clone(&target), &[case], 1, &options()).remove(0)
 }
 
 /// The ids of the cases that fail.
@@ -73,7 +81,7 @@ pub fn failures(runs: &[CaseRun]) -> Vec<String> {
     failed.map(|run| run.id.clone()).collect()
 }
 
-fn ran(
+fn run_cases(
     target: impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],
     jobs: usize,
@@ -87,8 +95,8 @@ fn model(behaviour: &Behaviour) -> Arc<dyn Target> {
     Arc::new(ModelTarget::with(Box::new(Mutated::new(behaviour))))
 }
 
-fn changed(inner: Arc<dyn Target>, change: impl FnOnce(&mut Changed)) -> Arc<dyn Target> {
-    let mut target = Changed::new(inner);
+fn changed(inner: Arc<dyn Target>, change: impl FnOnce(&mut ModifiedTarget)) -> Arc<dyn Target> {
+    let mut target = ModifiedTarget::new(inner);
     change(&mut target);
     Arc::new(target)
 }

@@ -1,6 +1,6 @@
-//! Mutants of the parameters of the time before expressions: ITEM-014, -015, -020, -021.
+//! Mutants of the legacy parameters that predate expressions: ITEM-014, -015, -020, -021.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
@@ -10,39 +10,43 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("expected-conditions-are-always-all", "ITEM-014")
             .does("ConditionalOperator OR of Expected is read as AND.")
             .given("Expected")
-            .mistakes("ConditionalOperator", "OR", "AND"),
+            .treats_as("ConditionalOperator", "OR", "AND"),
         mutant("expected-compares-for-equality-alone", "ITEM-014")
             .does("Every ComparisonOperator of Expected that takes one value is read as EQ.")
-            .misreads("\"GT\"", "\"EQ\""),
+            .replaces_in_request("\"GT\"", "\"EQ\""),
         mutant("attribute-updates-add-by-putting", "ITEM-015")
             .does("The action ADD of AttributeUpdates puts.")
-            .misreads("\"ADD\"", "\"PUT\""),
+            .replaces_in_request("\"ADD\"", "\"PUT\""),
         mutant("attribute-updates-without-action-do-nothing", "ITEM-015")
             .does("An AttributeUpdates without Action changes nothing.")
-            .reads(|body| body.retain("/AttributeUpdates", |it| it.get("Action").is_some())),
+            .edits_request(|body| {
+                body.retain("/AttributeUpdates", |it| it.get("Action").is_some())
+            }),
         mutant("attribute-updates-delete-whole-sets", "ITEM-015")
             .does(
                 "The action DELETE of AttributeUpdates takes the attribute away, whatever its \
                  Value.",
             )
-            .reads(|body| {
+            .edits_request(|body| {
                 for update in body.each("/AttributeUpdates") {
                     if update["Action"] == "DELETE" {
-                        update.cut("/Value");
+                        update.remove_at("/Value");
                     }
                 }
             }),
         mutant("an-update-that-takes-away-makes-an-item", "ITEM-015")
-            .does("An update that only takes away makes an item of the key where there is none.")
+            .does("An update that only removes attributes creates a missing item.")
             .on("UpdateItem")
-            .answers(|model, call, _| {
-                // An update without actions makes the item of the key where there is none, and changes no other.
-                model.ask("UpdateItem", call.key());
+            .edits_response(|model, call, _| {
+                // An update without actions creates a missing item, and leaves an existing one unchanged.
+                model.call("UpdateItem", call.key());
             }),
         mutant("key-conditions-read-the-whole-collection", "ITEM-020")
             .does("KeyConditions on the sort key are ignored.")
             .when(|_, call| call.body.list("/KeyConditions").len() > 1)
-            .reads(|body| body.retain("/KeyConditions", |it| it["ComparisonOperator"] == "EQ")),
+            .edits_request(|body| {
+                body.retain("/KeyConditions", |it| it["ComparisonOperator"] == "EQ")
+            }),
         mutant("query-filters-are-ignored", "ITEM-020")
             .does("QueryFilter filters nothing.")
             .given("QueryFilter")
@@ -54,7 +58,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("filters-are-always-all", "ITEM-021")
             .does("ConditionalOperator OR of ScanFilter is read as AND.")
             .given("ScanFilter")
-            .mistakes("ConditionalOperator", "OR", "AND"),
+            .treats_as("ConditionalOperator", "OR", "AND"),
         mutant("attributes-to-get-are-ignored", "ITEM-020")
             .does("AttributesToGet gives whole items.")
             .ignores("AttributesToGet"),

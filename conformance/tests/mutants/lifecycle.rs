@@ -1,13 +1,13 @@
-//! Mutants of how backups change and end, and of how often they are asked for: BACKUP-DELETE, LIFECYCLE, RATE.
+//! Mutants of backup deletion, statuses and rate limits: BACKUP-DELETE, LIFECYCLE, RATE.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("delete-backup-answers-available", "BACKUP-DELETE-001")
             .does("DeleteBackup answers AVAILABLE.")
             .on("DeleteBackup")
-            .tells("/BackupDescription/BackupDetails/BackupStatus", "AVAILABLE"),
+            .sets("/BackupDescription/BackupDetails/BackupStatus", "AVAILABLE"),
         mutant("delete-backup-answers-nothing", "BACKUP-DELETE-001")
             .does("DeleteBackup answers {}.")
             .on("DeleteBackup")
@@ -15,7 +15,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("deleted-backups-linger", "BACKUP-DELETE-002")
             .does("DeleteBackup answers and deletes nothing.")
             .on("DeleteBackup")
-            .acts(|model, call| as_deleted(model, &call)),
+            .handles(|model, call| as_deleted(model, &call)),
         mutant("deleting-twice-succeeds", "BACKUP-DELETE-003")
             .does("Deleting a backup that is deleted succeeds.")
             .on("DeleteBackup")
@@ -24,61 +24,61 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup that feeds a restore can be deleted.")
             .on("DeleteBackup")
             .instead_of("BackupInUseException")
-            .acts(|model, call| as_deleted(model, &call)),
+            .handles(|model, call| as_deleted(model, &call)),
         mutant("restored-tables-die-with-their-backup", "BACKUP-DELETE-006")
             .does("Deleting a backup deletes the tables restored from it.")
             .on("DeleteBackup")
-            .answers(|model, call, _| {
+            .edits_response(|model, call, _| {
                 let restored = model.restored_from(call.backup());
-                model.ask("DeleteTable", json!({ "TableName": restored }));
+                model.call("DeleteTable", json!({ "TableName": restored }));
             }),
         mutant("the-source-dies-with-its-backup", "BACKUP-DELETE-006")
             .does("Deleting a backup deletes its source table.")
             .on("DeleteBackup")
-            .answers(|model, _, body| {
+            .edits_response(|model, _, body| {
                 let source = &body["BackupDescription"]["SourceTableDetails"]["TableName"];
-                model.ask("DeleteTable", json!({ "TableName": source }));
+                model.call("DeleteTable", json!({ "TableName": source }));
             }),
         mutant("all-backups-of-a-name-are-deleted", "BACKUP-DELETE-007")
             .does("Deleting a backup deletes all of its name.")
             .on("DeleteBackup")
-            .answers(|model, _, body| {
+            .edits_response(|model, _, body| {
                 let name = &body["BackupDescription"]["BackupDetails"]["BackupName"];
                 let all = model
-                    .ask("ListBackups", json!({}))
+                    .call("ListBackups", json!({}))
                     .body
                     .list("/BackupSummaries");
                 for other in all.iter().filter(|it| it["BackupName"] == *name) {
-                    model.ask("DeleteBackup", json!({ "BackupArn": other["BackupArn"] }));
+                    model.call("DeleteBackup", json!({ "BackupArn": other["BackupArn"] }));
                 }
             }),
         mutant("finished-backups-are-active", "LIFECYCLE-001")
             .does("A finished backup is ACTIVE.")
-            .misspells("\"AVAILABLE\"", "\"ACTIVE\""),
+            .replaces_in_response("\"AVAILABLE\"", "\"ACTIVE\""),
         mutant("backups-are-never-finished", "LIFECYCLE-002")
             .does("A backup stays CREATING.")
-            .misspells("\"AVAILABLE\"", "\"CREATING\""),
+            .replaces_in_response("\"AVAILABLE\"", "\"CREATING\""),
         mutant("deleted-is-shown", "LIFECYCLE-004")
             .does("A deleted backup is described as DELETED.")
             .on("DeleteBackup DescribeBackup")
-            .acts(|model, call| {
-                let reply = model.pass(&call);
+            .handles(|model, call| {
+                let reply = model.forward(&call);
                 let arn = call.backup();
                 match call.is("DeleteBackup") && !reply.is_ok() {
                     true => reply,
-                    false => model.as_before(arn, reply),
+                    false => model.replay_on_error(arn, reply),
                 }
             }),
         mutant("a-restore-shows-in-the-status", "LIFECYCLE-005")
             .does("A backup that feeds a restore is CREATING again.")
             .on("DescribeBackup")
-            .when(|model, call| model.restores_now(|it, _| it["BackupArn"] == call.backup()))
-            .tells("/BackupDescription/BackupDetails/BackupStatus", "CREATING"),
+            .when(|model, call| model.has_running_restore(|it, _| it["BackupArn"] == call.backup()))
+            .sets("/BackupDescription/BackupDetails/BackupStatus", "CREATING"),
         mutant("restoring-is-a-status", "LIFECYCLE-006")
             .does("A table that is being restored is RESTORING.")
             .on("DescribeTable")
             .when(Model::is_restoring)
-            .tells("/Table/TableStatus", "RESTORING"),
+            .sets("/Table/TableStatus", "RESTORING"),
         mutant("unfinished-backups-are-not-found", "LIFECYCLE-009")
             .does("A backup that is CREATING is not known yet.")
             .on("DeleteBackup RestoreTableFromBackup")
@@ -96,40 +96,40 @@ pub fn mutants() -> Vec<Mutant> {
             })
             .rejects("BackupNotFoundException"),
         mutant("a-burst-loses-a-backup", "RATE-001")
-            .does("The twentieth CreateBackup of a burst is answered and not kept.")
+            .does("The twentieth CreateBackup of a burst is acknowledged but lost.")
             .on("CreateBackup")
-            .answers(|model, _, body| {
-                model.keep_one_more("created", Value::Null);
+            .edits_response(|model, _, body| {
+                model.append_kept("created", Value::Null);
                 if model.kept("created").list("").len() == 20 {
                     model.advance(1.0);
                     delete(model, &body["BackupDetails"]["BackupArn"]);
                 }
             }),
         mutant("one-deletion-a-second", "RATE-002")
-            .does("The second DeleteBackup of a second is refused.")
+            .does("The second DeleteBackup of a second is rejected.")
             .on("DeleteBackup")
-            .acts(|model, call| a_second(model, &call, 1)),
+            .handles(|model, call| limit_per_second(model, &call, 1)),
         mutant("two-descriptions-a-second", "RATE-003")
-            .does("The third DescribeBackup of a second is refused.")
+            .does("The third DescribeBackup of a second is rejected.")
             .on("DescribeBackup")
-            .acts(|model, call| a_second(model, &call, 2)),
+            .handles(|model, call| limit_per_second(model, &call, 2)),
         mutant("two-listings-a-second", "RATE-004")
-            .does("The third ListBackups of a second is refused.")
+            .does("The third ListBackups of a second is rejected.")
             .on("ListBackups")
-            .acts(|model, call| a_second(model, &call, 2)),
+            .handles(|model, call| limit_per_second(model, &call, 2)),
         mutant("one-restore-a-second", "RATE-005")
-            .does("The second RestoreTableFromBackup of a second is refused.")
+            .does("The second RestoreTableFromBackup of a second is rejected.")
             .on(RESTORE)
-            .acts(|model, call| a_second(model, &call, 1)),
+            .handles(|model, call| limit_per_second(model, &call, 1)),
         mutant("two-windows-a-second", "RATE-006")
-            .does("The third call of a second about continuous backups is refused.")
+            .does("The third call of a second about continuous backups is rejected.")
             .on("DescribeContinuousBackups UpdateContinuousBackups")
-            .acts(|model, call| a_second(model, &call, 2)),
+            .handles(|model, call| limit_per_second(model, &call, 2)),
         mutant("a-hundred-backups-at-most", "RATE-014")
             .does("The hundred and first backup displaces the first.")
             .on("CreateBackup")
-            .answers(|model, _, body| {
-                model.keep_one_more("arns", body["BackupDetails"]["BackupArn"].clone());
+            .edits_response(|model, _, body| {
+                model.append_kept("arns", body["BackupDetails"]["BackupArn"].clone());
                 let mut arns = model.kept("arns").list("");
                 if arns.len() > 100 {
                     delete(model, &arns.remove(0));
@@ -137,26 +137,26 @@ pub fn mutants() -> Vec<Mutant> {
                 }
             }),
         mutant("one-look-at-time-to-live-a-second", "RATE-015")
-            .does("The second DescribeTimeToLive of a second is refused.")
+            .does("The second DescribeTimeToLive of a second is rejected.")
             .on("DescribeTimeToLive")
-            .acts(|model, call| a_second(model, &call, 1)),
+            .handles(|model, call| limit_per_second(model, &call, 1)),
     ]
 }
 
 /// Describes the backup of a call as DELETED.
 pub fn as_deleted(model: &mut Model, call: &Call) -> Reply {
-    let mut reply = model.ask("DescribeBackup", call.body.clone());
+    let mut reply = model.call("DescribeBackup", call.body.clone());
     let status = "/BackupDescription/BackupDetails/BackupStatus";
     reply.body.put(status, "DELETED");
     reply
 }
 
 fn delete(model: &mut Model, arn: &Value) {
-    model.ask("DeleteBackup", json!({ "BackupArn": arn }));
+    model.call("DeleteBackup", json!({ "BackupArn": arn }));
 }
 
-/// Refuses what comes after so many calls within a second: not as a throttle, which is no behaviour.
-fn a_second(model: &mut Model, call: &Call, most: usize) -> Reply {
+/// Rejects calls beyond `most` per second. It avoids a throttling error, which never fails a case.
+fn limit_per_second(model: &mut Model, call: &Call, most: usize) -> Reply {
     let now_s = model.now_s();
     let mut times = model.kept("times").list("");
     times.retain(|time| time.as_f64().is_some_and(|time_s| now_s - time_s < 1.0));
@@ -165,5 +165,5 @@ fn a_second(model: &mut Model, call: &Call, most: usize) -> Reply {
     }
     times.push(json!(now_s));
     model.keep("times", times);
-    model.pass(call)
+    model.forward(call)
 }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
@@ -10,23 +10,23 @@ pub fn mutants() -> Vec<Mutant> {
             .does("ListBackups lists one table's backups at most.")
             .on("ListBackups")
             .lacking("TableName")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 let first = body["BackupSummaries"][0]["TableName"].clone();
                 body.retain("/BackupSummaries", |backup| backup["TableName"] == first);
             }),
         mutant("system-means-user", "LIST-BACKUPS-002")
             .does("The type SYSTEM is ignored.")
-            .mistakes("BackupType", "SYSTEM", "USER"),
+            .treats_as("BackupType", "SYSTEM", "USER"),
         mutant("system-by-default", "LIST-BACKUPS-002")
             .does("Without a type SYSTEM backups are listed.")
             .on("ListBackups")
-            .assumes("BackupType", "SYSTEM"),
+            .defaults("BackupType", "SYSTEM"),
         mutant("all-means-system", "LIST-BACKUPS-003")
             .does("The type ALL lists SYSTEM backups alone.")
-            .mistakes("BackupType", "ALL", "SYSTEM"),
+            .treats_as("BackupType", "ALL", "SYSTEM"),
         mutant("aws-backup-means-all", "LIST-BACKUPS-004")
             .does("The type AWS_BACKUP lists everything.")
-            .mistakes("BackupType", "AWS_BACKUP", "ALL"),
+            .treats_as("BackupType", "AWS_BACKUP", "ALL"),
         mutant("table-name-is-ignored", "LIST-BACKUPS-005")
             .does("TableName does not narrow the list.")
             .on("ListBackups")
@@ -34,35 +34,35 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("only-the-living-incarnation", "LIST-BACKUPS-005")
             .does("TableName lists the backups of the table that has the name now.")
             .on("ListBackups")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let live = model.table(call.table());
                 body.retain("/BackupSummaries", |backup| {
                     live.is_null() || backup["TableId"] == live["TableId"]
                 });
             }),
-        mutant("unknown-tables-are-refused", "LIST-BACKUPS-006")
-            .does("ListBackups refuses a table that does not exist.")
+        mutant("unknown-tables-are-rejected", "LIST-BACKUPS-006")
+            .does("ListBackups rejects a table that does not exist.")
             .on("ListBackups")
             .given("TableName")
             .when(|model, call| model.table(call.table()).is_null())
             .rejects("TableNotFoundException"),
         mutant("summaries-without-table-id", "LIST-BACKUPS-007")
-            .does("A summary does not tell the table's id.")
+            .does("A summary does not report the table's id.")
             .on("ListBackups")
-            .alters(|summary| summary.cut("/TableId")),
+            .edits_response_objects(|summary| summary.remove_at("/TableId")),
         mutant("summaries-without-size", "LIST-BACKUPS-007")
-            .does("A summary does not tell the size.")
+            .does("A summary does not report the size.")
             .on("ListBackups")
-            .alters(|summary| summary.cut("/BackupSizeBytes")),
+            .edits_response_objects(|summary| summary.remove_at("/BackupSizeBytes")),
         mutant("deleted-backups-are-listed", "LIST-BACKUPS-008")
             .does("Deleted backups stay in the list as DELETED.")
             .on("DeleteBackup ListBackups")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 if call.is("DeleteBackup") {
                     let backup = &body["BackupDescription"];
                     let mut summary = backup["BackupDetails"].clone();
                     summary["TableName"] = backup["SourceTableDetails"]["TableName"].clone();
-                    model.keep_one_more("deleted", summary);
+                    model.append_kept("deleted", summary);
                 } else {
                     let mut all = body.list("/BackupSummaries");
                     all.extend(model.kept("deleted").list(""));
@@ -72,7 +72,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("bounds-swapped", "LIST-BACKUPS-009")
             .does("The lower bound of the time range is taken as the upper one.")
             .on("ListBackups")
-            .reads(|body| {
+            .edits_request(|body| {
                 let lower = body["TimeRangeLowerBound"].take();
                 body["TimeRangeLowerBound"] = body["TimeRangeUpperBound"].take();
                 body["TimeRangeUpperBound"] = lower;
@@ -81,7 +81,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup created at the lower bound is not listed.")
             .on("ListBackups")
             .given("TimeRangeLowerBound")
-            .answers(|_, call, body| {
+            .edits_response(|_, call, body| {
                 let lower = call.body.number("/TimeRangeLowerBound");
                 body.retain("/BackupSummaries", |backup| {
                     backup.number("/BackupCreationDateTime") > lower
@@ -90,7 +90,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("bounds-in-whole-seconds", "LIST-BACKUPS-009")
             .does("Bounds of the time range are rounded up to the second.")
             .on("ListBackups")
-            .reads(|body| {
+            .edits_request(|body| {
                 for bound in ["/TimeRangeLowerBound", "/TimeRangeUpperBound"] {
                     if let Some(seconds) = body.number(bound) {
                         body.put(bound, seconds.ceil());
@@ -106,8 +106,8 @@ pub fn mutants() -> Vec<Mutant> {
             .given("TimeRangeLowerBound")
             .instead_of("ValidationException")
             .returns(json!({ "BackupSummaries": [] })),
-        mutant("equal-bounds-are-refused", "LIST-BACKUPS-011")
-            .does("Equal bounds of the time range are refused.")
+        mutant("equal-bounds-are-rejected", "LIST-BACKUPS-011")
+            .does("Equal bounds of the time range are rejected.")
             .given("TimeRangeLowerBound")
             .when(|_, call| {
                 let body = &call.body;
@@ -117,7 +117,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("listed-when-finished", "LIST-BACKUPS-020")
             .does("A backup is listed once it is AVAILABLE.")
             .on("ListBackups")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 body.retain("/BackupSummaries", |it| it["BackupStatus"] == "AVAILABLE");
             }),
         mutant("the-limit-is-ignored", "LIST-BACKUPS-012")
@@ -127,7 +127,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("the-cursor-is-always-there", "LIST-BACKUPS-013")
             .does("Every page has a cursor, also the last one.")
             .on("ListBackups")
-            .answers(|_, call, body| {
+            .edits_response(|_, call, body| {
                 let cursor = match body.list("/BackupSummaries").pop() {
                     Some(last) => last["BackupArn"].clone(),
                     None => call.body["ExclusiveStartBackupArn"].clone(),
@@ -137,10 +137,10 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("the-cursor-is-the-next-entry", "LIST-BACKUPS-013")
             .does("The cursor names the first entry of the next page, which is then left out.")
             .on("ListBackups")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 if let Some(last) = body.get("LastEvaluatedBackupArn") {
                     let next = call.with("ExclusiveStartBackupArn", last.clone());
-                    let next = model.pass(&next).body["BackupSummaries"][0]["BackupArn"].take();
+                    let next = model.forward(&next).body["BackupSummaries"][0]["BackupArn"].take();
                     body.put("/LastEvaluatedBackupArn", next);
                 }
             }),
@@ -148,31 +148,31 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A page that leaves something out has no cursor.")
             .hides("/LastEvaluatedBackupArn"),
         mutant("the-cursor-must-exist", "LIST-BACKUPS-015")
-            .does("A cursor that names no backup is refused.")
+            .does("A cursor that names no backup is rejected.")
             .given("ExclusiveStartBackupArn")
             .when(|model, call| model.backup(call.text("ExclusiveStartBackupArn")).is_null())
             .rejects("BackupNotFoundException"),
         mutant("the-cursor-is-included", "LIST-BACKUPS-015")
             .does("A page begins with the entry that the cursor names.")
             .on("ListBackups")
-            .answers(with_the_last_entry),
+            .edits_response(with_the_last_entry),
         mutant("a-cursor-of-any-region", "LIST-BACKUPS-016")
-            .does("The region of a cursor is not looked at.")
+            .does("The region of a cursor is not checked.")
             .on("ListBackups")
             .given("ExclusiveStartBackupArn")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let cursor = call.text("ExclusiveStartBackupArn");
                 let mut parts: Vec<&str> = cursor.split(':').collect();
                 let region = model.caller().region.clone();
                 if let Some(part) = parts.get_mut(3) {
                     *part = &region;
                 }
-                model.pass(&call.with("ExclusiveStartBackupArn", parts.join(":")))
+                model.forward(&call.with("ExclusiveStartBackupArn", parts.join(":")))
             }),
         mutant("newest-first", "LIST-BACKUPS-017")
             .does("A page lists the newest backup first.")
             .on("ListBackups")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 let mut page = body.list("/BackupSummaries");
                 page.sort_by_key(|backup| Reverse(backup["BackupArn"].to_string()));
                 body.put("/BackupSummaries", page);
@@ -180,27 +180,27 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("pages-overlap", "LIST-BACKUPS-018")
             .does("A page begins with the last entry of the one before.")
             .on("ListBackups")
-            .answers(with_the_last_entry),
+            .edits_response(with_the_last_entry),
         mutant("limit-before-filter", "LIST-BACKUPS-021")
             .does("Limit counts entries before TableName and the time range leave some out.")
             .on("ListBackups")
-            .answers(|model, call, body| {
-                let wanted = model.pass(&call.without("Limit ExclusiveStartBackupArn"));
+            .edits_response(|model, call, body| {
+                let wanted = model.forward(&call.without("Limit ExclusiveStartBackupArn"));
                 let wanted = wanted.body.list("/BackupSummaries");
                 let filters = "TableName TimeRangeLowerBound TimeRangeUpperBound";
-                *body = model.pass(&call.without(filters)).body;
+                *body = model.forward(&call.without(filters)).body;
                 body.retain("/BackupSummaries", |backup| wanted.contains(backup));
             }),
         mutant("a-full-page-comes-again", "LIST-BACKUPS-014")
             .does("A full page has a cursor, and the page after it has its last entry again.")
             .on("ListBackups")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let start = call.body["ExclusiveStartBackupArn"].clone();
                 let last = model.kept("last");
                 if !start.is_null() && last["BackupArn"] == start {
                     return Reply::ok(json!({ "BackupSummaries": [last] }));
                 }
-                let mut reply = model.pass(&call);
+                let mut reply = model.forward(&call);
                 let mut page = reply.body.list("/BackupSummaries");
                 if call.body["Limit"] == page.len()
                     && let Some(last) = page.pop()
@@ -214,11 +214,11 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Puts the entry that the cursor of a call names before a page.
+/// Prepends the entry that the request's cursor names to a page.
 fn with_the_last_entry(model: &mut Model, call: &Call, body: &mut Value) {
     let start = call.body["ExclusiveStartBackupArn"].clone();
     let all = model
-        .ask("ListBackups", json!({ "BackupType": "ALL" }))
+        .call("ListBackups", json!({ "BackupType": "ALL" }))
         .body;
     let mut page = all.list("/BackupSummaries");
     page.retain(|backup| backup["BackupArn"] == start);

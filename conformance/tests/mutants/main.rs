@@ -1,16 +1,15 @@
-//! The catalogue judges targets; mutants of the model judge the catalogue.
+//! Mutation tests for the catalogue of cases.
 //!
-//! Each mutant is the reference model with one named wrong behaviour, among them every one of
-//! `corpus/clauses/common-mistakes.json` whose clause has cases. A mutant is caught when a case **that cites the
-//! clause it breaks** fails on it, in its steps and not while it is prepared; the model as it is, behind the same
-//! harness, fails no case.
+//! Each mutant is the reference model with one named defect. They include every mistake in
+//! `corpus/clauses/common-mistakes.json` whose clause has cases. A mutant is caught when a case **that cites the clause it
+//! breaks** fails in its steps, not in its setup. The unmodified model must fail no case in the same harness.
 //!
-//! - [`mutant`]: the [`words`] in which mutants are written; one file of mutants for each group of clauses;
-//! - [`model`]: what a mutant sees: JSON requests and answers, and calls of its own; [`json`]: how it changes them;
-//! - [`content`]: how a mutant changes what a backup holds; [`changed`]: how one changes HTTP and written exports;
+//! - [`mutant`]: the builder for mutants, imported through [`prelude`]; there is one file of mutants per group of clauses;
+//! - [`model`]: a mutant's access to requests, responses and the model; [`json`]: helpers to edit them;
+//! - [`content`]: mutations of backup content; [`changed`]: mutations of HTTP responses and S3 objects;
 //! - [`data`]: defects of the data on each path, for the cases with generated data;
 //! - [`gate`]: what the default gate has to catch on any emulator;
-//! - [`judge`]: runs cases on a mutant; [`table`]: who is caught by what.
+//! - [`judge`]: runs cases on a mutant; [`table`]: reports which cases catch which mutant.
 //!
 //! ```text
 //! cargo test -p lookback-conformance --test mutants                # one test for each mutant
@@ -20,7 +19,7 @@
 //! LOOKBACK_MUTANTS=matrix cargo test -p lookback-conformance --test mutants  # every mutant against every case
 //! ```
 //!
-//! A mutant that is not caught shows a gap in the catalogue: a case is missing. The mutant is right as it is.
+//! If a mutant is not caught, add a case; do not change the mutant.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -48,6 +47,7 @@ mod lifecycle;
 mod list_backups;
 mod model;
 mod mutant;
+mod prelude;
 mod recovery;
 mod recovery_content;
 mod recovery_window;
@@ -63,7 +63,6 @@ mod transactions;
 mod validation;
 mod validation_values;
 mod wire;
-mod words;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -119,7 +118,7 @@ fn main() {
         .cases
         .extract_if(.., |case| case.has_generated_data())
         .collect();
-    // For all tests, until the process ends.
+    // Leaked, because the tests need `'static` references.
     let corpus: &'static Corpus = Box::leak(Box::new(corpus));
     let mutants: &'static [Mutant] = mutants().leak();
     match std::env::var("LOOKBACK_MUTANTS").as_deref() {
@@ -129,11 +128,14 @@ fn main() {
         _ => {}
     }
     let mut trials = vec![
-        trial("the-model-as-it-is-fails-no-case", || {
-            unmutated(&Layer::Model(model::sound()), corpus.cases.iter().collect())
+        trial("the-unmodified-model-fails-no-case", || {
+            unmutated(
+                &Layer::Model(model::unmodified()),
+                corpus.cases.iter().collect(),
+            )
         }),
-        // The clauses that mutants of HTTP break: everything else is the model's.
-        trial("the-server-as-it-is-fails-no-case", || {
+        // Only the clauses of HTTP mutants need the server; the test above covers the others.
+        trial("the-unmodified-server-fails-no-case", || {
             let over_http = |mutant: &&Mutant| matches!(mutant.layer, Layer::Http(_));
             let clauses = mutants.iter().filter(over_http).map(|mutant| mutant.clause);
             let cases = clauses.flat_map(|clause| citing(clause, &corpus.cases));
@@ -153,7 +155,7 @@ fn main() {
     libtest_mimic::run(&arguments, trials).exit();
 }
 
-/// A test that fails where this panics.
+/// A test that fails if `check` panics.
 fn trial(name: impl Into<String>, check: impl FnOnce() + Send + 'static) -> Trial {
     Trial::test(name, || {
         check();
@@ -164,7 +166,7 @@ fn trial(name: impl Into<String>, check: impl FnOnce() + Send + 'static) -> Tria
 /// At least one case that cites the clause fails on the mutant.
 fn caught(mutant: &Mutant, cases: &[Case]) {
     let runs = judge::run(&mutant.layer, &citing(mutant.clause, cases));
-    // A case that cannot even be prepared says nothing of its clause.
+    // A failure in the setup of a case says nothing about its clause.
     let fails = |run: &CaseRun| {
         let failure = run.failure.as_ref();
         failure.is_some_and(|failure| failure.step.starts_with("steps/"))
@@ -184,7 +186,7 @@ fn citing<'a>(clause: &str, cases: &'a [Case]) -> Vec<&'a Case> {
     cases.iter().filter(cites).collect()
 }
 
-/// Without a mutation nothing fails: what a mutant fails is the mutation's doing.
+/// Checks that nothing fails without a mutation, so that a mutant's failures are due to its defect.
 fn unmutated(layer: &Layer, mut cases: Vec<&Case>) {
     cases.sort_by_key(|case| &case.id);
     cases.dedup_by_key(|case| &case.id);
@@ -226,7 +228,7 @@ fn mistakes_have_mutants(mutants: &[Mutant], corpus: &Corpus, source: &Source) {
     }
 }
 
-/// Each name tells one mutant, and each clause exists.
+/// Checks that names are unique and that each clause exists.
 fn well_formed(mutants: &[Mutant], corpus: &Corpus) {
     let mut names = BTreeSet::new();
     for Mutant { name, clause, .. } in mutants {

@@ -1,4 +1,4 @@
-//! The model as a mutant sees it: requests and answers in JSON, and calls of the mutant's own between them.
+//! A mutant's interface to the model: JSON requests and responses, and extra calls in between.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use crate::json::Json;
 
 /// What X-Amz-Target begins with.
 const TARGET_PREFIX: &str = "DynamoDB_20120810.";
-/// Restores of backups.
+/// The operation that restores a backup.
 pub const RESTORE: &str = "RestoreTableFromBackup";
-/// Restores to a time.
-pub const RECOVER: &str = "RestoreTableToPointInTime";
+/// The operation that restores to a point in time.
+pub const RESTORE_TO_TIME: &str = "RestoreTableToPointInTime";
 /// Writes of one item.
 pub const WRITES: &str = "PutItem UpdateItem DeleteItem";
-/// What `instead_of` and `is_error` take for every error.
+/// Matches every error in `instead_of` and `is_error`.
 pub const ANY_ERROR: &str = "";
 
 /// The words of a list such as `GetItem Query Scan`.
@@ -30,14 +30,14 @@ pub fn words(list: &str) -> impl Iterator<Item = &str> {
 pub struct Call {
     /// The X-Amz-Target header.
     pub target: Option<String>,
-    /// The body as it came.
+    /// The raw body.
     pub raw: Vec<u8>,
     /// The body; null where it is not JSON.
     pub body: Value,
 }
 
 impl Call {
-    /// A request as it came.
+    /// Wraps a raw request.
     pub fn new(target: Option<String>, raw: Vec<u8>) -> Self {
         Self {
             target,
@@ -68,7 +68,7 @@ impl Call {
         serde_json::from_slice::<Value>(&self.raw).is_ok()
     }
 
-    /// A text of the body; empty where there is none.
+    /// A string member of the body; empty if there is none.
     pub fn text(&self, member: &str) -> &str {
         self.body[member].as_str().unwrap_or_default()
     }
@@ -99,7 +99,7 @@ impl Call {
         self.is("UpdateContinuousBackups") && self.body.pointer(switch) == Some(&json!(on))
     }
 
-    /// The same call with another body; one that is no JSON object stays as it is.
+    /// The call with an edited body. A body that is not a JSON object is left unchanged.
     pub fn edited(&self, edit: impl FnOnce(&mut Value)) -> Self {
         let mut call = self.clone();
         if call.body.is_object() {
@@ -109,7 +109,7 @@ impl Call {
         call
     }
 
-    /// The same call with its text changed, whatever stands where.
+    /// The call with its raw text rewritten.
     pub fn rewritten(&self, rewrite: impl FnOnce(&str) -> String) -> Self {
         match std::str::from_utf8(&self.raw) {
             Ok(text) => Self::new(self.target.clone(), rewrite(text).into_bytes()),
@@ -121,23 +121,23 @@ impl Call {
     pub fn without(&self, members: &str) -> Self {
         self.edited(|body| {
             for member in words(members) {
-                body.cut(&format!("/{member}"));
+                body.remove_at(&format!("/{member}"));
             }
         })
     }
 
-    /// The same call with a member of its own.
+    /// The call with one member set.
     pub fn with(&self, member: &str, value: impl Into<Value>) -> Self {
         self.edited(|body| body.put(&format!("/{member}"), value))
     }
 }
 
-/// One answer on its way back.
+/// A response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reply {
     /// HTTP status.
     pub status: u16,
-    /// The body; null stands for no bytes.
+    /// The body; null for an empty one.
     pub body: Value,
 }
 
@@ -147,7 +147,7 @@ impl Reply {
         Self { status: 200, body }
     }
 
-    /// An error of DynamoDB's own.
+    /// An error in DynamoDB's format.
     pub fn error(code: &str, message: impl Into<String>) -> Self {
         let space = match code {
             "ValidationException" | "AccessDeniedException" => "com.amazon.coral.validate",
@@ -162,7 +162,7 @@ impl Reply {
         self.status == 200
     }
 
-    /// Whether this is that error, or one with this in its message.
+    /// Whether this is an error with that name, or with that text in its message.
     pub fn is_error(&self, error: &str) -> bool {
         !self.is_ok() && (self.code() == error || self.message().contains(error))
     }
@@ -181,7 +181,7 @@ impl Reply {
         }
     }
 
-    /// The same answer with its text changed, whatever stands where.
+    /// The response with its raw text rewritten.
     pub fn rewritten(&self, rewrite: impl FnOnce(&str) -> String) -> Self {
         let body = serde_json::from_str(&rewrite(&self.body.to_string())).unwrap();
         Self {
@@ -191,14 +191,14 @@ impl Reply {
     }
 }
 
-/// The model, and what a mutant remembers.
+/// The model and the state of a mutant.
 pub struct Model {
     service: Service,
     now_us: i64,
     ahead_us: i64,
     caller: Caller,
     restores: BTreeMap<String, Value>,
-    /// What a mutant keeps from call to call.
+    /// State that a mutant keeps between calls.
     pub memory: BTreeMap<String, Value>,
 }
 
@@ -215,8 +215,8 @@ impl Model {
         }
     }
 
-    /// Lets the model answer.
-    pub fn pass(&mut self, call: &Call) -> Reply {
+    /// Forwards a call to the model.
+    pub fn forward(&mut self, call: &Call) -> Reply {
         let now_us = self.now_us + self.ahead_us;
         let answer = self
             .service
@@ -231,18 +231,18 @@ impl Model {
         }
     }
 
-    /// Lets time pass inside the service, so that what is pending comes to its end, and lets the model answer then.
-    pub fn pass_after(&mut self, seconds: f64, call: &Call) -> Reply {
+    /// Advances the clock so that pending work finishes, then forwards the call.
+    pub fn forward_after(&mut self, seconds: f64, call: &Call) -> Reply {
         self.advance(seconds);
-        self.pass(call)
+        self.forward(call)
     }
 
-    /// Asks the model something of the mutant's own, at the same instant and for the same caller.
-    pub fn ask(&mut self, operation: &str, body: Value) -> Reply {
-        self.pass(&Call::of(operation, &body))
+    /// Makes an extra call, at the same instant and as the same caller.
+    pub fn call(&mut self, operation: &str, body: Value) -> Reply {
+        self.forward(&Call::of(operation, &body))
     }
 
-    /// Lets time pass inside the service: what is pending comes to its end.
+    /// Advances the model's clock, so that pending work finishes.
     pub fn advance(&mut self, seconds: f64) {
         self.ahead_us += (seconds * 1e6) as i64;
     }
@@ -252,16 +252,16 @@ impl Model {
         (self.now_us + self.ahead_us) as f64 / 1e6
     }
 
-    /// Who calls.
+    /// The account and region of the current call.
     pub fn caller(&self) -> &Caller {
         &self.caller
     }
 
-    /// Lets the model answer as if the call came to another region.
-    pub fn pass_in(&mut self, region: &str, call: &Call) -> Reply {
+    /// Forwards a call as if it had been sent to another region.
+    pub fn forward_in_region(&mut self, region: &str, call: &Call) -> Reply {
         let own = self.caller.clone();
         self.caller.region = region.to_owned();
-        let reply = self.pass(call);
+        let reply = self.forward(call);
         self.caller = own;
         reply
     }
@@ -271,18 +271,18 @@ impl Model {
         self.memory.insert(name.into(), value.into());
     }
 
-    /// What was remembered under this name; null for nothing.
+    /// The value remembered under this name, or null.
     pub fn kept(&self, name: &str) -> Value {
         self.memory.get(name).cloned().unwrap_or_default()
     }
 
-    /// What was remembered first under this name: this value, if nothing was.
+    /// Remembers the value unless the name already has one; returns the remembered value.
     pub fn first(&mut self, name: impl Into<String>, value: Value) -> Value {
         self.memory.entry(name.into()).or_insert(value).clone()
     }
 
     /// Remembers a success, and repeats it instead of an error.
-    pub fn as_before(&mut self, name: &str, reply: Reply) -> Reply {
+    pub fn replay_on_error(&mut self, name: &str, reply: Reply) -> Reply {
         if reply.is_ok() {
             self.keep(name, reply.body.clone());
         } else if self.memory.contains_key(name) {
@@ -291,32 +291,32 @@ impl Model {
         reply
     }
 
-    /// What was remembered under this name, with one more.
-    pub fn keep_one_more(&mut self, name: &str, value: Value) {
+    /// Appends to the list remembered under this name.
+    pub fn append_kept(&mut self, name: &str, value: Value) {
         let mut kept = self.kept(name).list("");
         kept.push(value);
         self.keep(name, kept);
     }
 }
 
-/// What a mutant looks up.
+/// Queries for mutants.
 impl Model {
-    /// A table as it is described; null where there is none.
+    /// The description of a table, or null.
     pub fn table(&mut self, name: impl Into<Value>) -> Value {
         self.described("DescribeTable", "TableName", name, "Table")
     }
 
-    /// The table of a call, as answers to calls that change one describe it.
+    /// A successful response with the `TableDescription` of the call's table.
     pub fn table_description(&mut self, call: &Call) -> Reply {
         Reply::ok(json!({ "TableDescription": self.table(call.table()) }))
     }
 
-    /// A backup as it is described; null where there is none.
+    /// The description of a backup, or null.
     pub fn backup(&mut self, arn: impl Into<Value>) -> Value {
         self.described("DescribeBackup", "BackupArn", arn, "BackupDescription")
     }
 
-    /// Point-in-time recovery of a table as it is described; null where there is none.
+    /// The `PointInTimeRecoveryDescription` of a table, or null.
     pub fn recovery(&mut self, table: impl Into<Value>) -> Value {
         let all = "ContinuousBackupsDescription";
         self.described("DescribeContinuousBackups", "TableName", table, all)
@@ -332,7 +332,7 @@ impl Model {
         answer: &str,
     ) -> Value {
         let request = Value::from_iter([(member, name.into())]);
-        match self.ask(operation, request) {
+        match self.call(operation, request) {
             mut reply if reply.is_ok() => reply.body[answer].take(),
             _ => Value::Null,
         }
@@ -340,7 +340,7 @@ impl Model {
 
     /// The summaries of a table's backups.
     pub fn backups(&mut self, table: &str) -> Vec<Value> {
-        let listed = self.ask("ListBackups", json!({ "TableName": table }));
+        let listed = self.call("ListBackups", json!({ "TableName": table }));
         listed.body.list("/BackupSummaries")
     }
 
@@ -349,7 +349,7 @@ impl Model {
         let mut items = Vec::new();
         let mut request = json!({ "TableName": table, "ConsistentRead": true });
         loop {
-            let page = self.ask("Scan", request.clone()).body;
+            let page = self.call("Scan", request.clone()).body;
             items.extend(page.list("/Items"));
             match page.get("LastEvaluatedKey") {
                 None => return items,
@@ -370,8 +370,8 @@ impl Model {
         restore.map(|(table, _)| table.clone())
     }
 
-    /// Whether a restore is in progress whose request and target fit.
-    pub fn restores_now(&mut self, fits: impl Fn(&Value, &Value) -> bool) -> bool {
+    /// Whether a restore is in progress whose request and target match the predicate.
+    pub fn has_running_restore(&mut self, fits: impl Fn(&Value, &Value) -> bool) -> bool {
         self.restores.clone().iter().any(|(name, request)| {
             let target = self.table(name.as_str());
             target["TableStatus"] == "CREATING" && fits(request, &target)
@@ -386,19 +386,19 @@ impl Model {
     /// Switches point-in-time recovery of a table on or off.
     pub fn switch_recovery(&mut self, table: &str, on: bool) -> Reply {
         let switch = json!({ "PointInTimeRecoveryEnabled": on });
-        self.ask(
+        self.call(
             "UpdateContinuousBackups",
             json!({ "TableName": table, "PointInTimeRecoverySpecification": switch }),
         )
     }
 }
 
-/// A mutant's behaviour: what comes between the harness and the model.
+/// A mutant's behaviour: middleware between the harness and the model.
 pub type Behaviour = Arc<dyn Fn(&mut Model, Call) -> Reply + Send + Sync>;
 
-/// The model as it is.
-pub fn sound() -> Behaviour {
-    Arc::new(|model, call| model.pass(&call))
+/// The behaviour that forwards every call unchanged.
+pub fn unmodified() -> Behaviour {
+    Arc::new(|model, call| model.forward(&call))
 }
 
 /// A mutated model, ready for the harness.

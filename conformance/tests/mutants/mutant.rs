@@ -1,4 +1,4 @@
-//! A mutant: a name, the clause it breaks, a sentence, and how it goes wrong.
+//! A builder for mutants: a name, the broken clause, a description and the defect.
 //!
 //! ```text
 //! mutant("updating-tables-have-no-backups", "BACKUP-CREATE-012")
@@ -8,15 +8,14 @@
 //!     .rejects("TableInUseException"),
 //! ```
 //!
-//! [`Draft::on`], [`Draft::given`], [`Draft::lacking`], [`Draft::while_table`], [`Draft::of_restored`], [`Draft::when`]
-//! and [`Draft::instead_of`] say which calls go wrong; without them each does. One more word says how, and makes the
-//! mutant. [`Draft::acts`] is for what no other word says.
+//! Filters such as [`MutantBuilder::on`] and [`MutantBuilder::when`] select the affected calls; by default all are. One
+//! final method defines the defect and returns the mutant. [`MutantBuilder::handles`] is the most general one.
 
 use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::changed::{Distort, Forge, Misread, Objects};
+use crate::changed::{EditObjects, EditResponse, EditUpload, Objects};
 use crate::content::backup_with;
 use crate::json::Json;
 use crate::model::{Behaviour, Call, Model, RESTORE, Reply, words};
@@ -24,38 +23,38 @@ use crate::model::{Behaviour, Call, Model, RESTORE, Reply, words};
 /// A named wrong behaviour.
 #[derive(Clone)]
 pub struct Mutant {
-    /// What it is called.
+    /// Its name, which is also that of its test.
     pub name: &'static str,
     /// The clause it breaks: a case that cites it must fail.
     pub clause: &'static str,
     /// What it does, in one sentence.
     pub does: &'static str,
-    /// Where it goes wrong.
+    /// The layer that has the defect.
     pub layer: Layer,
 }
 
-/// Where a mutant goes wrong.
+/// The layer in which a mutant has its defect.
 #[derive(Clone)]
 pub enum Layer {
-    /// In what the service does: run in process.
+    /// The service's behaviour. Runs in process.
     Model(Behaviour),
-    /// In what HTTP carries beside the body: run through the reference server.
-    Http(Distort),
-    /// In what lies in the buckets once an export is written: run in process.
-    Files(Forge),
-    /// In how the text of an import is read: run in process.
-    Sources(Misread),
+    /// The HTTP status and headers. Runs through the reference server.
+    Http(EditResponse),
+    /// The files of an export. Runs in process.
+    Files(EditObjects),
+    /// The parsing of an import's source files. Runs in process.
+    Sources(EditUpload),
 }
 
 type Condition = Box<dyn Fn(&mut Model, &Call) -> bool + Send + Sync>;
 
-/// What tests on several threads may use at a time.
+/// The bounds for closures that parallel tests share.
 pub trait Shared: Send + Sync + 'static {}
 
 impl<T: Send + Sync + 'static> Shared for T {}
 
-/// A mutant that does nothing wrong yet.
-pub struct Draft {
+/// A mutant whose defect is not defined yet.
+pub struct MutantBuilder {
     name: &'static str,
     clause: &'static str,
     does: &'static str,
@@ -64,8 +63,8 @@ pub struct Draft {
 }
 
 /// Begins a mutant with its name and the clause that it breaks.
-pub fn mutant(name: &'static str, clause: &'static str) -> Draft {
-    Draft {
+pub fn mutant(name: &'static str, clause: &'static str) -> MutantBuilder {
+    MutantBuilder {
         name,
         clause,
         does: "",
@@ -74,8 +73,8 @@ pub fn mutant(name: &'static str, clause: &'static str) -> Draft {
     }
 }
 
-/// Which calls go wrong.
-impl Draft {
+/// Selecting the affected calls.
+impl MutantBuilder {
     /// What it does, in one sentence.
     pub fn does(self, does: &'static str) -> Self {
         Self { does, ..self }
@@ -101,8 +100,8 @@ impl Draft {
         self.when(move |model, call| model.table(call.text(member))["TableStatus"] == status)
     }
 
-    /// Only restores of backups, and calls about the tables that they made.
-    pub fn of_restored(self) -> Self {
+    /// Only restores of backups, and calls on the restored tables.
+    pub fn on_restored_tables(self) -> Self {
         self.when(|model, call| {
             let restore = model.restore_of(call.table());
             call.is(RESTORE) || restore["BackupArn"].is_string()
@@ -122,52 +121,54 @@ impl Draft {
     }
 }
 
-/// How they go wrong: in the request.
-impl Draft {
+/// Defects in reading the request.
+impl MutantBuilder {
     /// These members are ignored.
     pub fn ignores(self, members: &'static str) -> Mutant {
-        self.acts(move |model, call| model.pass(&call.without(members)))
+        self.handles(move |model, call| model.forward(&call.without(members)))
     }
 
-    /// A member that is not given has this value.
-    pub fn assumes(self, member: &'static str, value: impl Into<Value>) -> Mutant {
+    /// Gives a missing member this default.
+    pub fn defaults(self, member: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
-        self.reads(move |body| body.add(&format!("/{member}"), value.clone()))
+        self.edits_request(move |body| body.add(&format!("/{member}"), value.clone()))
     }
 
-    /// One text of a member is taken for another one.
-    pub fn mistakes(
+    /// Treats one value of a member as another.
+    pub fn treats_as(
         self,
         member: &'static str,
         given: &'static str,
         taken: &'static str,
     ) -> Mutant {
         self.when(move |_, call| call.text(member) == given)
-            .acts(move |model, call| model.pass(&call.with(member, taken)))
+            .handles(move |model, call| model.forward(&call.with(member, taken)))
     }
 
-    /// Text is read as another one wherever it stands.
-    pub fn misreads(self, given: &'static str, taken: &'static str) -> Mutant {
-        self.acts(move |model, call| model.pass(&call.rewritten(|text| text.replace(given, taken))))
+    /// Replaces text anywhere in the request.
+    pub fn replaces_in_request(self, given: &'static str, taken: &'static str) -> Mutant {
+        self.handles(move |model, call| {
+            model.forward(&call.rewritten(|text| text.replace(given, taken)))
+        })
     }
 
-    /// PutItem puts an item that is changed so.
+    /// Edits the item of each PutItem.
     pub fn puts(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
         self.on("PutItem")
             .when(|_, call| call.body["Item"].is_object())
-            .reads(move |body| change(&mut body["Item"]))
+            .edits_request(move |body| change(&mut body["Item"]))
     }
 
-    /// A backup is taken as if the table's items were changed so.
+    /// Edits the items that a backup captures.
     pub fn backs_up(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
         self.on("CreateBackup")
-            .acts(move |model, call| backup_with(model, &call, &change))
+            .handles(move |model, call| backup_with(model, &call, &change))
     }
 
-    /// Something happens to a restored table once it is seen ACTIVE; given are its name and the restore's request.
+    /// Runs an action when a restored table is first seen ACTIVE. It gets the table's name and the restore request.
     pub fn once_restored(self, act: impl Fn(&mut Model, &str, &Value) + Shared) -> Mutant {
-        self.acts(move |model, call| {
-            let reply = model.pass(&call);
+        self.handles(move |model, call| {
+            let reply = model.forward(&call);
             let name = call.table();
             let restore = model.restore_of(name);
             let is_new = restore["BackupArn"].is_string() && !model.memory.contains_key(name);
@@ -176,73 +177,79 @@ impl Draft {
             }
             model.keep(name, true);
             act(model, name, &restore);
-            model.pass(&call)
+            model.forward(&call)
         })
     }
 
-    /// The body is read as if it were changed so.
-    pub fn reads(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
-        self.acts(move |model, call| model.pass(&call.edited(&change)))
+    /// Edits the request body.
+    pub fn edits_request(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
+        self.handles(move |model, call| model.forward(&call.edited(&change)))
     }
 
-    /// Every object in the body is read as if it were changed so.
-    pub fn reads_each(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
-        self.reads(move |body| body.objects(&change))
+    /// Edits every object in the request body.
+    pub fn edits_request_objects(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
+        self.edits_request(move |body| body.objects(&change))
     }
 }
 
-/// How they go wrong: in the answer.
-impl Draft {
-    /// Something has this value, whatever it is.
-    pub fn tells(self, place: &'static str, value: impl Into<Value>) -> Mutant {
+/// Defects in the response.
+impl MutantBuilder {
+    /// Sets the member at a JSON pointer.
+    pub fn sets(self, pointer: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
-        self.answers(move |_, _, body| body.put(place, value.clone()))
+        self.edits_response(move |_, _, body| body.put(pointer, value.clone()))
     }
 
-    /// Something that is not told has this value.
-    pub fn tells_also(self, place: &'static str, value: impl Into<Value>) -> Mutant {
+    /// Sets the member at a JSON pointer if it is missing.
+    pub fn sets_if_missing(self, pointer: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
-        self.answers(move |_, _, body| body.add(place, value.clone()))
+        self.edits_response(move |_, _, body| body.add(pointer, value.clone()))
     }
 
-    /// Something is left out, wherever it could stand.
-    pub fn hides(self, places: &'static str) -> Mutant {
-        self.answers(move |_, _, body| words(places).for_each(|place| body.cut(place)))
-    }
-
-    /// Text is spelled otherwise wherever it stands.
-    pub fn misspells(self, own: &'static str, told: &'static str) -> Mutant {
-        self.acts(move |model, call| model.pass(&call).rewritten(|text| text.replace(own, told)))
-    }
-
-    /// Text of the model has another spelling for everybody else, in requests and in answers.
-    pub fn renames(self, own: &'static str, told: &'static str) -> Mutant {
-        self.acts(move |model, call| {
-            let call = call.rewritten(|text| text.replace(told, own));
-            let reply = model.pass(&call);
-            reply.rewritten(|text| text.replace(own, told))
+    /// Removes the members at these space-separated JSON pointers.
+    pub fn hides(self, pointers: &'static str) -> Mutant {
+        self.edits_response(move |_, _, body| {
+            words(pointers).for_each(|pointer| body.remove_at(pointer))
         })
     }
 
-    /// Every member of this name that is told has this value.
-    pub fn tells_each(self, member: &'static str, value: impl Into<Value>) -> Mutant {
+    /// Replaces text anywhere in the response.
+    pub fn replaces_in_response(self, own: &'static str, reported: &'static str) -> Mutant {
+        self.handles(move |model, call| {
+            model
+                .forward(&call)
+                .rewritten(|text| text.replace(own, reported))
+        })
+    }
+
+    /// Replaces text in responses, and reverses the replacement in requests.
+    pub fn renames(self, own: &'static str, reported: &'static str) -> Mutant {
+        self.handles(move |model, call| {
+            let call = call.rewritten(|text| text.replace(reported, own));
+            let reply = model.forward(&call);
+            reply.rewritten(|text| text.replace(own, reported))
+        })
+    }
+
+    /// Overwrites every member of this name.
+    pub fn sets_each(self, member: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
-        self.alters(move |object| {
-            if let Some(told) = object.get_mut(member) {
-                *told = value.clone();
+        self.edits_response_objects(move |object| {
+            if let Some(reported) = object.get_mut(member) {
+                *reported = value.clone();
             }
         })
     }
 
-    /// Every object inside is changed so.
-    pub fn alters(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
-        self.answers(move |_, _, body| body.objects(&change))
+    /// Edits every object in a successful response.
+    pub fn edits_response_objects(self, change: impl Fn(&mut Value) + Shared) -> Mutant {
+        self.edits_response(move |_, _, body| body.objects(&change))
     }
 
-    /// What a success returns is changed so.
-    pub fn answers(self, change: impl Fn(&mut Model, &Call, &mut Value) + Shared) -> Mutant {
-        self.acts(move |model, call| {
-            let mut reply = model.pass(&call);
+    /// Edits the body of a successful response.
+    pub fn edits_response(self, change: impl Fn(&mut Model, &Call, &mut Value) + Shared) -> Mutant {
+        self.handles(move |model, call| {
+            let mut reply = model.forward(&call);
             if reply.is_ok() {
                 change(model, &call, &mut reply.body);
             }
@@ -250,38 +257,38 @@ impl Draft {
         })
     }
 
-    /// A success that returns this.
+    /// Succeeds with this body.
     pub fn returns(self, body: Value) -> Mutant {
-        self.acts(move |_, _| Reply::ok(body.clone()))
+        self.handles(move |_, _| Reply::ok(body.clone()))
     }
 }
 
-/// How they go wrong: in errors.
-impl Draft {
-    /// The request is rejected. The message is the mutant's sentence.
+/// Defects in errors.
+impl MutantBuilder {
+    /// Rejects the request, with the mutant's description as the message.
     pub fn rejects(self, error: &'static str) -> Mutant {
         let message = self.does;
-        self.says(error, message)
+        self.rejects_with_message(error, message)
     }
 
-    /// The request is rejected with a message on which the mutant hangs.
-    pub fn says(self, error: &'static str, message: &'static str) -> Mutant {
-        self.acts(move |_, _| Reply::error(error, message))
+    /// Rejects the request with a specific message.
+    pub fn rejects_with_message(self, error: &'static str, message: &'static str) -> Mutant {
+        self.handles(move |_, _| Reply::error(error, message))
     }
 
     /// An error is reported as another one.
-    pub fn reports(self, own: &'static str, told: &'static str) -> Mutant {
-        self.errors(move |error| {
+    pub fn reports(self, own: &'static str, reported: &'static str) -> Mutant {
+        self.edits_errors(move |error| {
             if error.is_error(own) {
-                *error = Reply::error(told, error.message());
+                *error = Reply::error(reported, error.message());
             }
         })
     }
 
-    /// Errors are changed so.
-    pub fn errors(self, change: impl Fn(&mut Reply) + Shared) -> Mutant {
-        self.acts(move |model, call| {
-            let mut reply = model.pass(&call);
+    /// Edits every error.
+    pub fn edits_errors(self, change: impl Fn(&mut Reply) + Shared) -> Mutant {
+        self.handles(move |model, call| {
+            let mut reply = model.forward(&call);
             if !reply.is_ok() {
                 change(&mut reply);
             }
@@ -289,17 +296,17 @@ impl Draft {
         })
     }
 
-    /// What was returned for something that this member names is repeated instead of an error.
+    /// Replaces an error by the last successful response for the same value of this member.
     pub fn repeats(self, member: &'static str) -> Mutant {
-        self.acts(move |model, call| {
-            let reply = model.pass(&call);
-            model.as_before(call.text(member), reply)
+        self.handles(move |model, call| {
+            let reply = model.forward(&call);
+            model.replay_on_error(call.text(member), reply)
         })
     }
 
-    /// Messages read otherwise where this gives a text.
+    /// Replaces an error message if `change` returns one.
     pub fn rewords(self, change: impl Fn(&str) -> Option<String> + Shared) -> Mutant {
-        self.errors(move |error| {
+        self.edits_errors(move |error| {
             if let Some(message) = change(error.message()) {
                 error.body.put("/message", message);
             }
@@ -307,43 +314,43 @@ impl Draft {
     }
 }
 
-/// How they go wrong: in a way of their own.
-impl Draft {
-    /// The model's place is taken.
-    pub fn acts(mut self, act: impl Fn(&mut Model, Call) -> Reply + Shared) -> Mutant {
+/// Other defects.
+impl MutantBuilder {
+    /// Handles the selected calls instead of the model.
+    pub fn handles(mut self, act: impl Fn(&mut Model, Call) -> Reply + Shared) -> Mutant {
         let conditions = std::mem::take(&mut self.conditions);
         let instead_of = self.instead_of;
         let behaviour = move |model: &mut Model, call: Call| {
             if !conditions.iter().all(|holds| holds(model, &call)) {
-                return model.pass(&call);
+                return model.forward(&call);
             }
             if let Some(error) = instead_of {
-                let reply = model.pass(&call);
+                let reply = model.forward(&call);
                 if !reply.is_error(error) {
                     return reply;
                 }
             }
             act(model, call)
         };
-        self.made(Layer::Model(Arc::new(behaviour)))
+        self.build(Layer::Model(Arc::new(behaviour)))
     }
 
-    /// What HTTP carries is changed so.
-    pub fn distorts(self, wrong: Distort) -> Mutant {
-        self.made(Layer::Http(wrong))
+    /// Edits the HTTP response.
+    pub fn edits_http(self, wrong: EditResponse) -> Mutant {
+        self.build(Layer::Http(wrong))
     }
 
-    /// What an export wrote is changed so.
-    pub fn forges(self, forge: impl Fn(&mut Objects) + Shared) -> Mutant {
-        self.made(Layer::Files(Arc::new(forge)))
+    /// Edits the files of an export.
+    pub fn edits_export_files(self, edit_objects: impl Fn(&mut Objects) + Shared) -> Mutant {
+        self.build(Layer::Files(Arc::new(edit_objects)))
     }
 
-    /// The text of an import is read as if it were changed so.
-    pub fn misreads_sources(self, misread: Misread) -> Mutant {
-        self.made(Layer::Sources(misread))
+    /// Edits the text that an import reads.
+    pub fn edits_import_text(self, edit_upload: EditUpload) -> Mutant {
+        self.build(Layer::Sources(edit_upload))
     }
 
-    fn made(self, layer: Layer) -> Mutant {
+    fn build(self, layer: Layer) -> Mutant {
         Mutant {
             name: self.name,
             clause: self.clause,

@@ -1,22 +1,22 @@
-//! Mutants of point-in-time recovery, and of which restores to a time are taken: PITR-CFG, PITR-RESTORE.
+//! Mutants of the configuration of point-in-time recovery and the validation of its restores: PITR-CFG, PITR-RESTORE.
 
-use crate::content::another;
-use crate::words::*;
+use crate::content::fresh_backup;
+use crate::prelude::*;
 
-/// Where recovery is described.
+/// The JSON pointer to the description of point-in-time recovery.
 pub const RECOVERY: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
-/// The start of the window.
+/// The pointer to the start of the recovery window.
 pub const EARLIEST: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime";
-/// Its end.
+/// The pointer to its end.
 pub const LATEST: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("times-while-recovery-is-off", "PITR-CFG-003")
-            .does("With recovery off the bounds and the period are told all the same.")
-            .answers(|model, _, body| {
+            .does("The window and the period are reported although recovery is off.")
+            .edits_response(|model, _, body| {
                 let now_s = model.now_s();
                 if let Some(recovery) = body.pointer_mut(RECOVERY)
                     && recovery["PointInTimeRecoveryStatus"] == "DISABLED"
@@ -28,7 +28,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("continuous-backups-are-the-switch", "PITR-CFG-002")
             .does("ContinuousBackupsStatus says whether recovery is on.")
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 let status =
                     object.pointer("/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus");
                 if let Some(status) = status {
@@ -37,53 +37,55 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("the-window-survives-a-switch", "PITR-CFG-008")
             .does("Switching recovery off and on again keeps the window.")
-            .answers(|model, call, body| stands_still(model, call, body, EARLIEST)),
+            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST)),
         mutant("a-period-of-seven-days", "PITR-CFG-009")
             .does("The period is seven days unless another one is asked for.")
             .when(|_, call| call.switches_recovery(true))
-            .assumes("PointInTimeRecoverySpecification/RecoveryPeriodInDays", 7),
+            .defaults("PointInTimeRecoverySpecification/RecoveryPeriodInDays", 7),
         mutant("a-period-while-switching-off", "PITR-CFG-011")
             .does("A period given while recovery is switched off is ignored.")
             .when(|_, call| call.switches_recovery(false))
-            .reads(|body| body.cut("/PointInTimeRecoverySpecification/RecoveryPeriodInDays")),
+            .edits_request(|body| {
+                body.remove_at("/PointInTimeRecoverySpecification/RecoveryPeriodInDays")
+            }),
         mutant("the-latest-time-stands-still", "PITR-CFG-014")
             .does("LatestRestorableDateTime stays where recovery was switched on.")
-            .answers(|model, call, body| stands_still(model, call, body, LATEST)),
+            .edits_response(|model, call, body| freeze_value(model, call, body, LATEST)),
         mutant("the-earliest-time-stands-still", "PITR-CFG-015")
             .does("EarliestRestorableDateTime stays where recovery was switched on.")
-            .answers(|model, call, body| stands_still(model, call, body, EARLIEST)),
+            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST)),
         mutant("no-time-means-latest", "PITR-RESTORE-002")
             .does("A restore that names no time goes to the latest one.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .lacking("RestoreDateTime")
-            .assumes("UseLatestRestorableTime", true),
+            .defaults("UseLatestRestorableTime", true),
         mutant("latest-wins-over-a-time", "PITR-RESTORE-002")
             .does("With both times given the latest one is taken.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .when(|_, call| call.body["UseLatestRestorableTime"] == true)
             .ignores("RestoreDateTime"),
         mutant("a-point-in-time-is-the-present", "PITR-RESTORE-011")
             .does("A restore to a time copies the table as it is now.")
-            .on(RECOVER)
-            .acts(from_the_present),
+            .on(RESTORE_TO_TIME)
+            .handles(from_the_present),
         mutant("the-latest-state-is-the-present", "PITR-RESTORE-008")
             .does("A restore to the latest time copies the table as it is now.")
-            .on(RECOVER)
-            .acts(from_the_present),
+            .on(RESTORE_TO_TIME)
+            .handles(from_the_present),
         mutant("any-time-is-clamped", "PITR-RESTORE-004")
             .does("A time outside the window is taken as the window's latest one.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .instead_of("InvalidRestoreTimeException")
-            .acts(|model, call| model.pass(&to_the_latest(&call))),
+            .handles(|model, call| model.forward(&to_the_latest(&call))),
         mutant("recovery-without-switching-it-on", "PITR-RESTORE-005")
             .does("A table whose recovery is off can be restored to a time.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .instead_of("PointInTimeRecoveryUnavailableException")
-            .acts(from_the_present),
+            .handles(from_the_present),
         mutant("a-backup-in-the-summary", "PITR-RESTORE-012")
             .does("The RestoreSummary of a restore to a time names a backup.")
-            .on(RECOVER)
-            .alters(|object| {
+            .on(RESTORE_TO_TIME)
+            .edits_response_objects(|object| {
                 if let Some(source) = object["SourceTableArn"].as_str() {
                     let backup = format!("{source}/backup/01489602797149-73d8d5bc");
                     object["SourceBackupArn"] = json!(backup);
@@ -91,47 +93,47 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("recovery-of-missing-resources", "PITR-RESTORE-018")
             .does("A missing source is ResourceNotFoundException.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .reports("TableNotFoundException", "ResourceNotFoundException"),
         mutant("recovery-off-is-a-validation-error", "ERRORS-008")
-            .does("A source whose recovery is off is refused with ValidationException.")
+            .does("A source whose recovery is off is rejected with ValidationException.")
             .reports(
                 "PointInTimeRecoveryUnavailableException",
                 "ValidationException",
             ),
         mutant("wrong-times-without-bounds", "ERRORS-009")
-            .does("InvalidRestoreTimeException does not tell the bounds.")
+            .does("InvalidRestoreTimeException does not report the bounds.")
             .instead_of("InvalidRestoreTimeException")
             .rejects("InvalidRestoreTimeException"),
         mutant("restores-never-end", "RESTORE-029")
             .does("A restored table is described as CREATING for ever.")
             .when(|model, call| !model.restore_of(call.table()).is_null())
-            .tells("/Table/TableStatus", "CREATING"),
+            .sets("/Table/TableStatus", "CREATING"),
         mutant("the-name-wins-over-the-arn", "PITR-RESTORE-001")
             .does("With both sources given the name is taken.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .given("SourceTableName")
             .ignores("SourceTableArn"),
-        mutant("a-false-flag-is-refused", "PITR-RESTORE-003")
-            .does("UseLatestRestorableTime=false beside a time is refused.")
-            .on(RECOVER)
+        mutant("a-false-flag-is-rejected", "PITR-RESTORE-003")
+            .does("UseLatestRestorableTime=false beside a time is rejected.")
+            .on(RESTORE_TO_TIME)
             .given("RestoreDateTime")
             .when(|_, call| call.body["UseLatestRestorableTime"] == false)
             .rejects("ValidationException"),
         mutant("the-target-is-checked-first", "PITR-RESTORE-006")
             .does("An existing target is reported before anything else.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .while_table("TargetTableName", "ACTIVE")
             .rejects("TableAlreadyExistsException"),
         mutant("tables-are-rewound-in-place", "PITR-RESTORE-007")
-            .does("A restore onto its source is taken.")
-            .on(RECOVER)
+            .does("A restore onto its own source is accepted.")
+            .on(RESTORE_TO_TIME)
             .when(|_, call| call.text("SourceTableName") == call.text("TargetTableName"))
             .instead_of(ANY_ERROR)
-            .returns(taken()),
+            .returns(accepted_restore()),
         mutant("latest-only-after-minutes", "PITR-RESTORE-009")
             .does("In the first five minutes there is no latest time to restore to.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .when(|_, call| call.body["UseLatestRestorableTime"] == true)
             .when(|model, call| {
                 let recovery = model.recovery(call.text("SourceTableName"));
@@ -141,63 +143,65 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("InvalidRestoreTimeException"),
         mutant("overrides-mean-nothing-for-a-time", "PITR-RESTORE-014")
             .does("A restore to a time takes overrides and ignores them.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .ignores(
                 "BillingModeOverride GlobalSecondaryIndexOverride LocalSecondaryIndexOverride \
                  OnDemandThroughputOverride ProvisionedThroughputOverride SSESpecificationOverride",
             ),
         mutant("warm-throughput-is-ignored", "PITR-RESTORE-015")
             .does("WarmThroughput in an index override is ignored.")
-            .reads(|body| {
+            .edits_request(|body| {
                 for index in body.each("/GlobalSecondaryIndexOverride") {
-                    index.cut("/WarmThroughput");
+                    index.remove_at("/WarmThroughput");
                 }
             }),
         mutant("no-encryption-override-across-regions", "PITR-RESTORE-016")
             .does("A restore from another region needs no encryption override.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .instead_of("sseSpecificationOverride")
-            .assumes("SSESpecificationOverride", json!({ "Enabled": false })),
+            .defaults("SSESpecificationOverride", json!({ "Enabled": false })),
         mutant("a-deleting-source-is-in-use", "PITR-RESTORE-017")
-            .does("A source that is DELETING is refused as in use.")
-            .on(RECOVER)
+            .does("A source that is DELETING is rejected as in use.")
+            .on(RESTORE_TO_TIME)
             .while_table("SourceTableName", "DELETING")
             .rejects("ResourceInUseException"),
         mutant("malformed-sources-are-not-found", "PITR-RESTORE-019")
-            .does("A SourceTableArn that is no ARN is reported as a missing table.")
-            .on(RECOVER)
+            .does("A malformed SourceTableArn is reported as a missing table.")
+            .on(RESTORE_TO_TIME)
             .given("SourceTableArn")
             .reports("ValidationException", "TableNotFoundException"),
         mutant("one-restore-of-a-source-at-a-time", "PITR-RESTORE-020")
             .does("While a restore runs its source cannot be restored again.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .when(|model, call| {
-                model.restores_now(|it, _| it["SourceTableName"] == call.text("SourceTableName"))
+                model.has_running_restore(|it, _| {
+                    it["SourceTableName"] == call.text("SourceTableName")
+                })
             })
             .rejects("LimitExceededException"),
         mutant("restores-in-whole-seconds", "PITR-RESTORE-024")
-            .does("The time of a restore is cut to the second before it is looked at.")
-            .reads(|body| {
+            .does("RestoreDateTime is truncated to the second before validation.")
+            .edits_request(|body| {
                 if let Some(time_s) = body["RestoreDateTime"].as_f64() {
                     body["RestoreDateTime"] = json!(time_s.floor());
                 }
             }),
         mutant("missing-sources-have-their-own-name", "ERRORS-024")
             .does("A missing source is SourceTableNotFoundException.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .reports("TableNotFoundException", "SourceTableNotFoundException"),
         mutant("history-outlives-its-table", "SURVIVAL-007")
             .does("A table that is gone can be restored to a time.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .instead_of("TableNotFoundException")
-            .returns(taken()),
+            .returns(accepted_restore()),
     ]
 }
 
-/// Tells of a table's window always what was told first.
-pub fn stands_still(model: &mut Model, call: &Call, body: &mut Value, place: &str) {
-    if let Some(told) = body.pointer(place).cloned() {
-        body.put(place, model.first(call.table(), told));
+/// Always reports the first value that this member had for the table.
+pub fn freeze_value(model: &mut Model, call: &Call, body: &mut Value, pointer: &str) {
+    if let Some(reported) = body.pointer(pointer).cloned() {
+        body.put(pointer, model.first(call.table(), reported));
     }
 }
 
@@ -207,24 +211,24 @@ pub fn to_the_latest(call: &Call) -> Call {
         .with("UseLatestRestorableTime", true)
 }
 
-/// A restore to a time, done from a backup that is taken for it now.
+/// Implements a point-in-time restore with a backup of the current state.
 fn from_the_present(model: &mut Model, call: Call) -> Reply {
     let table = [call.text("SourceTableName"), call.text("SourceTableArn")].concat();
     let has_time = call.has("RestoreDateTime") || call.has("UseLatestRestorableTime");
-    let Some(fresh) = has_time.then(|| another(model, &table)).flatten() else {
-        return model.pass(&call);
+    let Some(fresh) = has_time.then(|| fresh_backup(model, &table)).flatten() else {
+        return model.forward(&call);
     };
     let copied = call
         .without("SourceTableName SourceTableArn RestoreDateTime UseLatestRestorableTime")
         .with("BackupArn", fresh);
-    let mut reply = model.ask("RestoreTableFromBackup", copied.body);
+    let mut reply = model.call("RestoreTableFromBackup", copied.body);
     reply
         .body
-        .cut("/TableDescription/RestoreSummary/SourceBackupArn");
+        .remove_at("/TableDescription/RestoreSummary/SourceBackupArn");
     reply
 }
 
-/// What a restore that is taken answers, in short.
-fn taken() -> Value {
+/// A minimal successful response to a restore.
+fn accepted_restore() -> Value {
     json!({ "TableDescription": { "TableStatus": "CREATING" } })
 }

@@ -1,35 +1,35 @@
-//! Mutants of what a restore to a time holds: PITR-RESTORE, CONSISTENCY, RESTORED-SETTINGS.
+//! Mutants of the content of point-in-time restores: PITR-RESTORE, CONSISTENCY, RESTORED-SETTINGS.
 
 use crate::content::is_past;
+use crate::prelude::*;
 use crate::recovery::{EARLIEST, to_the_latest};
-use crate::words::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("the-time-is-ignored", "PITR-RESTORE-011")
             .does("Whatever time is asked for, the latest one is restored.")
-            .on(RECOVER)
+            .on(RESTORE_TO_TIME)
             .given("RestoreDateTime")
-            .acts(|model, call| model.pass(&to_the_latest(&call))),
+            .handles(|model, call| model.forward(&to_the_latest(&call))),
         mutant("the-second-after-is-in", "PITR-RESTORE-011")
             .does("A restore reaches more than a second past its time.")
-            .acts(|model, call| shifted(model, &call, 1.25)),
+            .handles(|model, call| shifted(model, &call, 1.25)),
         mutant("the-second-before-is-missing", "CONSISTENCY-012")
             .does("A restore ends more than a second before its time.")
-            .acts(|model, call| shifted(model, &call, -1.25)),
+            .handles(|model, call| shifted(model, &call, -1.25)),
         mutant("restores-have-the-band-of-backups", "CONSISTENCY-009")
             .does("A restore holds the items of a minute and more before its time.")
-            .acts(|model, call| shifted(model, &call, -62.0)),
+            .handles(|model, call| shifted(model, &call, -62.0)),
         mutant("deletions-are-lost", "PITR-RESTORE-011")
             .does("What was deleted before the time of a restore is in it all the same.")
             .on("DeleteItem Scan")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 if call.is("DeleteItem")
                     && let Some(item) = item_of(model, &call)
                 {
-                    model.keep_one_more(call.table(), item);
+                    model.append_kept(call.table(), item);
                 }
-                let mut reply = model.pass(&call);
+                let mut reply = model.forward(&call);
                 let deleted = model.kept(&source_of(model, &call)).list("");
                 if !deleted.is_empty() {
                     let mut items = reply.body.list("/Items");
@@ -38,7 +38,7 @@ pub fn mutants() -> Vec<Mutant> {
                             items.push(item);
                         }
                     }
-                    page_of(&mut reply.body, items);
+                    set_items(&mut reply.body, items);
                 }
                 reply
             }),
@@ -46,13 +46,13 @@ pub fn mutants() -> Vec<Mutant> {
             .does("An item that was updated comes back as it was put.")
             .on("UpdateItem Scan")
             .lacking("IndexName")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 if call.is("UpdateItem")
                     && let Some(item) = item_of(model, &call)
                 {
                     model.first(slot(call.table(), &item), item);
                 }
-                let mut reply = model.pass(&call);
+                let mut reply = model.forward(&call);
                 let source = source_of(model, &call);
                 for item in reply.body.each("/Items") {
                     if let Some(first) = model.memory.get(&slot(&source, item)) {
@@ -66,20 +66,20 @@ pub fn mutants() -> Vec<Mutant> {
             .on("Scan")
             .given("IndexName")
             .when(|model, call| !source_of(model, call).is_empty())
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let source = source_of(model, &call);
-                model.pass(&call.with("TableName", source))
+                model.forward(&call.with("TableName", source))
             }),
         mutant("settings-of-then", "RESTORED-SETTINGS-005")
             .does("A restore to a time takes the capacity that its source had then.")
             .on("UpdateTable DescribeTable")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = call.table();
                 if call.is("UpdateTable") && call.has("ProvisionedThroughput") {
                     let then = model.table(name)["ProvisionedThroughput"].take();
                     model.keep(name, then);
                 }
-                let mut reply = model.pass(&call);
+                let mut reply = model.forward(&call);
                 let then = model.kept(&source_of(model, &call));
                 if then.is_object() {
                     reply.body.put("/Table/ProvisionedThroughput", then);
@@ -89,21 +89,23 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("the-source-is-locked", "PITR-RESTORE-013")
             .does("While a restore runs its source takes no writes.")
             .on("PutItem")
-            .when(|model, call| model.restores_now(|it, _| it["SourceTableName"] == call.table()))
+            .when(|model, call| {
+                model.has_running_restore(|it, _| it["SourceTableName"] == call.table())
+            })
             .rejects("ResourceInUseException"),
         mutant("time-to-live-reaches-into-history", "PITR-RESTORE-022")
-            .does("A restore lacks the items whose time has come since.")
+            .does("A restore lacks the items that have expired since its time.")
             .on("Scan")
             .when(|model, call| !source_of(model, call).is_empty())
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let now_s = model.now_s();
-                let mut items = model.pass(&call.without("Select")).body.list("/Items");
+                let mut items = model.forward(&call.without("Select")).body.list("/Items");
                 items.retain(|item| !is_past(item, "expires", now_s));
-                page_of(body, items);
+                set_items(body, items);
             }),
         mutant("a-copy-has-its-sources-window", "PITR-RESTORE-023")
             .does("Recovery of a restored table reaches back as far as that of its source.")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let source = model.recovery(source_of(model, call));
                 let start = &source["EarliestRestorableDateTime"];
                 if start.is_number() && body.pointer(EARLIEST).is_some() {
@@ -113,37 +115,40 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Restores to so many seconds later, where that time can be restored.
+/// Shifts the restore time by `by_s` seconds, if the result is restorable.
 fn shifted(model: &mut Model, call: &Call, by_s: f64) -> Reply {
-    if let (true, Some(time_s)) = (call.is(RECOVER), call.body.number("/RestoreDateTime")) {
-        let mut reply = model.pass(&call.with("RestoreDateTime", time_s + by_s));
+    if let (true, Some(time_s)) = (
+        call.is(RESTORE_TO_TIME),
+        call.body.number("/RestoreDateTime"),
+    ) {
+        let mut reply = model.forward(&call.with("RestoreDateTime", time_s + by_s));
         if !reply.is_error("InvalidRestoreTimeException") {
-            let told = "/TableDescription/RestoreSummary/RestoreDateTime";
-            reply.body.put(told, time_s);
+            let reported = "/TableDescription/RestoreSummary/RestoreDateTime";
+            reply.body.put(reported, time_s);
             return reply;
         }
     }
-    model.pass(call)
+    model.forward(call)
 }
 
-/// What the table of a call was restored from; empty if it was not.
+/// The source of the call's table; empty if it was not restored.
 fn source_of(model: &Model, call: &Call) -> String {
     let restore = model.restore_of(call.table());
     restore.text("/SourceTableName").to_owned()
 }
 
-/// The item that a write is about, as it is before.
+/// The item before a write.
 fn item_of(model: &mut Model, call: &Call) -> Option<Value> {
-    model.ask("GetItem", call.key()).body.get("Item").cloned()
+    model.call("GetItem", call.key()).body.get("Item").cloned()
 }
 
-/// Where the first version of an item is kept.
+/// The name under which the first version of an item is remembered.
 fn slot(table: &str, item: &Value) -> String {
     format!("{table} {}", item["pk"])
 }
 
-/// Puts other items into a page, if it has items and does not only count them.
-fn page_of(page: &mut Value, items: Vec<Value>) {
+/// Replaces the items of a page, or only its count if it has no `Items`.
+fn set_items(page: &mut Value, items: Vec<Value>) {
     page.put("/Count", items.len());
     if page.get("Items").is_some() {
         page.put("/Items", items);

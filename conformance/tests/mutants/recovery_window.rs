@@ -1,12 +1,12 @@
 //! Mutants of the window of point-in-time recovery: PITR-CFG.
 
-use crate::recovery::{EARLIEST, LATEST, RECOVERY, stands_still};
-use crate::words::*;
+use crate::prelude::*;
+use crate::recovery::{EARLIEST, LATEST, RECOVERY, freeze_value};
 
 const DESCRIBE: &str = "DescribeContinuousBackups";
 const UPDATE: &str = "UpdateContinuousBackups";
 const PERIOD: &str = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
-const PERIOD_TOLD: &str =
+const REPORTED_PERIOD: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
 const DAY_S: f64 = 86_400.0;
 
@@ -17,15 +17,15 @@ pub fn mutants() -> Vec<Mutant> {
             .on(DESCRIBE)
             .when(|_, call| call.table().starts_with("arn:"))
             .rejects("TableNotFoundException"),
-        mutant("the-period-is-not-told", "PITR-CFG-004")
+        mutant("the-period-is-not-reported", "PITR-CFG-004")
             .does("With recovery on the description has no period.")
-            .hides(PERIOD_TOLD),
-        mutant("the-state-before-is-told", "PITR-CFG-005")
+            .hides(REPORTED_PERIOD),
+        mutant("the-state-before-is-reported", "PITR-CFG-005")
             .does("UpdateContinuousBackups answers with the state before the change.")
             .on(UPDATE)
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let before = described(model, &call);
-                match model.pass(&call) {
+                match model.forward(&call) {
                     reply if reply.is_ok() => before,
                     reply => reply,
                 }
@@ -33,12 +33,12 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("enabling-twice-starts-again", "PITR-CFG-006")
             .does("Enabling what is enabled starts a new window.")
             .when(|_, call| call.switches_recovery(true))
-            .acts(|model, call| {
+            .handles(|model, call| {
                 model.switch_recovery(call.table(), false);
-                model.pass(&call)
+                model.forward(&call)
             }),
-        mutant("disabling-twice-is-refused", "PITR-CFG-007")
-            .does("Disabling what is disabled is refused.")
+        mutant("disabling-twice-is-rejected", "PITR-CFG-007")
+            .does("Disabling what is disabled is rejected.")
             .when(|model, call| call.switches_recovery(false) && !is_on(model, call))
             .rejects("ValidationException"),
         mutant("the-history-survives-a-switch", "PITR-CFG-008")
@@ -46,7 +46,7 @@ pub fn mutants() -> Vec<Mutant> {
                 "Switching recovery off and on again keeps everything of the first window \
                  restorable.",
             )
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = call.table();
                 if call.switches_recovery(false) && is_on(model, &call) {
                     model.keep(name, "off");
@@ -55,10 +55,10 @@ pub fn mutants() -> Vec<Mutant> {
                 if call.switches_recovery(true) {
                     model.memory.remove(name);
                 }
-                if call.is(RECOVER) && model.kept(call.text("SourceTableName")) == "off" {
+                if call.is(RESTORE_TO_TIME) && model.kept(call.text("SourceTableName")) == "off" {
                     return Reply::error("PointInTimeRecoveryUnavailableException", "It is off");
                 }
-                match model.pass(&call) {
+                match model.forward(&call) {
                     reply if call.is(DESCRIBE) && model.kept(name) == "off" => switched_off(reply),
                     reply => reply,
                 }
@@ -66,62 +66,64 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("the-first-period-stays", "PITR-CFG-010")
             .does("A period given while recovery is on is ignored.")
             .when(|_, call| call.switches_recovery(true))
-            .acts(|model, call| {
-                let period = described(model, &call).body.number(PERIOD_TOLD);
-                model.pass(&with_period(&call, period))
+            .handles(|model, call| {
+                let period = described(model, &call).body.number(REPORTED_PERIOD);
+                model.forward(&with_period(&call, period))
             }),
         mutant("the-period-outlasts-a-disable", "PITR-CFG-012")
             .does("Enabling again without a period takes the one before the disable.")
             .when(|_, call| call.switches_recovery(true))
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = call.table();
                 if let Some(days) = call.body.number(PERIOD) {
                     model.keep(name, days);
                 }
                 let period = model.kept(name).as_f64();
-                model.pass(&with_period(&call, period))
+                model.forward(&with_period(&call, period))
             }),
         mutant("the-latest-time-is-the-present", "PITR-CFG-014")
             .does("LatestRestorableDateTime is now.")
-            .answers(|model, _, body| latest_ago(model, body, 0.0)),
+            .edits_response(|model, _, body| latest_ago(model, body, 0.0)),
         mutant("a-window-of-34-days", "PITR-CFG-015")
             .does("The window of 35 days reaches back 34.")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let asked = call.body.number(PERIOD).unwrap_or(35.0);
                 let is_whole = call.switches_recovery(true) && asked == 35.0;
-                let mut reply = model.pass(&with_period(&call, is_whole.then_some(34.0)));
-                if reply.body.number(PERIOD_TOLD) == Some(34.0) {
-                    reply.body.put(PERIOD_TOLD, 35);
+                let mut reply = model.forward(&with_period(&call, is_whole.then_some(34.0)));
+                if reply.body.number(REPORTED_PERIOD) == Some(34.0) {
+                    reply.body.put(REPORTED_PERIOD, 35);
                 }
                 reply
             }),
         mutant("the-window-opens-minutes-late", "PITR-CFG-016")
             .does("The window starts five minutes before the enable.")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 if let Some(earliest_s) = body.number(EARLIEST) {
                     body.put(EARLIEST, earliest_s - 300.0);
                 }
             }),
         mutant("a-shorter-period-drops-nothing", "PITR-CFG-017")
-            .does("A shorter period is told and drops nothing.")
-            .acts(|model, call| at_full_length(model, &call, |_, earliest_s, _| earliest_s)),
+            .does("A shorter period is reported and drops nothing.")
+            .handles(|model, call| {
+                with_full_retention(model, &call, |_, earliest_s, _| earliest_s)
+            }),
         mutant("a-longer-period-brings-history-back", "PITR-CFG-018")
             .does("A longer period makes restorable what a shorter one had dropped.")
-            .acts(|model, call| {
-                at_full_length(model, &call, |now_s, earliest_s, days| {
+            .handles(|model, call| {
+                with_full_retention(model, &call, |now_s, earliest_s, days| {
                     earliest_s.max(now_s - days * DAY_S)
                 })
             }),
         mutant("the-window-ends-before-it-starts", "PITR-CFG-019")
             .does("LatestRestorableDateTime is five minutes ago from the first second on.")
-            .answers(|model, _, body| latest_ago(model, body, 300.0)),
+            .edits_response(|model, _, body| latest_ago(model, body, 300.0)),
         mutant("the-window-of-a-deleted-table", "PITR-CFG-021")
             .does("Recovery of a deleted table goes on being described.")
             .on(DESCRIBE)
             .repeats("TableName"),
         mutant("recovery-comes-with-the-table", "PITR-CFG-022")
             .does("A specification sent with CreateTable switches recovery on.")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let name = call.table();
                 if call.is("CreateTable") && call.has("PointInTimeRecoverySpecification") {
                     model.keep(name, true);
@@ -135,8 +137,8 @@ pub fn mutants() -> Vec<Mutant> {
             .while_table("TableName", "UPDATING")
             .rejects("ResourceInUseException"),
         mutant("ends-of-the-window-are-texts", "PITR-CFG-024")
-            .does("The ends of the window are told as texts.")
-            .answers(|_, _, body| {
+            .does("The ends of the window are reported as texts.")
+            .edits_response(|_, _, body| {
                 for end in [EARLIEST, LATEST] {
                     if let Some(end_s) = body.number(end) {
                         body.put(end, end_s.to_string());
@@ -144,13 +146,13 @@ pub fn mutants() -> Vec<Mutant> {
                 }
             }),
         mutant("a-new-table-has-the-old-window", "SURVIVAL-008")
-            .does("A table made again under a name has the window of the one before.")
-            .answers(|model, call, body| stands_still(model, call, body, EARLIEST)),
+            .does("A recreated table inherits the recovery window of its predecessor.")
+            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST)),
     ]
 }
 
 fn described(model: &mut Model, call: &Call) -> Reply {
-    model.ask(DESCRIBE, json!({ "TableName": call.table() }))
+    model.call(DESCRIBE, json!({ "TableName": call.table() }))
 }
 
 /// Whether recovery of a call's table is on.
@@ -172,23 +174,23 @@ fn with_period(call: &Call, days: Option<f64>) -> Call {
     }
 }
 
-/// Tells that the window ends so long ago.
+/// Reports that the recovery window ended `ago_s` seconds ago.
 fn latest_ago(model: &Model, body: &mut Value, ago_s: f64) {
     if body.text(&format!("{RECOVERY}/PointInTimeRecoveryStatus")) == "ENABLED" {
         body.put(LATEST, model.now_s() - ago_s);
     }
 }
 
-/// Keeps 35 days of history whatever the period, tells the period that was asked for, and starts the window where
-/// `start_s` says, given the present, the start of the kept history and the period in days.
-fn at_full_length(model: &mut Model, call: &Call, start_s: fn(f64, f64, f64) -> f64) -> Reply {
+/// Keeps 35 days of history but reports the requested period. `start_s` computes the start of the window from the current
+/// time, the start of the kept history and the period in days.
+fn with_full_retention(model: &mut Model, call: &Call, start_s: fn(f64, f64, f64) -> f64) -> Reply {
     let name = call.table();
     let switches = call.switches_recovery(true);
     if switches {
         let days = call.body.number(PERIOD).unwrap_or(35.0);
         model.keep(name, days);
     }
-    if call.is(RECOVER) {
+    if call.is(RESTORE_TO_TIME) {
         let source = call.text("SourceTableName");
         let days = model.kept(source).as_f64();
         let start = model.recovery(source).number("/EarliestRestorableDateTime");
@@ -199,11 +201,11 @@ fn at_full_length(model: &mut Model, call: &Call, start_s: fn(f64, f64, f64) -> 
             return Reply::error("InvalidRestoreTimeException", "Not in the window");
         }
     }
-    let mut reply = model.pass(&with_period(call, switches.then_some(35.0)));
+    let mut reply = model.forward(&with_period(call, switches.then_some(35.0)));
     if let (Some(days), Some(start)) = (model.kept(name).as_f64(), reply.body.number(EARLIEST)) {
         let start = start_s(model.now_s(), start, days);
         reply.body.put(EARLIEST, start);
-        reply.body.put(PERIOD_TOLD, days as i64);
+        reply.body.put(REPORTED_PERIOD, days as i64);
     }
     reply
 }

@@ -1,28 +1,28 @@
-//! Mutants of RestoreTableFromBackup: RESTORE, but for overrides.
+//! Mutants of RestoreTableFromBackup: RESTORE, except overrides.
 
 use crate::backups::creating;
-use crate::content::{restore_of_now, table_of};
-use crate::words::*;
+use crate::content::{restore_current_state, table_of};
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("a-target-is-made-up", "RESTORE-001")
             .does("A restore without a target's name makes one up.")
             .on(RESTORE)
-            .assumes("TargetTableName", "made-up"),
+            .defaults("TargetTableName", "made-up"),
         mutant("a-restore-answers-active", "RESTORE-002")
             .does("A restore answers with an ACTIVE table.")
             .on(RESTORE)
-            .tells("/TableDescription/TableStatus", "ACTIVE"),
+            .sets("/TableDescription/TableStatus", "ACTIVE"),
         mutant("no-restore-summary", "RESTORE-002")
             .does("A restore's answer has no RestoreSummary.")
             .hides("/TableDescription/RestoreSummary"),
         mutant("restore-in-progress-is-false", "RESTORE-003")
             .does("RestoreInProgress is false from the beginning.")
-            .misspells("\"RestoreInProgress\":true", "\"RestoreInProgress\":false"),
+            .replaces_in_response("\"RestoreInProgress\":true", "\"RestoreInProgress\":false"),
         mutant("restore-date-is-now", "RESTORE-003")
             .does("RestoreDateTime is the time of the restore.")
-            .answers(|model, _, body| {
+            .edits_response(|model, _, body| {
                 body.put(
                     "/TableDescription/RestoreSummary/RestoreDateTime",
                     model.now_s(),
@@ -30,10 +30,10 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("no-source-table-in-the-summary", "RESTORE-003")
             .does("RestoreSummary does not name the source table.")
-            .alters(|object| object.cut("/RestoreSummary/SourceTableArn")),
+            .edits_response_objects(|object| object.remove_at("/RestoreSummary/SourceTableArn")),
         mutant("the-summary-stays-forever", "RESTORE-004")
             .does("RestoreSummary stays with RestoreInProgress=true after the restore.")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 if call.is(RESTORE) {
                     let summary = body["TableDescription"]["RestoreSummary"].clone();
                     model.keep(call.text("TargetTableName"), summary);
@@ -45,18 +45,18 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A table is ACTIVE while its restore is in progress.")
             .on("DescribeTable")
             .when(Model::is_restoring)
-            .tells("/Table/TableStatus", "ACTIVE"),
+            .sets("/Table/TableStatus", "ACTIVE"),
         mutant("busy-backups-can-be-restored", "RESTORE-015")
             .does("One backup feeds several restores at a time.")
             .on(RESTORE)
             .instead_of("BackupInUseException")
-            .acts(restore_of_now),
+            .handles(restore_current_state),
         mutant("one-restore-of-a-table-at-a-time", "RESTORE-015")
             .does("While one backup of a table is restored no other of its backups can be.")
             .on(RESTORE)
             .when(|model, call| {
                 let source = table_of(call.backup());
-                model.restores_now(|it, _| table_of(it.text("/BackupArn")) == source)
+                model.has_running_restore(|it, _| table_of(it.text("/BackupArn")) == source)
             })
             .rejects("BackupInUseException"),
         mutant("unknown-backups-are-unknown-tables", "RESTORE-016")
@@ -67,11 +67,11 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A restore into another region needs no SSESpecificationOverride.")
             .on(RESTORE)
             .instead_of("ValidationException")
-            .assumes("SSESpecificationOverride", json!({ "Enabled": false })),
+            .defaults("SSESpecificationOverride", json!({ "Enabled": false })),
         mutant("indexes-have-a-status-while-creating", "RESTORE-032")
             .does("Indexes of a table that is being restored carry IndexStatus CREATING.")
             .on(RESTORE)
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 if object.get("IndexName").is_some() {
                     object["IndexStatus"] = json!("CREATING");
                 }
@@ -79,55 +79,55 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("a-restored-table-is-in-both-regions", "RESTORE-033")
             .does("A table restored into another region is described in the backup's region too.")
             .on("RestoreTableFromBackup DescribeTable")
-            .acts(|model, call| {
-                let reply = model.pass(&call);
+            .handles(|model, call| {
+                let reply = model.forward(&call);
                 if call.is(RESTORE) && reply.is_ok() {
                     let region = model.caller().region.clone();
                     model.keep(call.text("TargetTableName"), region);
                 }
                 match model.kept(call.table()).as_str() {
-                    Some(region) if !reply.is_ok() => model.pass_in(region, &call),
+                    Some(region) if !reply.is_ok() => model.forward_in_region(region, &call),
                     _ => reply,
                 }
             }),
         mutant("fresh-statistics-are-minus-one", "RESTORE-034")
             .does("A restored table has an ItemCount of -1 until it is counted.")
-            .of_restored()
-            .tells("/Table/ItemCount", -1),
+            .on_restored_tables()
+            .sets("/Table/ItemCount", -1),
         mutant("restores-with-indexes-queue-up", "RESTORE-036")
             .does("Only one table with indexes can be restored at a time.")
             .on(RESTORE)
             .when(|model, _| {
-                model.restores_now(|_, target| target["GlobalSecondaryIndexes"].is_array())
+                model.has_running_restore(|_, target| target["GlobalSecondaryIndexes"].is_array())
             })
             .rejects("TableInUseException"),
         mutant("a-restore-overwrites", "RESTORE-005")
             .does("A restore replaces a table that exists.")
             .on(RESTORE)
             .instead_of("TableAlreadyExistsException")
-            .acts(replacing),
+            .handles(replacing),
         mutant("keys-are-strings-after-a-restore", "RESTORE-007")
-            .does("A restored table tells that all its keys are strings.")
-            .of_restored()
-            .tells_each("AttributeType", "S"),
+            .does("A restored table reports that all its keys are strings.")
+            .on_restored_tables()
+            .sets_each("AttributeType", "S"),
         mutant("items-before-the-restore-is-over", "RESTORE-008")
-            .does("A table that is being restored can be read, empty, and written, in vain.")
+            .does("A table that is being restored reads as empty and discards writes.")
             .when(Model::is_restoring)
             .instead_of("ResourceNotFoundException")
-            .acts(|model, call| match call.operation() {
+            .handles(|model, call| match call.operation() {
                 "Query" | "Scan" => {
                     Reply::ok(json!({ "Items": [], "Count": 0, "ScannedCount": 0 }))
                 }
                 _ if call.is("GetItem") || call.is(WRITES) => Reply::ok(json!({})),
-                _ => model.pass(&call),
+                _ => model.forward(&call),
             }),
         mutant("settings-before-the-restore-is-over", "RESTORE-009")
             .does("A table that is being restored takes tags and settings.")
             .on("TagResource UpdateTimeToLive UpdateTable")
             .instead_of("ResourceNotFoundException")
-            .acts(|model, call| model.pass_after(2.0, &call)),
+            .handles(|model, call| model.forward_after(2.0, &call)),
         mutant("backups-before-the-restore-is-over", "RESTORE-009")
-            .does("A table that is being restored is answered a backup.")
+            .does("CreateBackup succeeds on a table that is being restored.")
             .on("CreateBackup")
             .when(Model::is_restoring)
             .returns(creating()),
@@ -139,12 +139,12 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A table that is being restored can be deleted.")
             .on("DeleteTable")
             .instead_of("ResourceInUseException")
-            .acts(|model, call| model.pass_after(2.0, &call)),
+            .handles(|model, call| model.forward_after(2.0, &call)),
         mutant("a-restoring-target-is-replaced", "RESTORE-012")
             .does("A second restore into a name takes the place of the first.")
             .on(RESTORE)
             .instead_of("TableInUseException")
-            .acts(replacing),
+            .handles(replacing),
         mutant("a-deleting-name-is-in-use", "RESTORE-013")
             .does("A restore into a name that is DELETING is TableInUseException.")
             .on(RESTORE)
@@ -155,14 +155,14 @@ pub fn mutants() -> Vec<Mutant> {
             .on(RESTORE)
             .while_table("TargetTableName", "CREATING")
             .when(|model, call| model.restore_of(call.text("TargetTableName")).is_null())
-            .acts(replacing),
+            .handles(replacing),
     ]
 }
 
-/// Restores into a name that is taken, once its table is ready and deleted.
+/// Waits for the existing target table, deletes it, and restores under its name.
 fn replacing(model: &mut Model, call: Call) -> Reply {
     model.advance(2.0);
     let target = json!({ "TableName": call.text("TargetTableName") });
-    model.ask("DeleteTable", target);
-    model.pass_after(1.0, &call)
+    model.call("DeleteTable", target);
+    model.forward_after(1.0, &call)
 }

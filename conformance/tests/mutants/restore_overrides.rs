@@ -1,6 +1,6 @@
 //! Mutants of indexes and overrides in a restore: RESTORE-017 to -026, CONSISTENCY-008.
 
-use crate::words::*;
+use crate::prelude::*;
 
 const INDEX_OVERRIDES: [&str; 2] = [
     "/GlobalSecondaryIndexOverride",
@@ -14,7 +14,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Without overrides a restore has no indexes.")
             .on(RESTORE)
             .lacking("GlobalSecondaryIndexOverride LocalSecondaryIndexOverride")
-            .reads(|body| {
+            .edits_request(|body| {
                 for list in INDEX_OVERRIDES {
                     body.put(list, json!([]));
                 }
@@ -22,32 +22,32 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("restored-indexes-are-empty", "RESTORE-017")
             .does("A restored index is described and holds nothing.")
             .given("IndexName")
-            .of_restored()
-            .answers(|_, _, body| {
+            .on_restored_tables()
+            .edits_response(|_, _, body| {
                 body.put("/Items", json!([]));
                 body.put("/Count", 0);
             }),
         mutant("global-indexes-never-settle", "CONSISTENCY-008")
             .does("A restored index lacks an item for good.")
             .given("IndexName")
-            .of_restored()
-            .answers(|_, _, body| {
+            .on_restored_tables()
+            .edits_response(|_, _, body| {
                 let mut items = body.list("/Items");
                 items.pop();
                 body.put("/Items", items);
             }),
         mutant("empty-override-is-absent", "RESTORE-018")
             .does("An empty list of index overrides counts as none.")
-            .reads(|body| {
+            .edits_request(|body| {
                 for list in INDEX_OVERRIDES {
                     if body.pointer(list) == Some(&json!([])) {
-                        body.cut(list);
+                        body.remove_at(list);
                     }
                 }
             }),
         mutant("null-override-is-empty", "RESTORE-018")
             .does("A null list of index overrides drops the indexes.")
-            .reads(|body| {
+            .edits_request(|body| {
                 for list in INDEX_OVERRIDES {
                     if body.pointer(list) == Some(&Value::Null) {
                         body.put(list, json!([]));
@@ -57,10 +57,10 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("overrides-keep-the-other-indexes", "RESTORE-019")
             .does("Index overrides leave the indexes that they do not list.")
             .on(RESTORE)
-            .reads(|body| {
+            .edits_request(|body| {
                 for list in INDEX_OVERRIDES {
                     if !body.list(list).is_empty() {
-                        body.cut(list);
+                        body.remove_at(list);
                     }
                 }
             }),
@@ -83,10 +83,10 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("ValidationException"),
         mutant("renamed-indexes-keep-their-name", "RESTORE-021")
             .does("An override finds its index, and its name is ignored.")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let backup = model.backup(call.backup());
                 let known = backup.list("/SourceTableFeatureDetails/GlobalSecondaryIndexes");
-                model.pass(&call.edited(|body| {
+                model.forward(&call.edited(|body| {
                     for index in body.each("/GlobalSecondaryIndexOverride") {
                         let own = known
                             .iter()
@@ -107,7 +107,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on(RESTORE)
             .when(|_, call| call.text("BillingModeOverride") == "PROVISIONED")
             .instead_of("ValidationException")
-            .assumes("ProvisionedThroughputOverride", five_units.clone()),
+            .defaults("ProvisionedThroughputOverride", five_units.clone()),
         mutant("maxima-on-provisioned-are-ignored", "RESTORE-024")
             .does("On-demand maxima given to a provisioned restore are ignored.")
             .on(RESTORE)
@@ -121,7 +121,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("An index override without capacity gets five units.")
             .on(RESTORE)
             .instead_of("ValidationException")
-            .reads(move |body| {
+            .edits_request(move |body| {
                 for index in body.each("/GlobalSecondaryIndexOverride") {
                     index.put("/ProvisionedThroughput", five_units.clone());
                 }
@@ -130,14 +130,14 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A capacity in an index override of an on-demand restore is ignored.")
             .on(RESTORE)
             .instead_of("ValidationException")
-            .reads(|body| {
+            .edits_request(|body| {
                 for index in body.each("/GlobalSecondaryIndexOverride") {
-                    index.cut("/ProvisionedThroughput");
+                    index.remove_at("/ProvisionedThroughput");
                 }
             }),
         mutant("a-capacity-for-table-and-indexes", "RESTORE-026")
             .does("The capacity of the override is that of the indexes too.")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let names = [call.table(), call.text("TargetTableName")];
                 let restore = model.restore_of(&names.concat());
                 if let Some(capacity) = restore.get("ProvisionedThroughputOverride") {

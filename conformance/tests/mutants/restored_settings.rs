@@ -1,29 +1,31 @@
 //! Mutants of what a restored table inherits: RESTORED-SETTINGS, STREAM-001.
 
 use crate::content::{is_past, table_of};
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("a-restored-table-has-one-key", "RESTORED-SETTINGS-001")
-            .does("A restored table tells its partition key alone.")
-            .of_restored()
-            .alters(|object| {
+            .does("A restored table reports only its partition key.")
+            .on_restored_tables()
+            .edits_response_objects(|object| {
                 if object.get("TableId").is_some() {
                     object.retain("/KeySchema", |key| key["KeyType"] == "HASH");
                 }
             }),
         mutant("indexes-of-the-live-table", "RESTORED-SETTINGS-002")
             .does("A restored table gets the indexes that its source has now.")
-            .answers(|model, call, body| from_live(model, call, body, "GlobalSecondaryIndexes")),
+            .edits_response(|model, call, body| {
+                from_live(model, call, body, "GlobalSecondaryIndexes")
+            }),
         mutant("restored-tables-are-on-demand", "RESTORED-SETTINGS-003")
             .does("A restored table is on demand unless something else is asked for.")
             .on(RESTORE)
             .lacking("BillingModeOverride ProvisionedThroughputOverride")
-            .acts(|model, call| {
-                match model.pass(&call.with("BillingModeOverride", "PAY_PER_REQUEST")) {
+            .handles(|model, call| {
+                match model.forward(&call.with("BillingModeOverride", "PAY_PER_REQUEST")) {
                     reply if reply.is_ok() => reply,
-                    _ => model.pass(&call),
+                    _ => model.forward(&call),
                 }
             }),
         mutant("the-billing-override-is-ignored", "RESTORED-SETTINGS-003")
@@ -36,22 +38,24 @@ pub fn mutants() -> Vec<Mutant> {
             ),
         mutant("capacity-of-the-live-source", "RESTORED-SETTINGS-004")
             .does("A restored table gets the capacity that its source has now.")
-            .answers(|model, call, body| from_live(model, call, body, "ProvisionedThroughput")),
+            .edits_response(|model, call, body| {
+                from_live(model, call, body, "ProvisionedThroughput")
+            }),
         mutant("one-unit-after-a-restore", "RESTORED-SETTINGS-004")
             .does("A restored table has one unit of capacity.")
-            .of_restored()
-            .answers(|_, _, body| {
+            .on_restored_tables()
+            .edits_response(|_, _, body| {
                 if body["Table"]["BillingModeSummary"].is_null() {
                     body.put("/Table/ProvisionedThroughput/ReadCapacityUnits", 1);
                 }
             }),
         mutant("maxima-are-not-restored", "RESTORED-SETTINGS-006")
             .does("On-demand maxima of the backup are lost.")
-            .of_restored()
+            .on_restored_tables()
             .hides("/Table/OnDemandThroughput /TableDescription/OnDemandThroughput"),
         mutant("encryption-is-not-restored", "RESTORED-SETTINGS-007")
             .does("A restored table uses the service's own key.")
-            .of_restored()
+            .on_restored_tables()
             .hides("/Table/SSEDescription"),
         mutant("streams-are-restored", "RESTORED-SETTINGS-009")
             .does("A restored table has the stream that the backup records.")
@@ -61,8 +65,8 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("streams-are-continued", "STREAM-001")
             .does("A restored table has the stream of its source.")
-            .of_restored()
-            .answers(|_, _, body| {
+            .on_restored_tables()
+            .edits_response(|_, _, body| {
                 let table = &body["Table"];
                 if table["TableStatus"] == "ACTIVE" && table["LatestStreamArn"].is_null() {
                     let arn = table.text("/TableArn");
@@ -76,7 +80,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let attribute =
                     recorded(model, restore, "TimeToLiveDescription")["AttributeName"].take();
                 let ttl = json!({ "Enabled": true, "AttributeName": attribute });
-                model.ask(
+                model.call(
                     "UpdateTimeToLive",
                     json!({ "TableName": name, "TimeToLiveSpecification": ttl }),
                 );
@@ -94,10 +98,10 @@ pub fn mutants() -> Vec<Mutant> {
             .once_restored(|model, name, restore| {
                 let source = table_of(restore.text("/BackupArn"));
                 let tags = model
-                    .ask("ListTagsOfResource", json!({ "ResourceArn": source }))
+                    .call("ListTagsOfResource", json!({ "ResourceArn": source }))
                     .body;
                 let arn = model.table(name)["TableArn"].take();
-                model.ask(
+                model.call(
                     "TagResource",
                     json!({ "ResourceArn": arn, "Tags": tags["Tags"] }),
                 );
@@ -118,7 +122,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("restored-tables-cannot-be-changed", "RESTORED-SETTINGS-018")
             .does("Settings of a restored table cannot be changed.")
             .on("UpdateTable UpdateTimeToLive")
-            .of_restored()
+            .on_restored_tables()
             .rejects("ValidationException"),
         mutant("large-items-are-left-out", "RESTORED-SETTINGS-019")
             .does("A restore leaves items above 64 KB out.")
@@ -137,7 +141,7 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// What the backup of a restore records of a feature.
+/// A feature of the source table, as recorded in the restored backup.
 fn recorded(model: &mut Model, restore: &Value, feature: &str) -> Value {
     model.backup(restore["BackupArn"].clone())["SourceTableFeatureDetails"][feature].take()
 }
@@ -147,24 +151,24 @@ fn live(model: &mut Model, restore: &Value) -> Value {
     model.table(table_of(restore.text("/BackupArn")))
 }
 
-/// Sets something of a table.
+/// Calls UpdateTable with one setting.
 fn update(model: &mut Model, table: &str, member: &str, value: Value) {
-    model.ask("UpdateTable", json!({ "TableName": table, member: value }));
+    model.call("UpdateTable", json!({ "TableName": table, member: value }));
 }
 
 /// Deletes items of a table.
 fn without_items(model: &mut Model, table: &str, gone: impl Fn(&Value) -> bool) {
     for item in model.items(table).iter().filter(|item| gone(item)) {
         let key = json!({ "pk": item["pk"] });
-        model.ask("DeleteItem", json!({ "TableName": table, "Key": key }));
+        model.call("DeleteItem", json!({ "TableName": table, "Key": key }));
     }
 }
 
-/// Describes a restored table with something that its source had when it was restored.
+/// Describes a restored table with a setting that its source had at the time of the restore.
 fn from_live(model: &mut Model, call: &Call, body: &mut Value, member: &str) {
     if call.is(RESTORE) {
         let mut value = live(model, &call.body)[member].take();
-        // What the source alone has.
+        // This counter belongs to the source and is not copied.
         value.objects(|object| {
             if object.get("NumberOfDecreasesToday").is_some() {
                 object["NumberOfDecreasesToday"] = json!(0);

@@ -1,6 +1,6 @@
 //! Mutants of settings of tables: TAG, TTL, STREAM.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     let no_time_to_live = json!({ "TimeToLiveDescription": { "TimeToLiveStatus": "DISABLED" } });
@@ -11,10 +11,10 @@ pub fn mutants() -> Vec<Mutant> {
             .returns(Value::Null),
         mutant("streams-have-the-tags-of-their-tables", "TAG-001")
             .does("The ARN of a stream stands for its table.")
-            .acts(
+            .handles(
                 |model, call| match call.text("ResourceArn").split_once("/stream/") {
-                    Some((table, _)) => model.pass(&call.with("ResourceArn", table)),
-                    None => model.pass(&call),
+                    Some((table, _)) => model.forward(&call.with("ResourceArn", table)),
+                    None => model.forward(&call),
                 },
             ),
         mutant("tags-at-creation-are-forgotten", "TAG-001")
@@ -24,7 +24,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("aws-tags-are-accepted", "TAG-002")
             .does("Keys may begin with aws:.")
             .given("Tags")
-            .reads(|body| {
+            .edits_request(|body| {
                 body.retain("/Tags", |tag| !tag.text("/Key").starts_with("aws:"));
                 if body["Tags"] == json!([]) {
                     body["Tags"] = json!([{ "Key": "other", "Value": "x" }]);
@@ -36,19 +36,19 @@ pub fn mutants() -> Vec<Mutant> {
             .instead_of("Number of Tags")
             .returns(Value::Null),
         mutant("tags-survive-re-creation", "TAG-003")
-            .does("A table made again under a name has the tags of the one before.")
+            .does("A recreated table inherits the tags of its predecessor.")
             .on("CreateTable DeleteTable")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = call.table();
                 if call.is("DeleteTable") {
                     let arn = model.table(name)["TableArn"].take();
-                    let tags = model.ask("ListTagsOfResource", json!({ "ResourceArn": arn }));
+                    let tags = model.call("ListTagsOfResource", json!({ "ResourceArn": arn }));
                     model.keep(name, tags.body["Tags"].clone());
                 } else if model.memory.contains_key(name) {
                     let tags = model.kept(name);
-                    return model.pass(&call.with("Tags", tags));
+                    return model.forward(&call.with("Tags", tags));
                 }
-                model.pass(&call)
+                model.forward(&call)
             }),
         mutant("time-to-live-is-not-echoed", "TTL-001")
             .does("UpdateTimeToLive answers {}.")
@@ -56,13 +56,13 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("time-to-live-is-not-described", "TTL-001")
             .does("DescribeTimeToLive says DISABLED whatever was set.")
             .on("DescribeTimeToLive")
-            .tells(
+            .sets(
                 "/TimeToLiveDescription",
                 no_time_to_live["TimeToLiveDescription"].clone(),
             ),
         mutant("disabled-time-to-live-has-an-attribute", "TTL-002")
             .does("A disabled time to live still names its attribute.")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 if body.text("/TimeToLiveDescription/TimeToLiveStatus") == "DISABLED" {
                     body.put("/TimeToLiveDescription/AttributeName", "expires");
                 }
@@ -71,12 +71,12 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Enabling what is enabled succeeds.")
             .on("UpdateTimeToLive")
             .instead_of("already")
-            .acts(|_, call| time_to_live_set(&call)),
+            .handles(|_, call| time_to_live_set(&call)),
         mutant("time-to-live-may-change-at-any-time", "TTL-004")
             .does("A second change soon after the first succeeds.")
             .on("UpdateTimeToLive")
             .instead_of("ValidationException")
-            .acts(|_, call| time_to_live_set(&call)),
+            .handles(|_, call| time_to_live_set(&call)),
         mutant("time-to-live-of-a-creating-table", "TTL-008")
             .does("DescribeTimeToLive answers also for a table that is CREATING.")
             .on("DescribeTimeToLive")
@@ -84,36 +84,36 @@ pub fn mutants() -> Vec<Mutant> {
             .returns(no_time_to_live),
         mutant("every-stream-has-new-images", "STREAM-002")
             .does("The view type of a stream is NEW_IMAGE, whatever was asked.")
-            .tells_each("StreamViewType", "NEW_IMAGE"),
+            .sets_each("StreamViewType", "NEW_IMAGE"),
         mutant("a-stream-keeps-its-arn", "STREAM-003")
             .does("A stream that is switched on again has the ARN it had.")
-            .answers(|model, _, body| {
-                first_told(model, body, "LatestStreamArn");
-                first_told(model, body, "LatestStreamLabel");
+            .edits_response(|model, _, body| {
+                keep_first_value(model, body, "LatestStreamArn");
+                keep_first_value(model, body, "LatestStreamLabel");
             }),
         mutant("a-backup-switches-the-stream-off", "STREAM-004")
             .does("CreateBackup disables the table's stream.")
             .on("CreateBackup")
-            .answers(|model, call, _| {
+            .edits_response(|model, call, _| {
                 let off = json!({ "StreamEnabled": false });
                 let off = json!({ "TableName": call.table(), "StreamSpecification": off });
-                model.ask("UpdateTable", off);
+                model.call("UpdateTable", off);
             }),
     ]
 }
 
-/// The answer to an UpdateTimeToLive that is taken.
+/// A successful response to UpdateTimeToLive.
 pub fn time_to_live_set(call: &Call) -> Reply {
     Reply::ok(json!({ "TimeToLiveSpecification": call.body["TimeToLiveSpecification"] }))
 }
 
-/// Tells of a table of a name what was told first.
-pub fn first_told(model: &mut Model, body: &mut Value, member: &str) {
+/// Always reports the first value that this member had under the table's name.
+pub fn keep_first_value(model: &mut Model, body: &mut Value, member: &str) {
     for table in ["/Table", "/TableDescription"] {
-        let place = format!("{table}/{member}");
+        let pointer = format!("{table}/{member}");
         let name = body.text(&format!("{table}/TableName")).to_owned();
-        if let Some(told) = body.pointer(&place).cloned() {
-            body.put(&place, model.first(format!("{name} {member}"), told));
+        if let Some(reported) = body.pointer(&pointer).cloned() {
+            body.put(&pointer, model.first(format!("{name} {member}"), reported));
         }
     }
 }

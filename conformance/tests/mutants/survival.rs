@@ -1,18 +1,18 @@
-//! Mutants of what outlives what: SURVIVAL.
+//! Mutants of the independence of backups, source tables and restored tables: SURVIVAL.
 
-use crate::content::{another, restore_from};
-use crate::words::*;
+use crate::content::{fresh_backup, restore_from};
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("backups-die-with-their-table", "SURVIVAL-001")
             .does("Deleting a table deletes its backups.")
             .on("DeleteTable")
-            .acts(without_backups),
+            .handles(without_backups),
         mutant("backups-of-deleted-tables-are-hidden", "SURVIVAL-001")
             .does("Backups whose table is gone are not listed.")
             .on("ListBackups")
-            .answers(|model, _, body| {
+            .edits_response(|model, _, body| {
                 body.retain("/BackupSummaries", |it| {
                     !model.table(it.text("/TableName")).is_null()
                 });
@@ -33,10 +33,10 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("a-new-incarnation-hides-old-backups", "SURVIVAL-003")
             .does("Creating a table under an old name deletes the old one's backups.")
             .on("CreateTable")
-            .acts(without_backups),
+            .handles(without_backups),
         mutant("a-restored-table-keeps-its-sources-id", "SURVIVAL-004")
             .does("A restored table has the TableId of its source.")
-            .answers(|model, _, body| {
+            .edits_response(|model, _, body| {
                 body.objects(|object| {
                     let source = source_of(model, object.text("/TableName"));
                     if let (Some(_), Some(id)) = (object.get("TableId"), source.get("TableId")) {
@@ -46,7 +46,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("a-restored-table-keeps-its-sources-age", "SURVIVAL-004")
             .does("A restored table has the creation time of its source.")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let source = source_of(model, call.table());
                 if let Some(created) = source.get("TableCreationDateTime") {
                     body.put("/Table/CreationDateTime", created.clone());
@@ -55,18 +55,18 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("writes-reach-the-source", "SURVIVAL-005")
             .does("What is written to a restored table is written to its source too.")
             .on(WRITES)
-            .answers(|model, call, _| {
+            .edits_response(|model, call, _| {
                 let source = source_of(model, call.table())["TableName"].take();
-                model.pass(&call.with("TableName", source));
+                model.forward(&call.with("TableName", source));
             }),
         mutant("writes-reach-the-restored-table", "SURVIVAL-005")
             .does("What is written to the source is written to tables restored from it too.")
-            .answers(|model, call, _| {
+            .edits_response(|model, call, _| {
                 if call.is(RESTORE) {
                     let source = source(model, call)["TableName"].take();
                     model.keep(source.text(""), call.text("TargetTableName"));
                 } else if call.is(WRITES) {
-                    model.pass(&call.with("TableName", model.kept(call.table())));
+                    model.forward(&call.with("TableName", model.kept(call.table())));
                 }
             }),
         mutant("a-restore-uses-its-backup-up", "SURVIVAL-006")
@@ -83,22 +83,22 @@ pub fn mutants() -> Vec<Mutant> {
                  there then.",
         )
         .on(RESTORE)
-        .acts(|model, call| {
+        .handles(|model, call| {
             let first = model.restored_from(call.backup());
-            match first.and_then(|first| another(model, &first)) {
+            match first.and_then(|first| fresh_backup(model, &first)) {
                 Some(fresh) => restore_from(model, &call, &fresh),
-                None => model.pass(&call),
+                None => model.forward(&call),
             }
         }),
     ]
 }
 
-/// What the backup of a call says of its table; null where there is no such backup.
+/// The `SourceTableDetails` of the call's backup, or null.
 fn source(model: &mut Model, call: &Call) -> Value {
     model.backup(call.backup())["SourceTableDetails"].take()
 }
 
-/// What the backup from which a table was restored says of its source; null for any other table.
+/// The `SourceTableDetails` of the backup from which a table was restored, or null.
 fn source_of(model: &mut Model, table: &str) -> Value {
     let arn = model.restore_of(table)["BackupArn"].take();
     model.backup(arn)["SourceTableDetails"].take()
@@ -107,7 +107,7 @@ fn source_of(model: &mut Model, table: &str) -> Value {
 /// Deletes the backups of a call's table before the call.
 fn without_backups(model: &mut Model, call: Call) -> Reply {
     for backup in model.backups(call.table()) {
-        model.ask("DeleteBackup", json!({ "BackupArn": backup["BackupArn"] }));
+        model.call("DeleteBackup", json!({ "BackupArn": backup["BackupArn"] }));
     }
-    model.pass(&call)
+    model.forward(&call)
 }

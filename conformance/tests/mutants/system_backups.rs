@@ -1,10 +1,10 @@
 //! Mutants of SYSTEM backups: SYSTEM-BACKUP.
 
 use crate::lifecycle::as_deleted;
-use crate::words::*;
+use crate::prelude::*;
 
 const DAY_S: f64 = 86_400.0;
-/// What the ARN of a SYSTEM backup ends in.
+/// The suffix of a SYSTEM backup's ARN.
 const ZEROS: &str = "-00000000";
 
 pub fn mutants() -> Vec<Mutant> {
@@ -12,25 +12,25 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("system-backups-by-default", "LIST-BACKUPS-002")
             .does("Without a type SYSTEM backups are listed beside the others.")
             .on("ListBackups")
-            .assumes("BackupType", "ALL"),
+            .defaults("BackupType", "ALL"),
         mutant("no-system-backups", "SYSTEM-BACKUP-001")
             .does("Deleting a table with recovery on leaves nothing.")
             .on("ListBackups")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 body.retain("/BackupSummaries", |backup| {
                     backup["BackupType"] != "SYSTEM"
                 });
             }),
         mutant("a-name-of-their-own", "SYSTEM-BACKUP-002")
             .does("A SYSTEM backup has the name of its table.")
-            .misspells("$DeletedTableBackup", ""),
+            .replaces_in_response("$DeletedTableBackup", ""),
         mutant("system-backups-never-expire", "SYSTEM-BACKUP-004")
-            .does("A SYSTEM backup tells no expiry.")
-            .alters(|object| object.cut("/BackupExpiryDateTime")),
+            .does("A SYSTEM backup reports no expiry.")
+            .edits_response_objects(|object| object.remove_at("/BackupExpiryDateTime")),
         mutant("system-backups-last-a-week", "SYSTEM-BACKUP-004")
             .does("A SYSTEM backup expires after seven days.")
             .on("ListBackups")
-            .alters(|backup| {
+            .edits_response_objects(|backup| {
                 if let (true, Some(created_s)) = (
                     backup["BackupType"] == "SYSTEM",
                     backup.number("/BackupCreationDateTime"),
@@ -41,27 +41,27 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("a-system-backup-of-every-table", "SYSTEM-BACKUP-009")
             .does("Deleting any table leaves a SYSTEM backup.")
             .on("DeleteTable")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 model.switch_recovery(call.table(), true);
-                model.pass(&call)
+                model.forward(&call)
             }),
         mutant("system-backups-can-be-deleted", "BACKUP-DELETE-005")
             .does("A user can delete a SYSTEM backup.")
             .on("DeleteBackup")
             .instead_of("system backup")
-            .acts(|model, call| as_deleted(model, &call)),
+            .handles(|model, call| as_deleted(model, &call)),
         mutant("system-backups-without-their-expiry", "ERRORS-019")
-            .does("The refusal to delete a SYSTEM backup does not say when it expires.")
+            .does("The error for deleting a SYSTEM backup omits its expiry.")
             .on("DeleteBackup")
             .instead_of("ValidationException")
-            .says(
+            .rejects_with_message(
                 "ValidationException",
                 "User is not allowed to delete the system backup",
             ),
         mutant("recovery-is-on-again", "SYSTEM-BACKUP-012")
-            .does("A table made again under a name has its recovery on as before.")
+            .does("A recreated table inherits point-in-time recovery.")
             .on("UpdateContinuousBackups DeleteTable DescribeContinuousBackups")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let name = call.table();
                 match (call.operation(), model.kept(name).as_str()) {
                     ("UpdateContinuousBackups", _) if call.switches_recovery(true) => {
@@ -79,7 +79,7 @@ pub fn mutants() -> Vec<Mutant> {
             .renames(ZEROS, "-1a2b3c4d"),
         mutant("system-backups-last-34-days", "SYSTEM-BACKUP-006")
             .does("A SYSTEM backup is gone a day before its expiry.")
-            .when(of_system_backup)
+            .when(names_system_backup)
             .when(|model, call| {
                 let created_s = created_s(call.backup());
                 created_s.is_some_and(|created_s| model.now_s() > created_s + 34.0 * DAY_S)
@@ -88,25 +88,25 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("system-backups-stay", "SYSTEM-BACKUP-006")
             .does("A SYSTEM backup is described after its expiry, too.")
             .on("DescribeBackup")
-            .when(of_system_backup)
+            .when(names_system_backup)
             .repeats("BackupArn"),
         mutant("the-last-write-is-lost", "SYSTEM-BACKUP-007")
             .does("A SYSTEM backup lacks the item that was put last.")
             .on("PutItem DeleteTable")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = call.table();
                 if call.is("PutItem") {
                     model.keep(name, json!({ "pk": call.body["Item"]["pk"] }));
                 } else if model.memory.contains_key(name) {
                     let last = json!({ "TableName": name, "Key": model.kept(name) });
-                    model.ask("DeleteItem", last);
+                    model.call("DeleteItem", last);
                 }
-                model.pass(&call)
+                model.forward(&call)
             }),
         mutant("system-backups-cannot-be-restored", "SYSTEM-BACKUP-008")
-            .does("RestoreTableFromBackup refuses a SYSTEM backup.")
+            .does("RestoreTableFromBackup rejects a SYSTEM backup.")
             .on(RESTORE)
-            .when(of_system_backup)
+            .when(names_system_backup)
             .rejects("ValidationException"),
         mutant("a-disable-while-deleting-comes-late", "SYSTEM-BACKUP-010")
             .does(
@@ -115,15 +115,15 @@ pub fn mutants() -> Vec<Mutant> {
             )
             .when(|_, call| call.switches_recovery(false))
             .while_table("TableName", "DELETING")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let table = json!({ "TableName": call.table() });
-                model.ask("DescribeContinuousBackups", table)
+                model.call("DescribeContinuousBackups", table)
             }),
         mutant("one-system-backup-for-each-name", "SYSTEM-BACKUP-013")
             .does("The next deletion under a name replaces the SYSTEM backup of the one before.")
             .on("ListBackups")
             .when(|_, call| call.text("BackupType") == "SYSTEM")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 let last = body.list("/BackupSummaries").pop();
                 body.put("/BackupSummaries", Vec::from_iter(last));
             }),
@@ -131,11 +131,11 @@ pub fn mutants() -> Vec<Mutant> {
 }
 
 /// Whether a call names a SYSTEM backup.
-fn of_system_backup(_: &mut Model, call: &Call) -> bool {
+fn names_system_backup(_: &mut Model, call: &Call) -> bool {
     call.backup().ends_with(ZEROS)
 }
 
-/// When the backup of an ARN was made, in seconds since the Unix epoch.
+/// The creation time in a backup's ARN, in seconds since the Unix epoch.
 fn created_s(arn: &str) -> Option<f64> {
     let digits = arn.split("/backup/").nth(1)?.split('-').next()?;
     Some(digits.parse::<f64>().ok()? / 1_000.0)

@@ -1,4 +1,4 @@
-//! Who is caught by what: every mutant against the cases that cite its clause, or against every case.
+//! Reports which cases catch which mutant.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -11,15 +11,15 @@ use lookback_conformance::case::Case;
 use crate::judge;
 use crate::mutant::{Layer, Mutant};
 
-/// The most cases that a line names.
+/// The maximum number of cases listed in a row.
 const NAMED_MAX: usize = 4;
 
-/// Which cases a table is made of.
+/// Which cases run against each mutant.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// Those that cite the mutant's clause: seconds.
+    /// Those that cite the mutant's clause. Takes seconds.
     Citing,
-    /// Every case: many minutes of every processor.
+    /// All cases. Takes many minutes on all cores.
     Every,
 }
 
@@ -28,7 +28,7 @@ type Failures = (Vec<String>, Vec<String>);
 
 /// Prints a Markdown table of mutants, clauses and the cases that fail, then the cases that never fail.
 pub fn print(mutants: &[Mutant], cases: &[Case], extent: Extent) {
-    let outcomes = side_by_side(mutants, cases, extent);
+    let outcomes = run_in_parallel(mutants, cases, extent);
     println!(
         "| mutant | clause | what it does | cases citing the clause that fail | others that fail |"
     );
@@ -59,18 +59,18 @@ pub fn print(mutants: &[Mutant], cases: &[Case], extent: Extent) {
     }
 }
 
-/// Each mutant against its cases, on all processors.
-fn side_by_side(mutants: &[Mutant], cases: &[Case], extent: Extent) -> Vec<Failures> {
+/// Runs each mutant against its cases, on all cores.
+fn run_in_parallel(mutants: &[Mutant], cases: &[Case], extent: Extent) -> Vec<Failures> {
     let next = AtomicUsize::new(0);
     let outcomes: Vec<OnceLock<Failures>> = mutants.iter().map(|_| OnceLock::new()).collect();
     let work = || {
         loop {
-            let place = next.fetch_add(1, Ordering::Relaxed);
-            let Some(mutant) = mutants.get(place) else {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some(mutant) = mutants.get(index) else {
                 return;
             };
             let started = Instant::now();
-            outcomes[place].get_or_init(|| failures(mutant, cases, extent));
+            outcomes[index].get_or_init(|| failures(mutant, cases, extent));
             eprintln!("{:6.1} s  {}", started.elapsed().as_secs_f64(), mutant.name);
         }
     };
@@ -85,7 +85,7 @@ fn side_by_side(mutants: &[Mutant], cases: &[Case], extent: Extent) -> Vec<Failu
 
 fn failures(mutant: &Mutant, cases: &[Case], extent: Extent) -> Failures {
     let citing = crate::citing(mutant.clause, cases);
-    // Over HTTP everything hangs on one distortion: the citing cases say enough.
+    // An HTTP mutant affects every case alike, so the citing cases are enough.
     let few = extent == Extent::Citing || matches!(mutant.layer, Layer::Http(_));
     let runs = match few {
         true => judge::run(&mutant.layer, &citing),

@@ -1,17 +1,17 @@
 //! Mutants of tables: TABLE-001 to -026.
 
-use crate::settings::first_told;
-use crate::words::*;
+use crate::prelude::*;
+use crate::settings::keep_first_value;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("tables-are-active-at-once", "TABLE-001")
             .does("CreateTable answers ACTIVE.")
             .on("CreateTable")
-            .tells("/TableDescription/TableStatus", "ACTIVE"),
+            .sets("/TableDescription/TableStatus", "ACTIVE"),
         mutant("tables-are-never-active", "TABLE-001")
             .does("DescribeTable says CREATING forever.")
-            .tells("/Table/TableStatus", "CREATING"),
+            .sets("/Table/TableStatus", "CREATING"),
         mutant("new-tables-are-not-described", "TABLE-002")
             .does("DescribeTable does not know a table in its first five minutes.")
             .on("DescribeTable")
@@ -21,7 +21,7 @@ pub fn mutants() -> Vec<Mutant> {
             })
             .rejects("ResourceNotFoundException"),
         mutant("a-name-is-taken-from-the-first-moment", "TABLE-003")
-            .does("CreateTable says of a table that is still being made that it exists.")
+            .does("CreateTable gives the wrong message for a table that is still CREATING.")
             .on("CreateTable")
             .instead_of("Table is being created")
             .rejects("ResourceInUseException"),
@@ -29,17 +29,17 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Creating a table that exists describes it.")
             .on("CreateTable")
             .instead_of("ResourceInUseException")
-            .acts(|model, call| model.table_description(&call)),
+            .handles(|model, call| model.table_description(&call)),
         mutant("a-name-keeps-its-table-id", "TABLE-004")
-            .does("A table made again under a name has the id of the one before.")
-            .answers(|model, _, body| first_told(model, body, "TableId")),
+            .does("A recreated table has the id of its predecessor.")
+            .edits_response(|model, _, body| keep_first_value(model, body, "TableId")),
         mutant("on-demand-by-default", "TABLE-005")
             .does("Without a BillingMode a table is on demand.")
             .on("CreateTable")
             .lacking("BillingMode")
-            .reads(|body| {
+            .edits_request(|body| {
                 body.put("/BillingMode", "PAY_PER_REQUEST");
-                body.cut("/ProvisionedThroughput");
+                body.remove_at("/ProvisionedThroughput");
             }),
         mutant("capacity-of-on-demand-tables-is-ignored", "TABLE-005")
             .does("On-demand tables may state a capacity.")
@@ -48,14 +48,14 @@ pub fn mutants() -> Vec<Mutant> {
             .ignores("ProvisionedThroughput"),
         mutant("no-capacity-on-demand", "TABLE-006")
             .does("On-demand tables report no ProvisionedThroughput at all.")
-            .answers(|_, _, body| {
+            .edits_response(|_, _, body| {
                 if body.text("/Table/BillingModeSummary/BillingMode") == "PAY_PER_REQUEST" {
-                    body.cut("/Table/ProvisionedThroughput");
+                    body.remove_at("/Table/ProvisionedThroughput");
                 }
             }),
         mutant("any-number-of-local-indexes", "TABLE-007")
             .does("A table may have more than five local indexes.")
-            .reads(|body| {
+            .edits_request(|body| {
                 let indexes = body.list("/LocalSecondaryIndexes");
                 let (kept, rest) = indexes.split_at(indexes.len().min(5));
                 let names: Vec<_> = rest
@@ -72,24 +72,24 @@ pub fn mutants() -> Vec<Mutant> {
             .on("CreateTable")
             .given("LocalSecondaryIndexes")
             .when(|_, call| call.body.list("/KeySchema").len() == 1)
-            .reads(|body| {
+            .edits_request(|body| {
                 let key = body["KeySchema"][0]["AttributeName"].clone();
-                body.cut("/LocalSecondaryIndexes");
+                body.remove_at("/LocalSecondaryIndexes");
                 body.retain("/AttributeDefinitions", |it| it["AttributeName"] == key);
             }),
         mutant("updates-are-done-at-once", "TABLE-009")
             .does("UpdateTable answers ACTIVE.")
             .on("UpdateTable")
-            .tells("/TableDescription/TableStatus", "ACTIVE"),
+            .sets("/TableDescription/TableStatus", "ACTIVE"),
         mutant("updates-may-overlap", "TABLE-009")
             .does("A table that is UPDATING can be updated again.")
             .on("UpdateTable")
             .instead_of("ResourceInUseException")
-            .acts(|model, call| model.pass_after(1.0, &call)),
+            .handles(|model, call| model.forward_after(1.0, &call)),
         mutant("several-indexes-in-one-update", "TABLE-010")
             .does("One UpdateTable may create several indexes.")
             .on("UpdateTable")
-            .reads(|body| {
+            .edits_request(|body| {
                 if let Some(first) = body.pointer("/GlobalSecondaryIndexUpdates/0") {
                     body["GlobalSecondaryIndexUpdates"] = json!([first]);
                 }
@@ -104,21 +104,21 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("ResourceInUseException"),
         mutant("new-indexes-are-active-at-once", "TABLE-011")
             .does("A new index is ACTIVE in the answer to UpdateTable.")
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 if object.get("IndexStatus").is_some() {
                     object.put("/IndexStatus", "ACTIVE");
-                    object.cut("/Backfilling");
+                    object.remove_at("/Backfilling");
                 }
             }),
         mutant("deletion-answers-active", "TABLE-012")
             .does("DeleteTable answers with the table as it was, ACTIVE.")
             .on("DeleteTable")
-            .tells("/TableDescription/TableStatus", "ACTIVE"),
+            .sets("/TableDescription/TableStatus", "ACTIVE"),
         mutant("tables-are-deleting-forever", "TABLE-012")
             .does("A deleted table stays DELETING.")
             .on("DeleteTable DescribeTable")
-            .acts(|model, call| {
-                let reply = model.pass(&call);
+            .handles(|model, call| {
+                let reply = model.forward(&call);
                 let name = call.table();
                 if call.is("DeleteTable") && reply.is_ok() {
                     model.keep(name, reply.body["TableDescription"].clone());
@@ -131,26 +131,26 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A table that is CREATING can be deleted.")
             .on("DeleteTable")
             .instead_of("ResourceInUseException")
-            .acts(|model, call| model.pass_after(1.0, &call)),
+            .handles(|model, call| model.forward_after(1.0, &call)),
         mutant("a-second-deletion-succeeds", "TABLE-013")
             .does("Deleting a table that is DELETING succeeds again.")
             .on("DeleteTable")
             .while_table("TableName", "DELETING")
-            .acts(|model, call| model.table_description(&call)),
+            .handles(|model, call| model.table_description(&call)),
         mutant("deletion-protection-protects-nothing", "TABLE-014")
             .does("A protected table can be deleted.")
             .on("DeleteTable")
             .instead_of("ValidationException")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = call.table();
                 let bare = json!({ "TableName": name, "DeletionProtectionEnabled": false });
-                model.ask("UpdateTable", bare);
-                model.pass_after(1.0, &call)
+                model.call("UpdateTable", bare);
+                model.forward_after(1.0, &call)
             }),
         mutant("protected-by-default", "TABLE-015")
             .does("A new table is protected from deletion.")
             .on("CreateTable")
-            .assumes("DeletionProtectionEnabled", true),
+            .defaults("DeletionProtectionEnabled", true),
         mutant("list-tables-in-one-page", "TABLE-017")
             .does("ListTables ignores Limit.")
             .on("ListTables")
@@ -159,30 +159,30 @@ pub fn mutants() -> Vec<Mutant> {
             .does("ListTables ignores ExclusiveStartTableName once the first page was read.")
             .on("ListTables")
             .given("ExclusiveStartTableName")
-            .acts(|model, call| {
-                let mut reply = model.pass(&call.without("ExclusiveStartTableName"));
-                reply.body.cut("/LastEvaluatedTableName");
+            .handles(|model, call| {
+                let mut reply = model.forward(&call.without("ExclusiveStartTableName"));
+                reply.body.remove_at("/LastEvaluatedTableName");
                 reply
             }),
         mutant("table-ids-in-capitals", "TABLE-018")
             .does("A TableId is an upper-case UUID.")
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 if let Some(id) = object["TableId"].as_str() {
                     object["TableId"] = json!(id.to_uppercase());
                 }
             }),
         mutant("unknown-counts-are-minus-one", "TABLE-019")
             .does("A table that was never counted has -1 items.")
-            .alters(|object| {
+            .edits_response_objects(|object| {
                 for member in ["ItemCount", "TableSizeBytes"] {
                     if object.get(member).is_some() {
                         object[member] = json!(-1);
                     }
                 }
             }),
-        mutant("standard-class-is-told", "TABLE-020")
+        mutant("standard-class-is-reported", "TABLE-020")
             .does("Tables of the standard class say so.")
-            .tells_also(
+            .sets_if_missing(
                 "/Table/TableClassSummary",
                 json!({ "TableClass": "STANDARD" }),
             ),
@@ -190,17 +190,17 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The infrequent-access class is accepted and forgotten.")
             .ignores("TableClass"),
         mutant("no-table-limits", "TABLE-023")
-            .does("DescribeLimits tells of the account only.")
+            .does("DescribeLimits returns only the account's limits.")
             .hides("/TableMaxReadCapacityUnits /TableMaxWriteCapacityUnits"),
         mutant("the-view-type-can-be-changed", "TABLE-024")
             .does("An enabled stream can be given another view type.")
             .on("UpdateTable")
             .given("StreamSpecification")
             .instead_of("ValidationException")
-            .acts(|model, call| model.table_description(&call)),
+            .handles(|model, call| model.table_description(&call)),
         mutant("encryption-is-always-described", "TABLE-025")
             .does("Every table has an SSEDescription.")
-            .tells_also(
+            .sets_if_missing(
                 "/Table/SSEDescription",
                 json!({ "Status": "ENABLED", "SSEType": "AES256" }),
             ),
@@ -208,11 +208,11 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A table that is CREATING takes items.")
             .on("PutItem GetItem Scan Query")
             .instead_of("ResourceNotFoundException")
-            .acts(|model, call| model.pass_after(1.0, &call)),
+            .handles(|model, call| model.forward_after(1.0, &call)),
         mutant("no-items-while-deleting", "TABLE-026")
             .does("Calls on items do not find a table that is DELETING.")
             .on("PutItem GetItem Scan Query")
             .while_table("TableName", "DELETING")
-            .says("ResourceNotFoundException", "Requested resource not found"),
+            .rejects_with_message("ResourceNotFoundException", "Requested resource not found"),
     ]
 }

@@ -1,35 +1,32 @@
-//! Mutants of transactions and of items that expire: ITEM, TTL; of texts that count violations: VALIDATION.
+//! Mutants of transactions and expiry (ITEM, TTL), and of messages that count validation errors (VALIDATION).
 
 use crate::content::is_past;
+use crate::prelude::*;
 use crate::settings::time_to_live_set;
-use crate::words::*;
 
 const YEAR_S: f64 = 365.25 * 86_400.0;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("a-cancelled-transaction-is-written-in-part", "ITEM-018")
-            .does("What a cancelled transaction puts is there all the same.")
+            .does("The puts of a cancelled transaction are applied.")
             .on("TransactWriteItems")
             .instead_of("TransactionCanceledException")
-            .acts(|model, call| {
-                let reply = model.pass(&call);
+            .handles(|model, call| {
+                let reply = model.forward(&call);
                 for member in call.body.list("/TransactItems") {
                     let put = &member["Put"];
                     let item = json!({ "TableName": put["TableName"], "Item": put["Item"] });
-                    model.ask("PutItem", item);
+                    model.call("PutItem", item);
                 }
                 reply
             }),
-        mutant("a-mistyped-key-refuses-the-transaction", "ITEM-018")
-            .does(
-                "A member whose key does not fit refuses the request, without cancellation \
-                 reasons.",
-            )
+        mutant("a-mistyped-key-rejects-the-transaction", "ITEM-018")
+            .does("A key that does not match the schema is rejected without cancellation reasons.")
             .instead_of("ValidationError")
             .rejects("ValidationException"),
         mutant("an-empty-key-cancels-the-transaction", "ITEM-002")
-            .does("An empty key is the reason of one member.")
+            .does("An empty key is a cancellation reason, not a validation error.")
             .on("TransactWriteItems")
             .instead_of("an empty string value")
             .rejects("TransactionCanceledException"),
@@ -47,7 +44,7 @@ pub fn mutants() -> Vec<Mutant> {
                  none.",
         )
         .on("TransactGetItems")
-        .answers(|_, call, body| {
+        .edits_response(|_, call, body| {
             let members = call.body.list("/TransactItems");
             for (member, response) in members.iter().zip(body.each("/Responses")) {
                 let is_projected = member["Get"]["ProjectionExpression"].is_string();
@@ -60,20 +57,20 @@ pub fn mutants() -> Vec<Mutant> {
             "tables-are-looked-for-before-expressions-are-read",
             "VALIDATION-029",
         )
-        .does("A transaction with a table that is not there says so, whatever else is wrong.")
+        .does("A transaction reports a missing table before any other error.")
         .when(|model, call| {
             let members = call.body.list("/TransactItems").into_iter();
             let mut actions = members.flat_map(|member| member.list(""));
             actions.any(|action| {
                 let table = json!({ "TableName": action["TableName"] });
-                let described = model.ask("DescribeTable", table);
+                let described = model.call("DescribeTable", table);
                 described.is_error("ResourceNotFoundException")
             })
         })
         .rejects("ResourceNotFoundException"),
         mutant("a-key-fault-is-one-reason-among-others", "ITEM-018")
-            .does("Conditions are looked at although the key of another member does not fit.")
-            .errors(|error| {
+            .does("Conditions are evaluated although another action has an invalid key.")
+            .edits_errors(|error| {
                 let is_key = |it: &Value| it.text("/Message").contains("does not match the schema");
                 let mut reasons = error.body.each("/CancellationReasons");
                 if reasons.iter().any(|it| is_key(it)) {
@@ -85,26 +82,26 @@ pub fn mutants() -> Vec<Mutant> {
                 }
             }),
         mutant("a-large-item-cancels-the-transaction", "ITEM-018")
-            .does("An item that nobody can store is the reason of one member.")
+            .does("An oversized item is a cancellation reason, not a validation error.")
             .on("TransactWriteItems")
             .instead_of("Item size")
             .rejects("TransactionCanceledException"),
         mutant("a-cancelled-transaction-frees-its-token", "ITEM-019")
             .does("A token whose transaction was cancelled can be used for another one.")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let token = call.text("ClientRequestToken");
-                let reply = model.pass(&call);
+                let reply = model.forward(&call);
                 if reply.is_error("TransactionCanceledException") {
                     model.keep(token, true);
                 } else if reply.is_error("IdempotentParameterMismatchException")
                     && model.memory.contains_key(token)
                 {
-                    return model.pass(&call.without("ClientRequestToken"));
+                    return model.forward(&call.without("ClientRequestToken"));
                 }
                 reply
             }),
         mutant("return-options-are-no-parameters", "ITEM-019")
-            .does("A token takes the same members with another return option.")
+            .does("A token can be reused with a different ReturnConsumedCapacity.")
             .on("TransactWriteItems")
             .given("ClientRequestToken")
             .ignores("ReturnConsumedCapacity"),
@@ -115,11 +112,11 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Time to live is switched on and deletes nothing.")
             .on("UpdateTimeToLive")
             .when(|_, call| call.body["TimeToLiveSpecification"]["Enabled"] == true)
-            .acts(|_, call| time_to_live_set(&call)),
+            .handles(|_, call| time_to_live_set(&call)),
         mutant("however-old-it-expires", "TTL-005")
-            .does("What is past its time by more than five years expires, too.")
+            .does("Items expire even if their timestamp is more than five years old.")
             .on("UpdateTimeToLive Scan")
-            .answers(|model, call, body| {
+            .edits_response(|model, call, body| {
                 let name = call.table();
                 if call.is("UpdateTimeToLive") {
                     model.keep(name, true);
@@ -129,7 +126,7 @@ pub fn mutants() -> Vec<Mutant> {
                 }
             }),
         mutant("one-violation-at-a-time", "VALIDATION-002")
-            .does("Of several violations the first is told alone.")
+            .does("Only the first of several validation errors is reported.")
             .rewords(|message| {
                 let (count, rest) = message.split_once(" validation errors")?;
                 let first = rest.split("; ").next()?;

@@ -1,10 +1,10 @@
-//! Mutants of what a request must look like: VALIDATION, but for values and tables.
+//! Mutants of request validation: VALIDATION, except values and table definitions.
 
 use regex::Regex;
 
-use crate::words::*;
+use crate::prelude::*;
 
-/// The id part of the model's backup ARNs, in the pieces of which a mutant makes a UUID.
+/// The id in the model's backup ARNs, split into the groups from which a mutant builds a UUID.
 const OWN_ID: &str = r"/backup/([0-9]{8})([0-9]{4})([0-9]{2})-([0-9a-f]{8})";
 /// That UUID.
 const UUID_ID: &str = r"/backup/([0-9]{8})-([0-9]{4})-4([0-9]{2})0-8000-0000([0-9a-f]{8})";
@@ -16,45 +16,45 @@ const REGION: &str = r"(arn:aws:dynamodb:)[a-z0-9-]*:";
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("first-violation-only", "VALIDATION-001")
-            .does("Of several violations only the first is told.")
+            .does("Of several violations only the first is reported.")
             .rewords(|message| {
-                let (_, told) = message.split_once(" validation errors detected: ")?;
-                let first = told.split("; ").next()?;
+                let (_, reported) = message.split_once(" validation errors detected: ")?;
+                let first = reported.split("; ").next()?;
                 Some(format!("1 validation error detected: {first}"))
             }),
         mutant("violations-are-not-counted", "VALIDATION-001")
-            .does("A violation is told without the count.")
+            .does("A violation is reported without the count.")
             .rewords(|message| Some(message.split_once(" detected: ")?.1.to_owned())),
         mutant("any-target-name", "VALIDATION-003")
             .does("A restored table may have any name.")
             .on(RESTORE)
             .given("TargetTableName")
             .when(|_, call| !is_name(call.text("TargetTableName")))
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let name = format!("any-{}", (model.now_s() * 1e3) as u64);
-                model.pass(&call.with("TargetTableName", name))
+                model.forward(&call.with("TargetTableName", name))
             }),
         mutant("backups-of-bare-names-only", "VALIDATION-004")
-            .does("Where a table is named an ARN is no name.")
+            .does("TableName does not accept an ARN.")
             .when(|_, call| call.table().starts_with("arn:"))
             .rejects("ValidationException"),
         mutant("any-arn-names-a-table", "VALIDATION-004")
             .does("Of an ARN only what follows the last slash matters.")
             .when(|_, call| call.table().starts_with("arn:"))
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let arn = call.table();
-                model.pass(&call.with("TableName", arn.rsplit('/').next()))
+                model.forward(&call.with("TableName", arn.rsplit('/').next()))
             }),
         mutant("short-backup-names", "VALIDATION-005")
             .does("A backup's name may have one or two characters.")
             .on("CreateBackup")
             .when(|_, call| (1..3).contains(&call.text("BackupName").len()))
-            .acts(|model, call| under_name(model, &call, |name| format!("{name}__"))),
+            .handles(|model, call| under_name(model, &call, |name| format!("{name}__"))),
         mutant("backup-names-with-any-character", "VALIDATION-005")
             .does("A backup's name may hold any character.")
             .on("CreateBackup")
             .when(|_, call| (3..=255).contains(&call.text("BackupName").len()))
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let strange = |letter: char| !letter.is_ascii_alphanumeric();
                 under_name(model, &call, |name| name.replace(strange, "-"))
             }),
@@ -65,18 +65,18 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("ValidationException"),
         mutant("backup-ids-are-uuids", "VALIDATION-006")
             .does("The last part of a backup's ARN is a UUID.")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let own = call.rewritten(|text| replaced(UUID_ID, text, "/backup/$1$2$3-$4"));
                 let uuid = "/backup/$1-$2-4${3}0-8000-0000$4";
                 model
-                    .pass(&own)
+                    .forward(&own)
                     .rewritten(|text| replaced(OWN_ID, text, uuid))
             }),
         mutant("malformed-arns-are-unknown-backups", "VALIDATION-006")
-            .does("What is no backup's ARN at all is a backup that does not exist.")
+            .does("A malformed backup ARN is reported as not found.")
             .on("DescribeBackup DeleteBackup RestoreTableFromBackup")
-            .acts(|model, call| {
-                let reply = model.pass(&call);
+            .handles(|model, call| {
+                let reply = model.forward(&call);
                 let is_malformed = reply.is_error("ValidationException")
                     && reply.message().to_lowercase().contains("arn");
                 match is_malformed {
@@ -85,34 +85,34 @@ pub fn mutants() -> Vec<Mutant> {
                 }
             }),
         mutant("any-account-in-an-arn", "VALIDATION-009")
-            .does("The account in an ARN is not looked at.")
-            .acts(|model, call| {
+            .does("The account in an ARN is not checked.")
+            .handles(|model, call| {
                 let account = format!("${{1}}{}:", model.caller().account);
-                model.pass(&call.rewritten(|text| replaced(ACCOUNT, text, &account)))
+                model.forward(&call.rewritten(|text| replaced(ACCOUNT, text, &account)))
             }),
         mutant("the-region-in-a-backup-arn-counts", "VALIDATION-010")
             .does("A backup's ARN with another region names no backup.")
             .on("DescribeBackup DeleteBackup")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let arn = call.backup();
                 let is_elsewhere = arn.split(':').nth(3) != Some(&model.caller().region);
-                match model.pass(&call) {
+                match model.forward(&call) {
                     reply if reply.is_ok() && is_elsewhere => no_backup(&call),
                     reply => reply,
                 }
             }),
         mutant("any-region-in-a-backup-arn", "VALIDATION-010")
             .does("Any text is a region.")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let region = format!("${{1}}{}:", model.caller().region);
-                model.pass(&call.rewritten(|text| replaced(REGION, text, &region)))
+                model.forward(&call.rewritten(|text| replaced(REGION, text, &region)))
             }),
         mutant("state-before-shape", "VALIDATION-029")
-            .does("Whether things exist is looked at before the request's shape.")
+            .does("Existence is checked before the request is validated.")
             .instead_of("ValidationException")
-            .acts(|model, call| {
+            .handles(|model, call| {
                 let mut is_missing = |operation, member: &str, name| {
-                    let described = model.ask(operation, json!({ member: call.text(name) }));
+                    let described = model.call(operation, json!({ member: call.text(name) }));
                     described.code().ends_with("NotFoundException")
                 };
                 if call.is("CreateBackup") && is_missing("DescribeTable", "TableName", "TableName")
@@ -125,15 +125,15 @@ pub fn mutants() -> Vec<Mutant> {
                 if !model.table(call.text("TargetTableName")).is_null() {
                     return Reply::error("TableAlreadyExistsException", "Table already exists");
                 }
-                model.pass(&call)
+                model.forward(&call)
             }),
     ]
 }
 
-/// Makes a backup under another name, and tells the one that was asked for.
+/// Creates a backup under another name, but reports the requested one.
 fn under_name(model: &mut Model, call: &Call, other: impl Fn(&str) -> String) -> Reply {
     let name = call.text("BackupName");
-    let mut reply = model.pass(&call.with("BackupName", other(name)));
+    let mut reply = model.forward(&call.with("BackupName", other(name)));
     reply.body.put("/BackupDetails/BackupName", name);
     reply
 }

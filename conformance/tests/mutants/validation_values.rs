@@ -1,22 +1,24 @@
 //! Mutants of values, enumerations and tables in requests: VALIDATION-012 to -016, -026 to -028.
 
-use crate::words::*;
+use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("a-recovery-period-of-any-length", "VALIDATION-012")
             .does("RecoveryPeriodInDays may be any number.")
-            .reads(|body| body.cut("/PointInTimeRecoverySpecification/RecoveryPeriodInDays")),
+            .edits_request(|body| {
+                body.remove_at("/PointInTimeRecoverySpecification/RecoveryPeriodInDays")
+            }),
         mutant("an-empty-recovery-specification-disables", "VALIDATION-013")
             .does("PointInTimeRecoveryEnabled is false where it is missing.")
-            .assumes(
+            .defaults(
                 "PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled",
                 false,
             ),
         mutant("limits-are-clamped", "VALIDATION-014")
             .does("A Limit outside its range is brought into it.")
             .on("ListBackups ListTables")
-            .reads(|body| {
+            .edits_request(|body| {
                 if let Some(limit) = body["Limit"].as_i64() {
                     body["Limit"] = json!(limit.clamp(1, 100));
                 }
@@ -33,7 +35,7 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("ValidationException"),
         mutant("enumerations-in-any-case", "VALIDATION-015")
             .does("Enumerated values are matched without regard to case.")
-            .reads_each(|object| {
+            .edits_request_objects(|object| {
                 for member in [
                     "BackupType",
                     "BillingMode",
@@ -65,7 +67,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("key-definitions-are-filled-in", "VALIDATION-026")
             .does("A key attribute without a definition is a string.")
             .on("CreateTable")
-            .reads(|body| {
+            .edits_request(|body| {
                 let mut definitions = body.list("/AttributeDefinitions");
                 for key in body.list("/KeySchema") {
                     let name = &key["AttributeName"];
@@ -78,10 +80,10 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("definitions-without-use", "VALIDATION-026")
             .does("Attributes may be defined that no key uses.")
             .on("CreateTable")
-            .reads(|body| {
+            .edits_request(|body| {
                 let mut used = Vec::new();
                 let mut rest = body.clone();
-                rest.cut("/AttributeDefinitions");
+                rest.remove_at("/AttributeDefinitions");
                 rest.objects(|object| used.push(object["AttributeName"].clone()));
                 body.retain("/AttributeDefinitions", |it| {
                     used.contains(&it["AttributeName"])
@@ -90,7 +92,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("two-indexes-of-one-name", "VALIDATION-027")
             .does("A second index of a name replaces the first.")
             .on("CreateTable")
-            .reads(|body| {
+            .edits_request(|body| {
                 let mut later = body.list("/GlobalSecondaryIndexes");
                 body.retain("/GlobalSecondaryIndexes", |index| {
                     later.remove(0);
@@ -99,7 +101,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("index-names-of-any-length", "VALIDATION-027")
             .does("An index's name may have any length.")
-            .reads_each(|object| {
+            .edits_request_objects(|object| {
                 let name = object.get("IndexName").and_then(Value::as_str);
                 if name.is_some_and(|name| !(3..=255).contains(&name.len())) {
                     object["IndexName"] = json!("some-index");
@@ -108,7 +110,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("projections-of-any-length", "VALIDATION-028")
             .does("An index may project any number of attributes.")
             .on("CreateTable")
-            .reads_each(|object| {
+            .edits_request_objects(|object| {
                 if let Some(first) = object.pointer("/NonKeyAttributes/0") {
                     object["NonKeyAttributes"] = json!([first]);
                 }

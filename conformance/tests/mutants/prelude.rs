@@ -1,0 +1,7 @@
+//! The imports that every file of mutants needs.
+
+pub use serde_json::{Value, json};
+
+pub use crate::json::Json;
+pub use crate::model::{ANY_ERROR, Call, Model, RESTORE, RESTORE_TO_TIME, Reply, WRITES, words};
+pub use crate::mutant::{Mutant, mutant};
