@@ -70,11 +70,9 @@ pub fn judge_item(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::contract::Contract;
+    use crate::contract::{Contract, SECOND_US};
     use lookback_protocol::value::AttributeValue;
     use proptest::prelude::*;
-
-    const SECOND: i64 = 1_000_000;
 
     fn item(version: i64) -> Item {
         [("v".to_owned(), AttributeValue::S(version.to_string()))]
@@ -84,14 +82,14 @@ mod tests {
 
     fn put(second: i64, version: i64) -> State {
         State {
-            committed_us: second * SECOND,
+            committed_us: second * SECOND_US,
             item: Some(item(version)),
         }
     }
 
     fn delete(second: i64) -> State {
         State {
-            committed_us: second * SECOND,
+            committed_us: second * SECOND_US,
             item: None,
         }
     }
@@ -106,7 +104,7 @@ mod tests {
         judge_item(
             history,
             observed.as_ref(),
-            anchor * SECOND,
+            anchor * SECOND_US,
             &on_demand_backup(),
         )
     }
@@ -162,7 +160,7 @@ mod tests {
             writes.sort_by_key(|(second, _)| *second);
             let history: Vec<State> = writes
                 .iter()
-                .map(|(second, version)| State { committed_us: second * SECOND, item: version.map(item) })
+                .map(|(second, version)| State { committed_us: second * SECOND_US, item: version.map(item) })
                 .collect();
             // The brute-force oracle tries every position between commits, including commits with equal timestamps.
             let mut naive = false;

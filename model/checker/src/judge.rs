@@ -126,8 +126,7 @@ impl Findings {
                     rule: Rule::ItemOrder,
                     subject: crate::witness::artefact_name(artefact_info),
                     text: format!(
-                        "{items} of its items were read farther from its anchor than the documents name, and not as far as \
-                         they exclude"
+                        "{items} of its items were read outside the documented interval, but within the tolerance"
                     ),
                 });
             }

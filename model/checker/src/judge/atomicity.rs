@@ -176,7 +176,7 @@ fn report(
     let rule = rule_of(context, group);
     let name = name_of(context, group);
     let summary = format!(
-        "A transaction is in {name} in part. {name}: it shows {} as after {}, and {} as before it.",
+        "A transaction is only partly in {name}. {name}: it shows {} as after {}, and {} as before it.",
         item_name(context.trace, first),
         match write.source {
             source @ OpSource::Call(_) => call_name(context.trace, source),

@@ -48,7 +48,7 @@ pub(super) fn compute_all<'a>(
                 Rule::ItemOrder,
                 artefact_name(artefact),
                 format!(
-                    "{} of its items are no items of its table",
+                    "{} of its items are malformed or lack the table's key",
                     artefact.unreadable
                 ),
             );
@@ -114,7 +114,7 @@ fn band<'a>(
     let (lo_us, hi_us) = around(promise.band_us);
     if hi_us > trace.end_us && hi_us < OPEN {
         return Err(format!(
-            "the history ends {} before its band does, and what was written then is unknown",
+            "the history ends {} before its permitted interval does, so later writes are unknown",
             seconds(hi_us.saturating_sub(trace.end_us))
         ));
     }

@@ -15,7 +15,7 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
             };
             let name = artefact_name(artefact);
             let summary = format!(
-                "An index of {name} is not that of its items. {name}: its index {} {difference}.",
+                "An index of {name} does not match its items. {name}: its index {} {difference}.",
                 index.name
             );
             if index.global && !index.settled {

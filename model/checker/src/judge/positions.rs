@@ -153,7 +153,7 @@ fn violation(
         also: 0,
         witness: Witness {
             summary: format!(
-                "An item of {name} is not that of the log. {name}: {} is not what the log holds up to position \
+                "An item of {name} does not match the log. {name}: {} is not what the log holds up to position \
                  {position}.",
                 item_name(context.trace, item)
             ),

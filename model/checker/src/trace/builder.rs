@@ -262,7 +262,7 @@ impl Builder {
                 }
                 _ => self.unjudged(
                     "table",
-                    "one of its first items cannot be read",
+                    "one of its initial items cannot be read",
                     Some(&table.name),
                     (table.at_us, None),
                 ),

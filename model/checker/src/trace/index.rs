@@ -53,7 +53,7 @@ fn difference(contents: &IndexContents, items: &[Item]) -> Option<String> {
         item_from_wire(wire).ok()
     });
     let Some(entries) = entries.collect::<Option<Vec<Item>>>() else {
-        return Some("holds an entry that is no item".to_owned());
+        return Some("holds a malformed entry".to_owned());
     };
     let mut expected = counted(
         items.iter().filter(|item| is_in(&schema, item)),
@@ -67,7 +67,7 @@ fn difference(contents: &IndexContents, items: &[Item]) -> Option<String> {
             Some(wanted) => {
                 return Some(format!("holds {entry} {times} times, not {wanted} times"));
             }
-            None => return Some(format!("holds {entry}, which no item asks for")),
+            None => return Some(format!("holds {entry}, which matches no item")),
         }
     }
     let missing = expected.into_keys().next()?;

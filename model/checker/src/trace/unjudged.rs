@@ -59,7 +59,7 @@ impl Builder {
                     .input()
                     .is_some_and(|it: Statements| it.only_read())
                 {
-                    self.skip_unchecked("reads by statements");
+                    self.skip_unchecked("PartiQL reads are not checked");
                 } else {
                     self.unjudged_call(completed, "statements that write are not judged");
                 }
@@ -72,7 +72,7 @@ impl Builder {
             _ => {
                 let mut all = Operation::ALL.iter().map(|known| known.name());
                 let meant = all.find(|known| known.eq_ignore_ascii_case(name));
-                let meant = meant.map_or_else(String::new, |it| format!("; {it} is written so"));
+                let meant = meant.map_or_else(String::new, |it| format!("; did you mean {it}?"));
                 self.unjudged_call(
                     completed,
                     &format!("there is no operation of this name{meant}"),

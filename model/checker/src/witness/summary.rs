@@ -50,7 +50,7 @@ pub(super) fn sentence(fact: &Fact) -> String {
             time(*last_us)
         ),
         (Role::UncertainWrite, _) => format!(
-            "{lane}: {what} of {item} went out at {}, and may have taken effect or not.",
+            "{lane}: {what} of {item} was sent at {}, and may have taken effect or not.",
             time(from_us)
         ),
         (Role::Read, _) => format!(
@@ -59,11 +59,11 @@ pub(super) fn sentence(fact: &Fact) -> String {
             time(to_us)
         ),
         _ if to_us == OPEN => format!(
-            "{lane}: {what} of {item} went out at {}, was never answered, and took effect, as others saw.",
+            "{lane}: {what} of {item} was sent at {}, was never answered, and took effect, as reads show.",
             time(from_us)
         ),
         _ => format!(
-            "{lane}: {what} of {item} went out at {} and was acknowledged at {}.",
+            "{lane}: {what} of {item} was sent at {} and was acknowledged at {}.",
             time(from_us),
             time(to_us)
         ),
@@ -330,7 +330,7 @@ fn neighbour<'s>(
     let first = after.min_by_key(|it| it.op.lo_us)?;
     let apart = seconds(first.op.lo_us.saturating_sub(op.hi_us));
     Some(format!(
-        "{} went out only {apart} after it was answered",
+        "{} was sent only {apart} after it was answered",
         what(first)?
     ))
 }

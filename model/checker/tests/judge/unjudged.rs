@@ -26,7 +26,7 @@ fn an_unmodelled_write_is_named_in_the_verdict() {
             "statements",
         ),
         ("ExecuteTransaction", several, "statements"),
-        ("putItem", put.clone(), "PutItem is written so"),
+        ("putItem", put.clone(), "did you mean PutItem?"),
         ("StoreItem", put, "no operation of this name"),
         ("PutItem", json!({"TableName": "t"}), "cannot be read"),
         (

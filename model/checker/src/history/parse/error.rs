@@ -81,7 +81,7 @@ pub enum Problem {
         version: u64,
     },
     /// Format version 0, which does not exist.
-    #[error("format 0: there is none; the first is 1")]
+    #[error("format 0 does not exist; the first is 1")]
     Version0,
     /// The line is not valid JSON.
     #[error("not JSON: {reason}; the line is damaged")]

@@ -9,7 +9,7 @@ use self::execute::{corrupt_response, execute};
 use self::generator::Generator;
 use crate::rng::Rng;
 
-pub const SECOND_US: i64 = 1_000_000;
+pub use lookback_protocol::time::SECOND_US;
 
 /// A value of an item, or its absence.
 pub type State = Option<u8>;

@@ -20,7 +20,7 @@ use crate::damage::facts::Writer;
 use crate::rng::Rng;
 pub use plan::Plan;
 
-pub const SECOND_US: i64 = 1_000_000;
+pub use lookback_protocol::time::SECOND_US;
 
 /// A contract and the matching behaviour of the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
