@@ -1,9 +1,9 @@
-//! The whole catalogue on the reference: in process, with a model for each case; and over HTTP through the AWS SDK,
-//! as `lookback check` runs it. Starting the server is measured, reading the corpus is not.
+//! Runs the whole catalogue on the reference: in process, with a model for each case, and over HTTP, as `lookback check` does.
+//! Starting the server is measured; reading the corpus is not.
 //!
-//! A run in which a case fails is no measurement: the bench stops.
+//! The benchmark stops if a case fails.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +46,7 @@ async fn over_http(cases: &[&Case]) {
     started.running.shutdown().await;
 }
 
-/// Runs all cases one after the other, as on any clock that cases move.
+/// Runs the cases sequentially, because they move the server's clock.
 async fn judge_all(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) {
     let runs = run_many(target, cases, 1, &Options::new(), |_| {}).await;
     let runs = runs.expect("the target answers");

@@ -1,8 +1,8 @@
-//! CreateBackup of a small and of a large table: a cut costs the same for both.
+//! CreateBackup of a small and of a large table. A backup copies no items, so both should cost the same.
 //!
 //! The table has at most a few backups at a time. Deleting them again is not measured.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use lookback_protocol::wire::Response;
 /// The sizes of the table.
 const ITEMS: [u32; 2] = [1_000, 1_000_000];
 
-/// Backups made before the last ones are deleted: enough that reading the time hardly counts.
+/// Backups per batch: enough to make the cost of reading the clock negligible.
 const BATCH: BatchSize = BatchSize::NumIterations(16);
 
 fn backups(criterion: &mut Criterion<CpuTime>) {

@@ -1,6 +1,6 @@
-//! Conditions, projections and updates: read from their text, and applied to an item of 1 KB.
+//! Parses conditions, projections and updates, and applies them to an item of 1 KB.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 
 use std::collections::BTreeMap;
 use std::hint::black_box;
@@ -14,7 +14,7 @@ use lookback_protocol::number::Number;
 use lookback_protocol::value::AttributeValue;
 use lookback_protocol::wire::item_from_wire;
 
-/// A condition of two clauses: the one that a goal is about.
+/// The condition for which `docs/benchmarks.md` states a goal.
 const CONDITION: &str = "attribute_exists(AlbumId) AND #y < :year";
 const PROJECTION: &str = "AlbumId, #y, Price";
 const UPDATE: &str = "SET Price = Price + :year, InStock = :year REMOVE Notes";

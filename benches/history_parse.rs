@@ -1,11 +1,10 @@
 //! Histories of 10 thousand to 1 million calls: reading them into memory, reading them entry by entry (*stream*), writing
 //! them, counting them.
 //!
-//! A call in two is a PutItem, the others are GetItems; every thousandth is a backup, read back as an artefact of a
-//! hundred items. A line is about a hundred bytes long: short lines are the slow ones. Dropping what was read is not
-//! measured.
+//! Half the calls are PutItem and half GetItem; every thousandth is a backup of a hundred items. A line has about a hundred
+//! bytes, because short lines are the slow case. Dropping the parsed history is not measured.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -55,7 +54,7 @@ fn history_parse(criterion: &mut Criterion<CpuTime>) {
     }
 }
 
-/// Reads without keeping what was read, as a judge does that takes entry by entry.
+/// Parses entries without keeping them, as a streaming checker does.
 fn stream(lines: &[u8]) -> u64 {
     let mut entries = 0;
     let mut reader = Reader::new();
@@ -67,7 +66,7 @@ fn stream(lines: &[u8]) -> u64 {
     entries
 }
 
-/// A history of so many calls.
+/// Generates a history with this many calls.
 fn history(calls: u64) -> History {
     let mut history = History {
         header: Header {

@@ -4,9 +4,9 @@
 //! [`Service::answer`](lookback_reference::Service::answer), from the request's bytes to the answer's bytes.
 //! Making the requests is not measured; nor is dropping the answers.
 //!
-//! A PutItem replaces the item that is there: the measured time includes letting go of the old one.
+//! PutItem replaces an existing item, so its time includes freeing the old one.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 
 use std::cell::RefCell;
 use std::hint::black_box;
@@ -20,7 +20,7 @@ use lookback_protocol::wire::Request;
 /// The sizes of the table.
 const ITEMS: [u32; 2] = [10_000, 1_000_000];
 
-/// Requests made at a time: few, so that memory is taken and given back in turn, as when requests come one by one.
+/// Small batches, so that allocations and frees alternate as they do in a server.
 const BATCH: BatchSize = BatchSize::NumIterations(16);
 
 /// A measured operation: its name, and the request for an item number.

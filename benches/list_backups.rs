@@ -1,9 +1,9 @@
-//! ListBackups among 100 and among 100,000 backups: a page costs what is on it.
+//! ListBackups among 100 and among 100,000 backups. A page's cost should depend only on its size.
 //!
-//! Most backups are of one table; a hundred, spread over the whole time, are of another, and one is a SYSTEM backup.
-//! The name of each page tells how many backups are on it.
+//! Most backups are of one table; a hundred, spread over the whole time, are of another, and one is a SYSTEM backup. Each
+//! benchmark's name includes the number of backups on its page.
 
-#![allow(missing_docs, clippy::expect_used, clippy::panic)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used, clippy::panic)] // Criterion's macros make public functions; a bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -23,10 +23,10 @@ const OTHERS: usize = 100;
 /// The table that has few backups.
 const OTHER_TABLE: &str = "Singles";
 
-/// From one backup to the next.
-const PACE_US: i64 = 20_000;
+/// Interval between backups.
+const INTERVAL_US: i64 = 20_000;
 
-/// Requests made at a time: few, so that memory is taken and given back in turn.
+/// Small batches, so that allocations and frees alternate as they do in a server.
 const BATCH: BatchSize = BatchSize::NumIterations(16);
 
 /// A model, and the backups of the larger table in the order of creation.
@@ -50,7 +50,7 @@ impl Filled {
         let mut made = Vec::with_capacity(backups);
         let mut others = 0;
         for number in 0..backups {
-            model.pass(PACE_US);
+            model.advance(INTERVAL_US);
             if others * backups < number * OTHERS {
                 others += 1;
                 let created = model.apply(create_backup_of(OTHER_TABLE));
@@ -64,13 +64,13 @@ impl Filled {
         Self { model, made }
     }
 
-    /// The ARN and the creation of the backup at this share of the time.
+    /// The ARN and creation time of the backup at this percentile.
     fn at(&self, percent: usize) -> (String, Timestamp) {
         let index = (self.made.len() * percent / 100).min(self.made.len() - 1);
         self.numbered(index)
     }
 
-    /// The ARN and the creation of one backup.
+    /// The ARN and creation time of one backup.
     fn numbered(&self, index: usize) -> (String, Timestamp) {
         let (arn, created_us) = self.made.get(index).expect("there is a backup");
         (arn.clone(), Timestamp(*created_us))
@@ -81,7 +81,7 @@ impl Filled {
         let all = ListBackupsInput::default;
         let start = |percent| Some(self.at(percent).0);
         let of = |table: &str| Some(table.to_owned());
-        // So many before the end that a page is nearly full.
+        // Far enough from the end for a nearly full page.
         let last = self.made.len().saturating_sub(98);
         vec![
             ("first", all()),
@@ -140,7 +140,7 @@ impl Filled {
                 ListBackupsInput {
                     table_name: of(TABLE),
                     time_range_lower_bound: Some(self.at(50).1),
-                    time_range_upper_bound: Some(Timestamp(self.at(50).1.0 + 50 * PACE_US)),
+                    time_range_upper_bound: Some(Timestamp(self.at(50).1.0 + 50 * INTERVAL_US)),
                     ..all()
                 },
             ),

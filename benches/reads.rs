@@ -1,25 +1,27 @@
-//! Scan and Query of items of 1 KB, page by page: how many items a second are looked at.
+//! Scan and Query of items of 1 KB, in items examined per second.
 //!
-//! `all` answers every item, `filtered` none of them, `counted` their number. A page ends at 1 MB, so a call looks at
-//! about a thousand items. Dropping the answers is not measured.
+//! `all` returns every item, `filtered` none, `counted` only their number. A page ends at 1 MB, so a call examines about a
+//! thousand items. Dropping the responses is not measured.
 
-#![allow(missing_docs, clippy::expect_used, clippy::panic)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used, clippy::panic)] // Criterion's macros make public functions; a bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use lookback_benches::reading::{Reading, collection_table, query_page, scan_page, shelve};
+use lookback_benches::reading::{
+    ReadMode, collection_table, put_in_collection, query_page, scan_page,
+};
 use lookback_benches::{CpuTime, Model};
 use lookback_protocol::wire::{Request, Response};
 
 /// The sizes of the table.
 const ITEMS: [u32; 2] = [10_000, 1_000_000];
 
-const READINGS: [(&str, Reading); 3] = [
-    ("all", Reading::All),
-    ("filtered", Reading::Filtered),
-    ("counted", Reading::Counted),
+const READ_MODES: [(&str, ReadMode); 3] = [
+    ("all", ReadMode::All),
+    ("filtered", ReadMode::Filtered),
+    ("counted", ReadMode::Counted),
 ];
 
 fn reads(criterion: &mut Criterion<CpuTime>) {
@@ -28,10 +30,10 @@ fn reads(criterion: &mut Criterion<CpuTime>) {
         model.apply(collection_table()).expect("a table");
         model.wait();
         for number in 0..items {
-            model.apply(shelve(number)).expect("an item");
+            model.apply(put_in_collection(number)).expect("an item");
         }
         let model = RefCell::new(model);
-        for (name, reading) in READINGS {
+        for (name, reading) in READ_MODES {
             pages(criterion, &model, items, &format!("Scan/{name}"), || {
                 scan_page(reading)
             });

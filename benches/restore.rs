@@ -1,9 +1,8 @@
 //! RestoreTableFromBackup of 1,000,000 items, without an index.
 //!
-//! Deleting the restored table and freeing it is not measured. What a restore takes of memory is measured by the
-//! binary `restore_memory`.
+//! Deleting and freeing the restored table is not measured. The binary `restore_memory` measures a restore's memory.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -21,20 +20,20 @@ fn restores(criterion: &mut Criterion<CpuTime>) {
     let mut model = Model::with_items(ITEMS).expect("the table is filled");
     let arn = model.backup().expect("the backup is made");
     let model = RefCell::new(model);
-    let stands = Cell::new(false);
+    let target_exists = Cell::new(false);
     let mut group = criterion.benchmark_group("RestoreTableFromBackup");
     group.sampling_mode(SamplingMode::Flat);
     group.bench_function(BenchmarkId::from_parameter(ITEMS), |bencher| {
         bencher.iter_batched(
             || {
-                if stands.take() {
+                if target_exists.take() {
                     let removed = model.borrow_mut().remove_table(TARGET, ITEMS);
                     removed.expect("the restored table is deleted");
                 }
             },
             |()| {
                 let restored = model.borrow_mut().restore(&arn, TARGET);
-                stands.set(true);
+                target_exists.set(true);
                 restored.expect("the backup is restored")
             },
             BatchSize::PerIteration,

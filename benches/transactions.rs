@@ -2,7 +2,7 @@
 //!
 //! Making the requests is not measured; nor is dropping the answers.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may stop.
+#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -13,18 +13,18 @@ use lookback_benches::request::Shuffled;
 use lookback_benches::{CpuTime, Model};
 
 const ITEMS: u32 = 10_000;
-const MEMBERS: u32 = 25;
+const ACTIONS: u32 = 25;
 
 fn transactions(criterion: &mut Criterion<CpuTime>) {
     let model = RefCell::new(Model::with_items(ITEMS).expect("the table is filled"));
-    let mut order = Shuffled::below(ITEMS - MEMBERS);
+    let mut order = Shuffled::below(ITEMS - ACTIONS);
     let mut group = criterion.benchmark_group("TransactWriteItems");
-    group.throughput(Throughput::Elements(u64::from(MEMBERS)));
+    group.throughput(Throughput::Elements(u64::from(ACTIONS)));
     group.bench_function("25 puts", |bencher| {
         bencher.iter_batched(
             || {
                 let first = order.next_number();
-                transact_write(first..first + MEMBERS)
+                transact_write(first..first + ACTIONS)
             },
             |request| {
                 let response = model.borrow_mut().apply(request);

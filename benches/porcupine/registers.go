@@ -87,7 +87,7 @@ func main() {
 	legal := porcupine.CheckOperations(registers, history)
 	elapsed := time.Since(started)
 	if !legal {
-		log.Fatal("a right history was judged wrong")
+		log.Fatal("a valid history was rejected")
 	}
 	fmt.Printf("porcupine  judged in %.3f s (all cores), peak memory %s\n", elapsed.Seconds(), peakMemory())
 }

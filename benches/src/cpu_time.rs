@@ -1,5 +1,5 @@
-//! Measures what a thread computes, not what the clock on the wall shows: another process that takes the core away
-//! does not count. Goals are per core, and everything measured this way runs on one thread.
+//! A Criterion measurement of a thread's CPU time, which excludes time lost to other processes. Goals are per core, and
+//! everything measured this way runs on one thread.
 
 use criterion::measurement::{Measurement, ValueFormatter, WallTime};
 use rustix::time::{ClockId, clock_gettime};
@@ -38,7 +38,7 @@ impl Measurement for CpuTime {
     }
 }
 
-/// Does something, and tells what it took of CPU time of this thread, in nanoseconds.
+/// Runs `work`, and returns its result and this thread's CPU time in nanoseconds.
 pub fn cpu_ns<T>(work: impl FnOnce() -> T) -> (T, u64) {
     let started_ns = thread_ns();
     let done = work();

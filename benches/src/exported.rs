@@ -1,5 +1,4 @@
-//! The items of exports: 400 bytes as DynamoDB counts them, of words like those of a text, so that gzip shrinks their
-//! lines three to five times.
+//! Items for the export benchmark: 400 bytes as DynamoDB counts them, with text that gzip compresses three to five times.
 
 use lookback_protocol::wire::{WireItem, WireValue};
 use oorandom::Rand32;
@@ -8,7 +7,7 @@ use crate::item::key;
 
 /// How many different words there are.
 const WORDS: u32 = 2_000;
-/// The bytes of `Notes`: what the other attributes leave of 400.
+/// The length of `Notes` that brings the item to 400 bytes.
 const NOTES_BYTES: usize = 331;
 
 /// The item with this number; the same in every run.
@@ -45,7 +44,7 @@ pub fn exported_item(number: u32) -> WireItem {
     item
 }
 
-/// Appends the word with this number: three to ten letters that follow from it.
+/// Appends a word of three to ten letters, derived from `number`.
 fn push_word(number: u32, text: &mut String) {
     let mut draws = Rand32::new_inc(u64::from(number), 7);
     for _ in 0..draws.rand_range(3..11) {

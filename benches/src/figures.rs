@@ -1,4 +1,4 @@
-//! What a binary measured: a line for a person, a JSON file for a program.
+//! Reports a binary's results as one printed line and a JSON file.
 
 use std::error::Error;
 use std::{env, fs};
@@ -13,7 +13,7 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// Nothing measured yet. `subject` names the file: the binary's name.
+    /// An empty report. `subject` is the binary's name, which also names the file.
     pub fn of(subject: &str) -> Self {
         Self {
             subject: subject.to_owned(),
@@ -46,7 +46,7 @@ impl Figures {
     }
 }
 
-/// The figure in the middle; 0 of none.
+/// The median; 0 for an empty list.
 pub fn median(mut figures: Vec<u64>) -> u64 {
     figures.sort_unstable();
     figures.get(figures.len() / 2).copied().unwrap_or(0)

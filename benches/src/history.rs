@@ -1,4 +1,4 @@
-//! Histories of any length that are right: sixteen clients on a thousand items, and backups in between.
+//! Generates valid histories of any length, with sixteen clients and periodic backups.
 
 mod mixed;
 mod plain;
@@ -8,10 +8,10 @@ use lookback_checker::history::{Entry, Header};
 use oorandom::Rand64;
 use recorder::Recorder;
 
-/// What the calls of a history are.
+/// The mix of operations in a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Every second call writes a value of its own, the others read: the direct path.
+    /// Writes of unique values alternate with reads: the checker's fast path.
     Plain,
     /// Counters, deletions, conditions, transactions, scans and lost answers: the search and the rules across items.
     Mixed,
@@ -35,20 +35,20 @@ impl Kind {
     }
 }
 
-/// A history to be made: the same in every run.
+/// The parameters of a deterministically generated history.
 #[derive(Clone, Copy, Debug)]
-pub struct Histories {
-    /// What its calls are.
+pub struct HistorySpec {
+    /// The mix of operations.
     pub kind: Kind,
     /// How many calls.
     pub calls: u64,
-    /// Over how many items, at least 2.
+    /// The number of items, at least 2.
     pub keys: u64,
     /// How many backups, evenly spread.
     pub backups: u64,
 }
 
-impl Histories {
+impl HistorySpec {
     /// The header.
     pub fn header() -> Header {
         Header {
@@ -57,11 +57,11 @@ impl Histories {
         }
     }
 
-    /// Gives the entries after the header one by one, in the order of time.
+    /// Passes each entry after the header to `take`, in time order.
     ///
     /// # Errors
-    /// None but those of making JSON.
-    pub fn each(&self, take: impl FnMut(Entry)) -> Result<(), serde_json::Error> {
+    /// A generated body is not valid JSON.
+    pub fn generate(&self, take: impl FnMut(Entry)) -> Result<(), serde_json::Error> {
         let mut recorder = Recorder::new(take)?;
         let mut draw = Rand64::new(7);
         match self.kind {
@@ -89,14 +89,14 @@ mod tests {
 
     fn rules_of(kind: Kind) -> Vec<(Rule, u64)> {
         let contract = Contract::dynamodb();
-        let mut builder = Builder::new(Histories::header(), contract.in_place_kinds());
-        let histories = Histories {
+        let mut builder = Builder::new(HistorySpec::header(), contract.in_place_kinds());
+        let spec = HistorySpec {
             kind,
             calls: 6_000,
             keys: 50,
             backups: 2,
         };
-        histories.each(|entry| builder.push(&entry)).unwrap();
+        spec.generate(|entry| builder.push(&entry)).unwrap();
         let trace = builder.finish();
         assert!(trace.unread.is_empty(), "{:?}", trace.unread);
         let verdict = judge_trace(&trace, &contract, &Options::default());

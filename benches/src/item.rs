@@ -9,13 +9,13 @@ pub const ITEM_SIZE_BYTES: usize = 1_024;
 /// The name of the hash attribute.
 pub const HASH_ATTRIBUTE: &str = "AlbumId";
 
-/// The attribute by which small items expire.
+/// The TTL attribute of small items.
 pub const EXPIRY_ATTRIBUTE: &str = "Until";
 
 /// An attribute to index.
 pub const TITLE_ATTRIBUTE: &str = "Title";
 
-/// The bytes of `Notes`: what the other attributes leave of the item's size.
+/// The length of `Notes` that brings the item to [`ITEM_SIZE_BYTES`].
 const NOTES_BYTES: usize = 915;
 
 /// The item with this number.
@@ -45,7 +45,7 @@ pub fn small_item(number: u32, version: u32) -> WireItem {
             TITLE_ATTRIBUTE,
             WireValue::S(format!("{version:010} {}", "-".repeat(45))),
         ),
-        // Instants late in this century.
+        // Late in this century, so that no item expires.
         (
             EXPIRY_ATTRIBUTE,
             WireValue::N((4_000_000_000 + u64::from(version)).to_string()),

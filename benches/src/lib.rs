@@ -1,8 +1,7 @@
-//! What the benches have in common: a model with a table of a known size and requests for it, and histories.
+//! Shared benchmark fixtures: a [`Model`] with a filled table, [`request`] builders, and generated histories.
 //!
-//! Each subject is one file: a Criterion bench beside this folder, or a binary under `bin` where what is measured
-//! takes too long to set up for many samples, or is not time. How to run them, and what they are to reach:
-//! `docs/benchmarks.md`.
+//! Each benchmark is one file: a Criterion bench in the parent folder, or a binary under `bin` if its setup is too slow for many
+//! samples or it does not measure time. `docs/benchmarks.md` lists the commands and goals.
 
 mod cpu_time;
 mod exported;
@@ -18,7 +17,7 @@ pub mod request;
 pub use cpu_time::{CpuTime, cpu_ns, process_cpu_ns};
 pub use exported::exported_item;
 pub use figures::{Figures, median, microseconds, milliseconds};
-pub use history::{Histories, Kind};
+pub use history::{HistorySpec, Kind};
 pub use memory::{peak_resident_bytes, reset_peak, resident_bytes};
 pub use model::{Model, backup_arn};
 pub use registers::{RegisterCall, calls_of_key, make_stale};

@@ -1,4 +1,4 @@
-//! What memory this process has. Linux only.
+//! This process's memory usage. Linux only.
 
 use std::error::Error;
 use std::fs;
@@ -19,7 +19,7 @@ pub fn peak_resident_bytes() -> Result<u64, Box<dyn Error>> {
     status_bytes("VmHWM:")
 }
 
-/// Lets [`peak_resident_bytes`] begin again at what is resident now.
+/// Resets [`peak_resident_bytes`] to the current resident memory.
 ///
 /// # Errors
 /// There is no /proc/self/clear_refs.

@@ -9,10 +9,10 @@ use crate::request::{
     restore, restore_to,
 };
 
-/// When the measured world begins: 2025-01-01, in microseconds since the Unix epoch.
+/// The initial time: 2025-01-01, in microseconds since the Unix epoch.
 const BEGIN_US: i64 = 1_735_689_600 * SECOND_US;
 
-/// At most what the model frees of a deleted table with each call.
+/// How many keys of a deleted table each call is assumed to free.
 const KEYS_FREED_PER_CALL: u32 = 32;
 
 /// A service with one table.
@@ -27,7 +27,7 @@ impl Model {
     /// A service with an empty table.
     ///
     /// # Errors
-    /// What the model refuses: then nothing can be measured.
+    /// The model rejected a request.
     pub fn with_empty_table() -> Result<Self, ServiceError> {
         let mut model = Self {
             service: Service::new(Settings::default()),
@@ -39,10 +39,10 @@ impl Model {
         Ok(model)
     }
 
-    /// A service with an empty table that can be recovered to any point in time of as many days.
+    /// A service with an empty table that has point-in-time recovery with this period.
     ///
     /// # Errors
-    /// What the model refuses.
+    /// The model rejected a request.
     pub fn with_recovery(period_days: i32) -> Result<Self, ServiceError> {
         let mut model = Self::with_empty_table()?;
         model.apply(recovery(Some(period_days)))?;
@@ -52,7 +52,7 @@ impl Model {
     /// A service whose table holds this many items.
     ///
     /// # Errors
-    /// What the model refuses: then nothing can be measured.
+    /// The model rejected a request.
     pub fn with_items(items: u32) -> Result<Self, ServiceError> {
         let mut model = Self::with_empty_table()?;
         for number in 0..items {
@@ -61,10 +61,10 @@ impl Model {
         Ok(model)
     }
 
-    /// Does what a request asks for, one microsecond after the last.
+    /// Executes a request, one microsecond after the previous one.
     ///
     /// # Errors
-    /// What the model refuses.
+    /// The model rejected a request.
     pub fn apply(&mut self, request: Request) -> Result<Response, ServiceError> {
         self.now_us += 1;
         self.service.apply(self.now_us, &self.caller, request)
@@ -77,13 +77,13 @@ impl Model {
             .answer(self.now_us, &self.caller, Some(target), body)
     }
 
-    /// Lets a minute pass: whatever was on its way is done.
+    /// Advances the clock by a minute, which completes pending operations.
     pub fn wait(&mut self) {
-        self.pass(60 * SECOND_US);
+        self.advance(60 * SECOND_US);
     }
 
-    /// Lets so many microseconds pass.
-    pub fn pass(&mut self, us: i64) {
+    /// Advances the clock.
+    pub fn advance(&mut self, us: i64) {
         self.now_us += us;
     }
 
@@ -92,10 +92,10 @@ impl Model {
         self.now_us
     }
 
-    /// Makes a backup, waits until it is AVAILABLE, and gives its ARN.
+    /// Creates a backup, waits until it is AVAILABLE, and returns its ARN.
     ///
     /// # Errors
-    /// What the model refuses.
+    /// The model rejected a request.
     pub fn backup(&mut self) -> Result<String, ServiceError> {
         let response = self.apply(create_backup())?;
         self.wait();
@@ -105,24 +105,24 @@ impl Model {
     /// Deletes a backup.
     ///
     /// # Errors
-    /// What the model refuses.
+    /// The model rejected a request.
     pub fn delete_backup(&mut self, arn: &str) -> Result<(), ServiceError> {
         self.wait();
         self.apply(delete_backup(arn)).map(drop)
     }
 
-    /// Restores a backup into a new table, which has all of its items then.
+    /// Restores a backup into a new table, and copies all items.
     ///
     /// # Errors
-    /// What the model refuses.
+    /// The model rejected a request.
     pub fn restore(&mut self, arn: &str, target: &str) -> Result<Response, ServiceError> {
         self.restored(restore(arn, target))
     }
 
-    /// Restores the table as it was at an instant into a new one, which has all of its items then.
+    /// Restores the table to a point in time, and copies all items.
     ///
     /// # Errors
-    /// What the model refuses.
+    /// The model rejected a request.
     pub fn restore_to(&mut self, instant_us: i64, target: &str) -> Result<Response, ServiceError> {
         self.restored(restore_to(instant_us, target))
     }
@@ -137,7 +137,7 @@ impl Model {
     /// little with every call.
     ///
     /// # Errors
-    /// What the model refuses.
+    /// The model rejected a request.
     pub fn remove_table(&mut self, table: &str, items: u32) -> Result<(), ServiceError> {
         self.wait();
         self.apply(delete_table(table))?;

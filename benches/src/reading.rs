@@ -1,4 +1,4 @@
-//! Requests that read page by page or write many items at once: a table of one item collection, `Shelf`, and transactions.
+//! Builds Scan and Query requests for a table with a single partition key value, and transactions.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,9 +16,9 @@ use crate::request::TABLE;
 const SHELVES: &str = "Shelves";
 const SHELF_ATTRIBUTE: &str = "Shelf";
 
-/// What a read gives of the items that it looks at.
+/// Which of the examined items a read returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reading {
+pub enum ReadMode {
     /// All of them.
     All,
     /// None: a filter of two clauses that no item meets.
@@ -27,7 +27,7 @@ pub enum Reading {
     Counted,
 }
 
-impl Reading {
+impl ReadMode {
     fn filter(self) -> Option<String> {
         (self == Self::Filtered).then(|| "attribute_exists(Artist) AND InStock = :no".to_owned())
     }
@@ -69,7 +69,7 @@ fn shelf() -> WireValue {
 }
 
 /// PutItem into that table.
-pub fn shelve(number: u32) -> Request {
+pub fn put_in_collection(number: u32) -> Request {
     let mut item = item(number);
     item.insert(SHELF_ATTRIBUTE.to_owned(), shelf());
     Request::from(PutItemInput {
@@ -80,7 +80,7 @@ pub fn shelve(number: u32) -> Request {
 }
 
 /// The first page of a Scan of that table.
-pub fn scan_page(reading: Reading) -> Request {
+pub fn scan_page(reading: ReadMode) -> Request {
     let values = reading.values();
     Request::from(ScanInput {
         table_name: SHELVES.to_owned(),
@@ -92,7 +92,7 @@ pub fn scan_page(reading: Reading) -> Request {
 }
 
 /// The first page of a Query of its collection.
-pub fn query_page(reading: Reading) -> Request {
+pub fn query_page(reading: ReadMode) -> Request {
     let mut values = reading.values();
     values.insert(":shelf".to_owned(), shelf());
     Request::from(QueryInput {

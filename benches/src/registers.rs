@@ -1,5 +1,4 @@
-//! Histories of registers: for each key some clients that write and read one value. What every linearizability checker
-//! understands.
+//! Generates histories of read/write registers, which every linearizability checker supports.
 
 use std::error::Error;
 use std::fmt;
@@ -11,15 +10,15 @@ use oorandom::Rand64;
 /// A call on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RegisterCall {
-    /// Whose register.
+    /// The register.
     pub key: u32,
-    /// Who calls: a client of this key.
+    /// The client, numbered per key.
     pub client: u32,
     /// Whether it writes; else it reads.
     pub writes: bool,
-    /// What is written or read; 0 is what was there before.
+    /// The value written or read; 0 is the initial value.
     pub value: u32,
-    /// When it went out, in microseconds.
+    /// When it was sent, in microseconds.
     pub call_us: i64,
     /// When it was answered, in microseconds.
     pub return_us: i64,
@@ -41,7 +40,7 @@ impl RegisterCall {
     }
 }
 
-/// As a line of a file: the members in their order, with commas.
+/// The fields in order, separated by commas.
 impl fmt::Display for RegisterCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
@@ -72,8 +71,7 @@ impl FromStr for RegisterCall {
     }
 }
 
-/// The calls on one key by so many clients, by their beginnings: half of them writes, each of a value of its own. Each
-/// takes effect at an instant inside it, so that there is an order that explains them all.
+/// Generates a linearizable history of one key, sorted by start time. About half the calls write, each a unique value.
 pub fn calls_of_key(key: u32, calls: u32, clients: u32) -> Vec<RegisterCall> {
     let mut draw = Rand64::new(u128::from(key));
     let mut between = |from: i64, to: i64| from + draw.rand_range(0..(to - from) as u64) as i64;
@@ -111,7 +109,7 @@ pub fn calls_of_key(key: u32, calls: u32, clients: u32) -> Vec<RegisterCall> {
     calls
 }
 
-/// Makes the last read one of the value that was written first.
+/// Makes the last read return the first value written.
 pub fn make_stale(calls: &mut [RegisterCall]) {
     let first = calls.iter().find(|call| call.writes).map(|call| call.value);
     let last = calls.iter_mut().rfind(|call| !call.writes);

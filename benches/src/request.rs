@@ -83,7 +83,7 @@ pub fn scan() -> Request {
     })
 }
 
-/// ListTables: about the least that a call can ask for.
+/// ListTables, one of the cheapest calls.
 pub fn list_tables() -> Request {
     Request::from(ListTablesInput::default())
 }
@@ -167,7 +167,7 @@ pub fn add_index() -> Request {
     })
 }
 
-/// UpdateTable: without that index.
+/// UpdateTable: deletes that index.
 pub fn remove_index() -> Request {
     Request::from(UpdateTableInput {
         table_name: TABLE.to_owned(),
@@ -213,7 +213,7 @@ fn hash_key(attribute: &str) -> Vec<KeySchemaElement> {
     }]
 }
 
-/// Item numbers in an order that caches cannot foresee, the same in every run.
+/// Deterministic pseudo-random item numbers, which defeat CPU caches.
 pub struct Shuffled {
     state: u64,
     items: u32,

@@ -3,8 +3,8 @@
 #
 #   benches/verify_export/run.sh FOLDER [TURNS]
 #
-# FOLDER has exports, as export_import leaves them: target/release/export_import 1000000 FOLDER. Both take turns; what is
-# told are wall time, processor time and the peak memory of each turn, and the ratio of the medians of their wall times.
+# FOLDER has exports, as export_import leaves them: target/release/export_import 1000000 FOLDER. The commands alternate.
+# Prints the median wall time, CPU time and peak memory of each, and the ratio of their wall times.
 set -euo pipefail
 
 if [[ $# -lt 1 || $# -gt 2 ]]; then

@@ -1,9 +1,8 @@
-//! Compares the judge of one register with a general linearizability checker (Wing and Gong's search with Lowe's
-//! memory, as Porcupine has it), on the same histories.
+//! Compares the register checker with a general linearizability checker (Wing and Gong's search with Lowe's memoization, as in
+//! Porcupine) on the same histories.
 //!
-//! `cargo run --release -p lookback-benches --features compare --bin compare`. CPU time; each line is measured in a
-//! process of its own, which is ended after some seconds: what the general checker needs grows without a bound. Both
-//! must agree on every history.
+//! Run `cargo run --release -p lookback-benches --features compare --bin compare`. Times are CPU time. Each row runs in its own
+//! process with a timeout, because the general checker can take exponential time. Both must agree on every history.
 
 use std::env;
 use std::error::Error;
@@ -25,7 +24,7 @@ const CALLS_PER_KEY: [u32; 5] = [10, 30, 100, 300, 1_000];
 /// Calls of all keys together.
 const CALLS: u32 = 3_000;
 
-/// How long a line may take.
+/// Timeout for one row.
 const LIMIT: Duration = Duration::from_secs(5);
 
 /// A register, in the general checker's terms.
@@ -77,7 +76,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Whether a measurement ends within the limit; if not, it is ended.
+/// Waits for a measurement. Kills it and returns false on timeout.
 fn ends_in_time(mut child: Child) -> Result<bool, Box<dyn Error>> {
     let started = Instant::now();
     loop {
@@ -129,17 +128,17 @@ fn measure(stale: bool, clients: u32, calls_per_key: u32) -> Result<(), Box<dyn 
     if own != general {
         return Err("the two checkers disagree".into());
     }
-    let of_each = |total: u64| total as f64 / f64::from(keys * calls_per_key);
+    let per_call = |total: u64| total as f64 / f64::from(keys * calls_per_key);
     println!(
         "{:>8.0}  {:>8.0}  {:>7.0}",
-        of_each(own_ns),
-        of_each(general_ns),
+        per_call(own_ns),
+        per_call(general_ns),
         general_ns as f64 / own_ns as f64
     );
     Ok(())
 }
 
-/// Calls and answers in the order of time. What begins when something else ends overlaps with it.
+/// Calls and responses in time order. Operations that touch at an instant count as concurrent.
 fn actions(calls: &[RegisterCall]) -> History<Operation> {
     let mut events = Vec::with_capacity(2 * calls.len());
     for call in calls {

@@ -19,16 +19,16 @@ const TARGET: &str = "AlbumsRestored";
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut figures = Figures::of("daily_restores");
-    let mut told = Vec::new();
+    let mut summaries = Vec::new();
     for keys in KEYS {
         let (done, ns) = cpu_ns(|| five_weeks(keys));
         done?;
         figures.add(&format!("keys_{keys}_ms"), milliseconds(ns));
-        told.push(format!("{} ms with {keys} keys", milliseconds(ns)));
+        summaries.push(format!("{} ms with {keys} keys", milliseconds(ns)));
     }
     figures.report(&format!(
         "{DAYS} days of a write a minute and a restore a day: {}",
-        told.join(", ")
+        summaries.join(", ")
     ))
 }
 
@@ -36,13 +36,13 @@ fn five_weeks(keys: u32) -> Result<(), Box<dyn Error>> {
     let mut model = Model::with_recovery(35)?;
     for day in 0..DAYS {
         for minute in 0..MINUTES_OF_A_DAY {
-            model.pass(60 * SECOND_US);
+            model.advance(60 * SECOND_US);
             let number = day * MINUTES_OF_A_DAY + minute;
             model.apply(put_small(number % keys, number))?;
         }
         if day > 0 {
             model.apply(delete_table(TARGET))?;
-            model.pass(10 * SECOND_US);
+            model.advance(10 * SECOND_US);
         }
         let noon_us = model.now_us() - i64::from(MINUTES_OF_A_DAY / 2) * 60 * SECOND_US;
         model.restore_to(noon_us, TARGET)?;

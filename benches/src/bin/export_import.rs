@@ -2,9 +2,9 @@
 //!
 //! `export_import [ITEMS [FOLDER]]`: with a folder, the last export stays there, for `benches/verify_export/run.sh`.
 //!
-//! Export and compression take turns, three times each, with as many threads; what is told are medians. Processor time is
-//! that of the whole process, so that other work on the machine counts less than on the clock. The peak is what the first
-//! export adds to the memory of the table, files in memory of the system apart. Linux only.
+//! Export and compression alternate, three times each, with the same number of threads; medians are reported. CPU time covers the
+//! whole process, and is less sensitive to other load than wall time. Peak memory is the first export's increase over the table
+//! itself, without the page cache. Linux only.
 
 use std::error::Error;
 use std::fs;
@@ -33,18 +33,18 @@ use tokio::runtime::Handle;
 
 const BUCKET: &str = "exports";
 const ITEMS: u32 = 1_000_000;
-const TURNS: usize = 3;
+const REPETITIONS: usize = 3;
 const BEGIN_US: i64 = 1_735_689_600 * SECOND_US;
-/// Writing to the compressor in pieces of this size is what an export does, too.
+/// The chunk size in which exports write to the compressor.
 const PIECE_BYTES: usize = 64 * 1024;
 
 /// The model and its clock.
-struct Desk {
+struct SharedModel {
     inner: Mutex<(Service, i64)>,
     caller: Caller,
 }
 
-impl Office for Desk {
+impl Office for SharedModel {
     fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R> {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
         let (service, now_us) = &mut *inner;
@@ -52,7 +52,7 @@ impl Office for Desk {
     }
 }
 
-impl Desk {
+impl SharedModel {
     fn new() -> Self {
         let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
         Self {
@@ -61,7 +61,7 @@ impl Desk {
         }
     }
 
-    fn pass(&self, seconds: i64) {
+    fn advance(&self, seconds: i64) {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
         inner.1 += seconds * SECOND_US;
     }
@@ -75,23 +75,23 @@ impl Desk {
         }
     }
 
-    fn ask(&self, operation: &str, body: &Value) -> Result<Value, Box<dyn Error>> {
+    fn call(&self, operation: &str, body: &Value) -> Result<Value, Box<dyn Error>> {
         let target = format!("DynamoDB_20120810.{operation}");
         let body = body.to_string();
         let answer = self.enter(|service, now_us| {
             service.answer(now_us, &self.caller, Some(&target), body.as_bytes())
         });
         let answer = answer.ok_or("there is no model")?;
-        let told = String::from_utf8_lossy(&answer.body).into_owned();
+        let text = String::from_utf8_lossy(&answer.body).into_owned();
         if answer.status != 200 {
-            return Err(format!("{operation}: {told}").into());
+            return Err(format!("{operation}: {text}").into());
         }
-        Ok(serde_json::from_str(&told)?)
+        Ok(serde_json::from_str(&text)?)
     }
 
     fn fill(&self, items: u32) -> Result<(), Box<dyn Error>> {
         self.apply(request::create_table(request::TABLE))?;
-        self.pass(60);
+        self.advance(60);
         self.apply(request::recovery(Some(1)))?;
         for number in 0..items {
             self.apply(Request::from(PutItemInput {
@@ -100,36 +100,36 @@ impl Desk {
                 ..PutItemInput::default()
             }))?;
         }
-        self.pass(60);
+        self.advance(60);
         Ok(())
     }
 
-    /// Asks for an export and takes it when it has come due.
+    /// Requests an export and advances the clock until it is due.
     fn due(&self, store: &Store, runtime: &Handle) -> Result<DueExport, Box<dyn Error>> {
-        let table = self.ask("DescribeTable", &json!({"TableName": request::TABLE}))?;
+        let table = self.call("DescribeTable", &json!({"TableName": request::TABLE}))?;
         let arn = table.get("Table").and_then(|table| table.get("TableArn"));
         let request = json!({"TableArn": arn, "S3Bucket": BUCKET});
-        self.ask("ExportTableToPointInTime", &request)?;
+        self.call("ExportTableToPointInTime", &request)?;
         let begun = self.enter(|service, _| service.next_begun_export());
         let begun = begun.flatten().ok_or("no export has begun")?;
         export::begin(store, &begun, runtime).map_err(|failure| failure.message)?;
-        self.pass(3_600);
+        self.advance(3_600);
         let due = self.enter(|service, now_us| service.next_due_export(now_us));
         due.flatten().ok_or_else(|| "no export came due".into())
     }
 }
 
-/// What something took.
+/// The duration of one run.
 #[derive(Clone, Copy)]
-struct Took {
+struct Timing {
     wall_ns: u64,
     cpu_ns: u64,
 }
 
-fn timed<T>(work: impl FnOnce() -> T) -> (T, Took) {
+fn timed<T>(work: impl FnOnce() -> T) -> (T, Timing) {
     let (begun, cpu_ns) = (Instant::now(), process_cpu_ns());
     let done = work();
-    let took = Took {
+    let took = Timing {
         wall_ns: begun.elapsed().as_nanos() as u64,
         cpu_ns: process_cpu_ns().saturating_sub(cpu_ns),
     };
@@ -140,21 +140,21 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, Took) {
 fn lines(due: &DueExport) -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let plan = ExportPlan::new(&due.description, &due.key)?;
     let mut files = vec![Vec::new(); DATA_FILES];
-    for (file, places) in files.iter_mut().zip(plan.parts(due)) {
-        let records = due.within(places);
+    for (file, range) in files.iter_mut().zip(plan.parts(due)) {
+        let records = due.within(range);
         records.for_each(|record| Format::DynamoDbJson.write_record(&record, file));
     }
     Ok(files)
 }
 
-/// Compresses files side by side; how many bytes that gives.
+/// Compresses files in parallel and returns their total compressed size.
 fn compress(files: &[Vec<u8>], threads: usize) -> io::Result<usize> {
     let next = AtomicUsize::new(0);
     let bytes = AtomicUsize::new(0);
     thread::scope(|scope| {
-        let some = || -> io::Result<()> {
+        let worker = || -> io::Result<()> {
             while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
-                let mut gzip = GzEncoder::new(Counted(&bytes), Compression::default());
+                let mut gzip = GzEncoder::new(ByteCounter(&bytes), Compression::default());
                 for piece in file.chunks(PIECE_BYTES) {
                     gzip.write_all(piece)?;
                 }
@@ -162,7 +162,7 @@ fn compress(files: &[Vec<u8>], threads: usize) -> io::Result<usize> {
             }
             Ok(())
         };
-        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(some)).collect();
+        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(worker)).collect();
         threads.into_iter().try_for_each(|thread| {
             let broken = |_| Err(io::Error::other("a thread ended early"));
             thread.join().unwrap_or_else(broken)
@@ -171,9 +171,9 @@ fn compress(files: &[Vec<u8>], threads: usize) -> io::Result<usize> {
     Ok(bytes.into_inner())
 }
 
-struct Counted<'c>(&'c AtomicUsize);
+struct ByteCounter<'c>(&'c AtomicUsize);
 
-impl Write for Counted<'_> {
+impl Write for ByteCounter<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.fetch_add(bytes.len(), Ordering::Relaxed);
         Ok(bytes.len())
@@ -208,16 +208,16 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
     let threads = thread::available_parallelism().map_or(1, NonZero::get);
     let store = Store::open(&Place::Folder(folder.to_owned()))?;
     store.create_bucket(BUCKET, None)?;
-    let desk = Desk::new();
-    desk.fill(items)?;
+    let model = SharedModel::new();
+    model.fill(items)?;
 
     reset_peak()?;
     let before_bytes = resident_bytes()?;
     let (mut exports, mut compressions) = (Vec::new(), Vec::new());
     let (mut plain_bytes, mut stored_bytes, mut peak_bytes) = (0, 0, 0);
     let mut data = String::new();
-    for turn in 0..TURNS {
-        let due = desk.due(&store, runtime)?;
+    for turn in 0..REPETITIONS {
+        let due = model.due(&store, runtime)?;
         let (written, took) = timed(|| export::write(&store, &due, runtime));
         written.map_err(|failure| failure.message)?;
         exports.push(took);
@@ -232,12 +232,13 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
         let plan = ExportPlan::new(&due.description, &due.key)?;
         data = plan.data_files().first().cloned().unwrap_or_default();
         let arn = due.description.export_arn.clone().unwrap_or_default();
-        desk.enter(|service, _| service.export_written(&arn, Ok(())));
+        model.enter(|service, _| service.export_written(&arn, Ok(())));
     }
-    let imported = import_again(&desk, &store, &data, items, runtime)?;
+    let imported = import_again(&model, &store, &data, items, runtime)?;
 
-    let of = |turns: &[Took], what: fn(&Took) -> u64| median(turns.iter().map(what).collect());
-    let ratio = |what: fn(&Took) -> u64| of(&compressions, what) as f64 / of(&exports, what) as f64;
+    let of = |turns: &[Timing], what: fn(&Timing) -> u64| median(turns.iter().map(what).collect());
+    let ratio =
+        |what: fn(&Timing) -> u64| of(&compressions, what) as f64 / of(&exports, what) as f64;
     let (cpu, wall) = (ratio(|took| took.cpu_ns), ratio(|took| took.wall_ns));
     let rate = |ns: u64| f64::from(items) * 1e9 / ns as f64;
     let mut figures = Figures::of("export_import");
@@ -279,14 +280,14 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
     ))
 }
 
-/// Imports the export that a data file belongs to; what reading took.
+/// Imports the export that contains this data file, and returns the duration.
 fn import_again(
-    desk: &Desk,
+    model: &SharedModel,
     store: &Store,
     data_file: &str,
     items: u32,
     runtime: &Handle,
-) -> Result<Took, Box<dyn Error>> {
+) -> Result<Timing, Box<dyn Error>> {
     let (folder, _) = data_file.rsplit_once('/').ok_or("there is no data file")?;
     let request = json!({
         "ClientToken": "again",
@@ -300,17 +301,17 @@ fn import_again(
             "KeySchema": [{"AttributeName": "AlbumId", "KeyType": "HASH"}],
         },
     });
-    let answer = desk.ask("ImportTable", &request)?;
+    let answer = model.call("ImportTable", &request)?;
     let description = |answer: &Value, member: &str| {
         let description = answer.get("ImportTableDescription");
         description.and_then(|one| one.get(member)).cloned()
     };
     let arn = description(&answer, "ImportArn");
-    desk.pass(3_600);
-    let due = desk.enter(|service, now_us| service.next_due_import(now_us));
+    model.advance(3_600);
+    let due = model.enter(|service, now_us| service.next_due_import(now_us));
     let due = due.flatten().ok_or("no import came due")?;
-    let ((), took) = timed(|| import::read(store, &due, desk, runtime));
-    let answer = desk.ask("DescribeImport", &json!({"ImportArn": arn}))?;
+    let ((), took) = timed(|| import::read(store, &due, model, runtime));
+    let answer = model.call("DescribeImport", &json!({"ImportArn": arn}))?;
     if description(&answer, "ImportedItemCount") != Some(json!(items)) {
         return Err(format!("not everything was imported: {answer}").into());
     }

@@ -1,8 +1,8 @@
-//! Prints how fast histories of growing length are made ready and judged, and what memory that takes.
+//! Prints the time and memory needed to index and check histories of growing length.
 //!
-//! `cargo run --release -p lookback-benches --bin judge [plain|mixed] [CALLS...]`; without arguments both kinds, each
-//! with 10,000 to 1,000,000 calls over 1,000 items and four backups. Times are CPU time of the one thread, on all cores
-//! wall time. Each line is measured in a process of its own, so that none finds the memory of another.
+//! Run `cargo run --release -p lookback-benches --bin judge [plain|mixed] [CALLS...]`. The default is both kinds, with 10,000 to
+//! 1,000,000 calls over 1,000 items and four backups. Times are CPU time, except for the wall time on all cores. Each row runs in
+//! its own process, so that it cannot reuse another's memory.
 
 use std::env;
 use std::error::Error;
@@ -11,16 +11,16 @@ use std::process::Command;
 use std::time::Instant;
 
 use criterion::measurement::Measurement;
-use lookback_benches::{CpuTime, Histories, Kind, peak_resident_bytes, resident_bytes};
+use lookback_benches::{CpuTime, HistorySpec, Kind, peak_resident_bytes, resident_bytes};
 use lookback_checker::history::Entry;
 use lookback_checker::judge::judge_trace;
 use lookback_checker::trace::{Builder, Trace};
 use lookback_checker::{Contract, Options};
 
-/// Tells the process that it is one that measures.
+/// The argument that makes a child process measure one row.
 const MEASURE: &str = "measure";
 
-/// How many entries are made before they are taken: asking for the time costs as much as taking one.
+/// Entries are timed in batches, because reading the clock costs as much as indexing one entry.
 const BATCH: usize = 4_096;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -46,7 +46,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     if sizes.is_empty() {
         sizes = vec![10_000, 100_000, 1_000_000];
     }
-    println!("                 --- made ready ---  ---- judged ----  on all    bytes/call");
+    println!("                 ---- indexed -----  ---- judged ----  on all    bytes/call");
     println!("kind   calls           s  ns/call          s  ns/call   cores s   kept   peak");
     for kind in kinds {
         for calls in &sizes {
@@ -62,19 +62,19 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 fn measure(kind: Kind, calls: u64) -> Result<(), Box<dyn Error>> {
     let contract = Contract::dynamodb();
-    let histories = Histories {
+    let spec = HistorySpec {
         kind,
         calls,
         keys: 1_000,
         backups: 4,
     };
     let before_bytes = resident_bytes()?;
-    let (trace, ready_ns) = make_ready(histories, &contract)?;
+    let (trace, build_ns) = build_trace(spec, &contract)?;
     let started = CpuTime.start();
     let verdict = judge_trace(&trace, &contract, &Options::default());
     let judged_ns = CpuTime.end(started);
     if !verdict.is_pass() {
-        return Err(format!("a right history was judged {:?}", verdict.outcome()).into());
+        return Err(format!("a valid history was judged {:?}", verdict.outcome()).into());
     }
     let kept_bytes = resident_bytes()?.saturating_sub(before_bytes);
     let options = Options {
@@ -88,39 +88,36 @@ fn measure(kind: Kind, calls: u64) -> Result<(), Box<dyn Error>> {
         return Err("the verdict depends on the threads".into());
     }
     let peak_bytes = peak_resident_bytes()?.saturating_sub(before_bytes);
-    let of_each = |total: u64| total as f64 / calls as f64;
+    let per_call = |total: u64| total as f64 / calls as f64;
     println!(
         "{:<5}  {calls:>8}  {:>6.3}  {:>7.0}   {:>8.3}  {:>7.0}  {:>8.3}  {:>5.0}  {:>5.0}",
         kind.name(),
-        ready_ns as f64 / 1e9,
-        of_each(ready_ns),
+        build_ns as f64 / 1e9,
+        per_call(build_ns),
         judged_ns as f64 / 1e9,
-        of_each(judged_ns),
+        per_call(judged_ns),
         parallel.as_secs_f64(),
-        of_each(kept_bytes),
-        of_each(peak_bytes),
+        per_call(kept_bytes),
+        per_call(peak_bytes),
     );
     std::io::stdout().flush()?;
     Ok(())
 }
 
-/// Makes a history ready, and tells what time that took, without the time to make the history up.
-fn make_ready(
-    histories: Histories,
-    contract: &Contract,
-) -> Result<(Trace, u64), serde_json::Error> {
-    let mut builder = Builder::new(Histories::header(), contract.in_place_kinds());
-    let mut ready_ns = 0;
+/// Indexes a history. The returned CPU time excludes generating it.
+fn build_trace(spec: HistorySpec, contract: &Contract) -> Result<(Trace, u64), serde_json::Error> {
+    let mut builder = Builder::new(HistorySpec::header(), contract.in_place_kinds());
+    let mut build_ns = 0;
     let mut batch: Vec<Entry> = Vec::with_capacity(BATCH);
     let mut push_all = |batch: &mut Vec<Entry>| {
         let started = CpuTime.start();
         for entry in batch.iter() {
             builder.push(entry);
         }
-        ready_ns += CpuTime.end(started);
+        build_ns += CpuTime.end(started);
         batch.clear();
     };
-    histories.each(|entry| {
+    spec.generate(|entry| {
         batch.push(entry);
         if batch.len() == BATCH {
             push_all(&mut batch);
@@ -129,6 +126,6 @@ fn make_ready(
     push_all(&mut batch);
     let started = CpuTime.start();
     let trace = builder.finish();
-    ready_ns += CpuTime.end(started);
-    Ok((trace, ready_ns))
+    build_ns += CpuTime.end(started);
+    Ok((trace, build_ns))
 }

@@ -1,9 +1,7 @@
-//! What the worst call pays for letting go of a large table: after a table, a backup, a window, an index or time to
-//! live over 1,000,000 items is deleted or switched off, calls follow until nothing more is freed. Prints, for each, the
-//! most that one call freed and the longest that one call took, in CPU time.
+//! The worst pause that incremental freeing causes. Deletes or disables a table, backup, recovery window, index or TTL with
+//! 1,000,000 items, then makes calls until nothing more is freed. Prints the most frees and the longest CPU time of one call.
 //!
-//! Frees are counted by the allocator, exactly. Times are those of a machine with other work: a call that is
-//! interrupted while it computes pays for cold caches.
+//! The allocator counts frees exactly. Times vary with other load, because a preempted call resumes with cold caches.
 
 use std::alloc::System;
 use std::error::Error;
@@ -23,20 +21,20 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 const ITEMS: u32 = 1_000_000;
 
-/// Calls without a free of something large before a thing counts as freed.
+/// Freeing counts as complete after this many consecutive idle calls.
 const QUIET_CALLS: u32 = 1_000;
 
-/// Frees of a call that asks for nothing and finds nothing to let go.
+/// A call with at most this many frees counts as idle.
 const QUIET_FREES: usize = 8;
 
-/// A model, and the request that lets go.
+/// A filled model, and the request that makes its data garbage.
 type Filled = Result<(Model, Request), Box<dyn Error>>;
 
-/// What is let go of, and how the model is filled.
-type Kind = (&'static str, fn() -> Filled);
+/// A scenario's name and setup.
+type Scenario = (&'static str, fn() -> Filled);
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let kinds: [Kind; 9] = [
+    let scenarios: [Scenario; 9] = [
         ("a table", table),
         ("a backup of a table that is gone", backup_of_gone_table),
         ("a backup of a table rewritten since", backup_of_rewritten),
@@ -48,12 +46,12 @@ fn main() -> Result<(), Box<dyn Error>> {
         ("time to live", expiry),
     ];
     let mut figures = Figures::of("largest_free");
-    let mut told = Vec::new();
+    let mut summaries = Vec::new();
     let mut rows = Vec::new();
-    for (what, fill) in kinds {
+    for (what, fill) in scenarios {
         let (model, last) = fill()?;
         let row = measure(model, last)?;
-        told.push(format!(
+        summaries.push(format!(
             "{what}: {} of {}, {} us",
             row.frees_max, row.frees, row.call_max_us
         ));
@@ -61,10 +59,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     figures.add("items", ITEMS);
     figures.add("rows", rows);
-    figures.report(&format!("most frees by one call, {}", told.join("; ")))
+    figures.report(&format!("most frees by one call, {}", summaries.join("; ")))
 }
 
-/// What was measured after one thing was let go.
+/// The measurements of one scenario.
 struct Row {
     /// Calls until nothing more was freed.
     calls: u32,
@@ -85,7 +83,7 @@ impl Row {
     }
 }
 
-/// The last request, then calls that ask for nothing until nothing more is freed.
+/// Sends the last request, then trivial calls until nothing more is freed.
 fn measure(mut model: Model, last: Request) -> Result<Row, Box<dyn Error>> {
     let (mut frees, mut frees_max, mut ns_max, mut calls, mut quiet) = (0, 0, 0, 0, 0);
     let mut request = Some(last);
@@ -101,7 +99,7 @@ fn measure(mut model: Model, last: Request) -> Result<Row, Box<dyn Error>> {
         ns_max = ns_max.max(ns);
         quiet = if freed > QUIET_FREES { 0 } else { quiet + 1 };
         if calls == 1 {
-            // A deletion is over after a while, a window slides.
+            // Let the deletion complete, or the recovery window advance.
             model.wait();
         }
     }
@@ -175,8 +173,8 @@ fn one_key() -> Result<Model, Box<dyn Error>> {
 
 fn window_of_one_key() -> Filled {
     let mut model = one_key()?;
-    // Nothing is switched off: the clock moves on.
-    model.pass(40 * DAY_US);
+    // Here the versions expire because time passes.
+    model.advance(40 * DAY_US);
     Ok((model, list_tables()))
 }
 
@@ -190,13 +188,13 @@ fn table_of_one_key() -> Filled {
 fn index() -> Filled {
     let mut model = filled(Model::with_empty_table()?)?;
     model.apply(add_index())?;
-    model.pass(DAY_US);
+    model.advance(DAY_US);
     Ok((model, remove_index()))
 }
 
 fn expiry() -> Filled {
     let mut model = Model::with_empty_table()?;
     model.apply(time_to_live(true))?;
-    model.pass(DAY_US);
+    model.advance(DAY_US);
     Ok((filled(model)?, time_to_live(false)))
 }

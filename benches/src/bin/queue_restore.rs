@@ -1,10 +1,8 @@
-//! A table used as a queue: keys are put and deleted, 100 of them alive at a time. What does it cost to restore it
-//! to any instant of its window, and to read what is alive now? Prints the medians in CPU time.
+//! Point-in-time restore and Scan of a table that is used as a queue, with 100 live keys at a time. Prints median CPU times.
 //!
-//! Rows differ in how many keys lived within the window: none but the 100 that are alive, those of a short period,
-//! those of a long one, and finally 10,000,000. Two rows more are hard for an index over lives: `filled then drained`
-//! puts all keys before it deletes the first, so that most of them are alive at most of the instants, and few at the
-//! first one; `one day of many` has a window of one day after 29 days of use. The largest row needs 6 GB of memory.
+//! The scenarios differ in how many keys existed within the recovery window, from 100 to 10,000,000. Two are hard for an index of
+//! key lifetimes: `filled then drained` puts all keys before it deletes any, so most instants have many live keys but the first
+//! has few; `one day of many` has a one-day window after 29 days of use. The largest scenario needs 6 GB of memory.
 
 use std::error::Error;
 
@@ -17,40 +15,40 @@ const ALIVE: u32 = 100;
 const TARGET: &str = "AlbumsRestored";
 
 /// How a table was used before it is restored.
-struct Use {
+struct Scenario {
     name: &'static str,
     /// Keys that are put; all but the last few are deleted again.
     keys: u32,
     /// How many are alive at a time.
     alive: u32,
-    /// From one put to the next.
-    pace_us: i64,
+    /// Interval between puts.
+    interval_us: i64,
     period_days: i32,
 }
 
-const USES: [Use; 6] = [
-    Use {
+const SCENARIOS: [Scenario; 6] = [
+    Scenario {
         name: "no key gone",
         keys: ALIVE,
         ..QUEUE
     },
-    Use {
+    Scenario {
         name: "100,000 keys",
         keys: 100_000,
         ..QUEUE
     },
-    Use {
+    Scenario {
         name: "1,000,000 keys",
         keys: 1_000_000,
         ..QUEUE
     },
-    Use {
+    Scenario {
         name: "1,000,000 keys, filled then drained",
         keys: 1_000_000,
         alive: 1_000_000,
         ..QUEUE
     },
-    Use {
+    Scenario {
         name: "10,000,000 keys, one day of many",
         period_days: 1,
         ..QUEUE
@@ -58,32 +56,32 @@ const USES: [Use; 6] = [
     QUEUE,
 ];
 
-const QUEUE: Use = Use {
+const QUEUE: Scenario = Scenario {
     name: "10,000,000 keys",
     keys: 10_000_000,
     alive: ALIVE,
-    pace_us: 250_000,
+    interval_us: 250_000,
     period_days: 35,
 };
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut figures = Figures::of("queue_restore");
-    let mut told = Vec::new();
+    let mut summaries = Vec::new();
     let mut rows = Vec::new();
-    for usage in &USES {
-        let row = measure(usage)?;
-        told.push(format!(
+    for scenario in &SCENARIOS {
+        let row = measure(scenario)?;
+        summaries.push(format!(
             "{}: {} us (worst {}, first instant {}), scan {} us",
-            usage.name, row.restore_us, row.restore_worst_us, row.restore_first_us, row.scan_us
+            scenario.name, row.restore_us, row.restore_worst_us, row.restore_first_us, row.scan_us
         ));
-        rows.push(row.to_json(usage));
+        rows.push(row.to_json(scenario));
     }
     figures.add("alive", ALIVE);
     figures.add("rows", rows);
-    figures.report(&format!("restoring a queue, {}", told.join("; ")))
+    figures.report(&format!("restoring a queue, {}", summaries.join("; ")))
 }
 
-/// What was measured of one use, in CPU time.
+/// The CPU times of one scenario.
 struct Row {
     restore_us: f64,
     restore_worst_us: f64,
@@ -92,11 +90,11 @@ struct Row {
 }
 
 impl Row {
-    fn to_json(&self, usage: &Use) -> Value {
+    fn to_json(&self, scenario: &Scenario) -> Value {
         json!({
-            "use": usage.name,
-            "keys": usage.keys,
-            "period_days": usage.period_days,
+            "use": scenario.name,
+            "keys": scenario.keys,
+            "period_days": scenario.period_days,
             "restore_us": self.restore_us,
             "restore_worst_us": self.restore_worst_us,
             "restore_first_us": self.restore_first_us,
@@ -105,24 +103,24 @@ impl Row {
     }
 }
 
-fn measure(usage: &Use) -> Result<Row, Box<dyn Error>> {
-    let mut model = Model::with_recovery(usage.period_days)?;
+fn measure(scenario: &Scenario) -> Result<Row, Box<dyn Error>> {
+    let mut model = Model::with_recovery(scenario.period_days)?;
     let mut begin_us = model.now_us() + 1_000_000;
-    for number in 0..usage.keys {
-        model.pass(usage.pace_us);
+    for number in 0..scenario.keys {
+        model.advance(scenario.interval_us);
         model.apply(put_small(number, number))?;
-        if let Some(gone) = number.checked_sub(usage.alive) {
+        if let Some(gone) = number.checked_sub(scenario.alive) {
             model.apply(delete_item(gone))?;
         }
     }
-    let left = usage.keys.saturating_sub(usage.alive)..usage.keys.saturating_sub(ALIVE);
+    let left = scenario.keys.saturating_sub(scenario.alive)..scenario.keys.saturating_sub(ALIVE);
     for gone in left {
-        model.pass(usage.pace_us);
+        model.advance(scenario.interval_us);
         model.apply(delete_item(gone))?;
     }
     let day_us = lookback_reference::DAY_US;
     let margin_us = day_us / 20;
-    begin_us = begin_us.max(model.now_us() - i64::from(usage.period_days) * day_us + margin_us);
+    begin_us = begin_us.max(model.now_us() - i64::from(scenario.period_days) * day_us + margin_us);
     let length_us = model.now_us() - begin_us;
     let mut taken_ns = Vec::new();
     for share in [0, 1, 10, 30, 49, 70, 90, 99, 100] {
@@ -130,7 +128,7 @@ fn measure(usage: &Use) -> Result<Row, Box<dyn Error>> {
         let (restored, ns) = cpu_ns(|| model.restore_to(instant_us, TARGET));
         restored?;
         taken_ns.push(ns);
-        model.remove_table(TARGET, usage.alive)?;
+        model.remove_table(TARGET, scenario.alive)?;
         model.apply(get_item(0))?;
     }
     let (read, scan_ns) = cpu_ns(|| model.apply(scan()));

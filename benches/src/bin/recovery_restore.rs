@@ -1,8 +1,8 @@
 //! A point-in-time restore of 100,000 small items out of 10,000,000 versions, against the same restore of a table
 //! whose items have one version each. Prints both medians in CPU time, and their ratio.
 //!
-//! The versions are spread over 29 days of a window of 35, in an order of keys that caches cannot foresee. Deleting
-//! and freeing the restored tables is not measured. It needs 4 GB of memory.
+//! The versions are spread over 29 days of a 35-day window, in random key order to defeat CPU caches. Deleting and freeing the
+//! restored tables is not measured. It needs 4 GB of memory.
 
 use std::error::Error;
 
@@ -14,11 +14,11 @@ const ITEMS: u32 = 100_000;
 const VERSIONS: u32 = 10_000_000;
 const PERIOD_DAYS: i32 = 35;
 
-/// From one write to the next.
-const PACE_US: i64 = 250_000;
+/// Interval between writes.
+const INTERVAL_US: i64 = 250_000;
 
-/// The instants that are restored: shares of the time since the first write.
-const SHARES: [i64; 5] = [10, 30, 50, 70, 99];
+/// The restore times, in percent of the time since the first write.
+const PERCENTILES: [i64; 5] = [10, 30, 50, 70, 99];
 
 const TARGET: &str = "AlbumsRestored";
 
@@ -40,7 +40,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     ))
 }
 
-/// The median time of restores out of so many versions.
+/// The median restore time of a table with this many versions.
 fn restores_ns(versions: u32) -> Result<u64, Box<dyn Error>> {
     let mut model = Model::with_recovery(PERIOD_DAYS)?;
     for number in 0..ITEMS {
@@ -50,14 +50,14 @@ fn restores_ns(versions: u32) -> Result<u64, Box<dyn Error>> {
     let begin_us = model.now_us();
     let mut order = Shuffled::below(ITEMS);
     for version in ITEMS..versions {
-        model.pass(PACE_US);
+        model.advance(INTERVAL_US);
         model.apply(put_small(order.next_number(), version))?;
     }
     model.wait();
     let length_us = model.now_us() - begin_us;
     assert!(length_us < 34 * DAY_US, "the window holds every version");
     let mut taken_ns = Vec::new();
-    for share in SHARES.repeat(2) {
+    for share in PERCENTILES.repeat(2) {
         let instant_us = begin_us + length_us / 100 * share;
         let (restored, ns) = cpu_ns(|| model.restore_to(instant_us, TARGET));
         restored?;

@@ -10,7 +10,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Write};
 use std::time::Instant;
 
-use lookback_benches::{Histories, RegisterCall, calls_of_key, peak_resident_bytes};
+use lookback_benches::{HistorySpec, RegisterCall, calls_of_key, peak_resident_bytes};
 use lookback_checker::history::{Call, End, Entry, Return, Table};
 use lookback_checker::judge::judge_trace;
 use lookback_checker::trace::Builder;
@@ -59,7 +59,7 @@ fn judge(file: &str) -> Result<(), Box<dyn Error>> {
         let verdict = judge_trace(&trace, &contract, &options);
         seconds.push(format!("{:.3} s", started.elapsed().as_secs_f64()));
         if !verdict.is_pass() {
-            return Err(format!("a right history was judged {:?}", verdict.outcome()).into());
+            return Err(format!("a valid history was judged {:?}", verdict.outcome()).into());
         }
     }
     println!(
@@ -72,7 +72,7 @@ fn judge(file: &str) -> Result<(), Box<dyn Error>> {
 }
 
 fn read(file: &str, contract: &Contract) -> Result<Builder, Box<dyn Error>> {
-    let mut builder = Builder::new(Histories::header(), contract.in_place_kinds());
+    let mut builder = Builder::new(HistorySpec::header(), contract.in_place_kinds());
     builder.push(&Entry::Table(Table {
         name: "t".to_owned(),
         at_us: 0,

@@ -1,8 +1,8 @@
-//! What simulated runs take: a recovery window of 35 days with clients, artefacts and faults; many short runs; requests through
-//! routers and Raft. CPU time of the process and the judge's part of it, the clock on the wall beside it, and the most memory
-//! that one run had (Linux). Events are messages and lines of the event log.
+//! Measures the simulation: a 35-day recovery window with clients, backups and faults; many short runs; and request throughput
+//! through routers and Raft. Prints the process's CPU time, the checker's part of it, wall time and peak memory (Linux). Events
+//! are messages and lines of the event log.
 //!
-//! `simulate [SEEDS]`: how many short runs; 200 where nothing is said.
+//! `simulate [SEEDS]` sets the number of short runs; the default is 200.
 
 use std::error::Error;
 use std::time::Instant;
@@ -11,17 +11,17 @@ use lookback_benches::{
     Figures, cpu_ns, median, milliseconds, peak_resident_bytes, process_cpu_ns, reset_peak,
 };
 use lookback_checker::{History, Options, judge};
+use lookback_protocol::time::SECOND_US;
 use lookback_sim::contract::contract;
 use lookback_sim::{Plan, Profile, Rates, Report, run};
 use lookback_traffic::{Family, Mix, TableShape};
 
-/// The windows that are measured: one seed each.
+/// The number of 35-day runs, each with its own seed.
 const WINDOWS: u64 = 3;
 /// The clients of the run without pauses.
 const CLIENTS: u32 = 100;
 /// The threads of the short runs.
 const JOBS: u64 = 2;
-const SECOND_US: i64 = 1_000_000;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let seeds = std::env::args().nth(1).map_or(Ok(200), |it| it.parse())?;
@@ -30,8 +30,8 @@ fn main() -> Result<(), Box<dyn Error>> {
 
     let mut windows_ns = Vec::new();
     for seed in 1..=WINDOWS {
-        let window = one(Profile::long(seed), seed)?;
-        window.tell(&format!("window of 35 days, seed {seed}"));
+        let window = measure_run(Profile::long(seed), seed)?;
+        window.print(&format!("window of 35 days, seed {seed}"));
         windows_ns.push(window.cpu_ns);
         peak_mb = peak_mb.max(window.peak_mb);
     }
@@ -39,13 +39,13 @@ fn main() -> Result<(), Box<dyn Error>> {
     figures.add("window_ms", milliseconds(window_ns));
 
     let short = short_runs(seeds)?;
-    short.tell(&format!("{seeds} quick seeds on {JOBS} threads"));
+    short.print(&format!("{seeds} quick seeds on {JOBS} threads"));
     figures.add("quick_seeds", seeds);
     figures.add("quick_ms", milliseconds(short.cpu_ns));
     figures.add("quick_wall_ms", milliseconds(short.wall_ns));
 
-    let requests = one(crowded(1), 1)?;
-    requests.tell(&format!("{CLIENTS} clients without pauses"));
+    let requests = measure_run(saturated(1), 1)?;
+    requests.print(&format!("{CLIENTS} clients without pauses"));
     let simulated = requests.without_judge();
     let per_second = simulated.per_second(requests.calls);
     figures.add("requests_per_second", per_second);
@@ -57,15 +57,15 @@ fn main() -> Result<(), Box<dyn Error>> {
 
     figures.add("peak_mb", peak_mb);
     figures.report(&format!(
-        "a window of 35 days: {} ms; {seeds} quick seeds: {} ms, {} ms on the wall; {per_second} requests/s; {peak_mb} MB",
+        "a window of 35 days: {} ms; {seeds} quick seeds: {} ms, {} ms of wall time; {per_second} requests/s; {peak_mb} MB",
         milliseconds(window_ns),
         milliseconds(short.cpu_ns),
         milliseconds(short.wall_ns),
     ))
 }
 
-/// Many clients without pauses that read and write single items, and nothing that goes wrong.
-fn crowded(seed: u64) -> Profile {
+/// Many clients that read and write single items without pauses or faults.
+fn saturated(seed: u64) -> Profile {
     let mut profile = Profile::quick(seed);
     let load = &mut profile.load;
     load.tables = vec![TableShape::hash_only(1_000)];
@@ -91,14 +91,14 @@ fn crowded(seed: u64) -> Profile {
     }
 }
 
-/// What runs came to, and what they took.
+/// The totals and costs of one or more runs.
 #[derive(Default)]
 struct Measured {
     calls: u64,
     events: u64,
     virtual_us: i64,
     cpu_ns: u64,
-    /// What judging took of it, where that was measured.
+    /// The checker's part of `cpu_ns`; 0 if it was not measured.
     judge_ns: u64,
     wall_ns: u64,
     peak_mb: u64,
@@ -111,7 +111,7 @@ impl Measured {
         self.virtual_us += report.stats.virtual_us;
     }
 
-    /// The same as if nobody had judged it.
+    /// The same without the checker's time.
     fn without_judge(&self) -> Self {
         Self {
             cpu_ns: self.cpu_ns.saturating_sub(self.judge_ns),
@@ -119,19 +119,19 @@ impl Measured {
         }
     }
 
-    /// So many, for each second of CPU time.
+    /// `count` per second of CPU time.
     fn per_second(&self, count: u64) -> u64 {
         count * 1_000_000_000 / self.cpu_ns.max(1)
     }
 
-    fn tell(&self, what: &str) {
+    fn print(&self, what: &str) {
         let virtual_s = self.virtual_us / SECOND_US;
         let judge = match self.judge_ns {
             0 => String::new(),
             ns => format!(" ({} of the judge)", milliseconds(ns)),
         };
         println!(
-            "{what}: {} ms of CPU{judge}, {} ms on the wall; {} calls, {}/s; {} events, {}/s; {virtual_s} virtual s, {} times real time; at most {} MB",
+            "{what}: {} ms of CPU{judge}, {} ms of wall time; {} calls, {}/s; {} events, {}/s; {virtual_s} virtual s, {} times real time; at most {} MB",
             milliseconds(self.cpu_ns),
             milliseconds(self.wall_ns),
             self.calls,
@@ -144,7 +144,7 @@ impl Measured {
     }
 }
 
-/// Does something, and puts down what it took.
+/// Runs `work` and records its time and memory.
 fn timed(
     work: impl FnOnce(&mut Measured) -> Result<(), String>,
 ) -> Result<Measured, Box<dyn Error>> {
@@ -158,12 +158,12 @@ fn timed(
     Ok(measured)
 }
 
-/// One run, and how much of it the judge takes: it judges once more.
-fn one(profile: Profile, seed: u64) -> Result<Measured, Box<dyn Error>> {
+/// Measures one run. The checker's part is found by checking the history a second time.
+fn measure_run(profile: Profile, seed: u64) -> Result<Measured, Box<dyn Error>> {
     let mut history = History::default();
     let contract = contract(&profile);
     let mut measured = timed(|measured| {
-        let report = good(seed, profile)?;
+        let report = run_clean(seed, profile)?;
         measured.add(&report);
         history = report.history;
         Ok(())
@@ -178,7 +178,7 @@ fn short_runs(seeds: u64) -> Result<Measured, Box<dyn Error>> {
         let job = |first: u64| {
             let mut mine = Measured::default();
             for seed in (1..=seeds).filter(|seed| seed % JOBS == first) {
-                mine.add(&good(seed, Profile::quick(seed))?);
+                mine.add(&run_clean(seed, Profile::quick(seed))?);
             }
             Ok(mine)
         };
@@ -199,8 +199,8 @@ fn short_runs(seeds: u64) -> Result<Measured, Box<dyn Error>> {
     })
 }
 
-/// A run in which nothing is found.
-fn good(seed: u64, profile: Profile) -> Result<Report, String> {
+/// Runs a seed, and fails if it has a finding.
+fn run_clean(seed: u64, profile: Profile) -> Result<Report, String> {
     let report = run(&Plan::new(seed, profile))?;
     if report.is_good() {
         Ok(report)

@@ -1,8 +1,8 @@
-//! 10,000,000 updates of 100,000 items at 10 per second, under a recovery window of one day: does memory grow with
-//! what was written, or with what can be recovered? Prints the bytes in use at the end of days 2 and 11.
+//! Checks that memory is bounded by the recovery window, not by the number of writes: 10,000,000 updates of 100,000 items at 10
+//! per second, with a one-day window. Prints the bytes in use at the end of days 2 and 11.
 //!
-//! Then nobody writes any more, another table is read, and two days pass: what is left are the items alone. Then the
-//! table is deleted, and after 36 days and some calls even they are gone.
+//! After two more days without writes, only the items should remain. 36 days after the table's deletion, they should be freed
+//! too.
 //!
 //! Bytes in use are counted by the allocator, exactly.
 
@@ -20,10 +20,10 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 const ITEMS: u32 = 100_000;
 const UPDATES: u32 = 10_000_000;
 
-/// From one update to the next: ten in a second.
-const PACE_US: i64 = 100_000;
+/// Interval between updates.
+const INTERVAL_US: i64 = 100_000;
 
-/// Calls after which what can be let go is.
+/// Enough calls for incremental freeing to finish.
 const IDLE_CALLS: u32 = 2_000_000;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -37,7 +37,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut order = Shuffled::below(ITEMS);
     let mut days_bytes = Vec::new();
     for update in 0..UPDATES {
-        model.pass(PACE_US - 1);
+        model.advance(INTERVAL_US - 1);
         model.apply(put_small(order.next_number(), update))?;
         let days = (model.now_us() - begin_us) / DAY_US;
         if usize::try_from(days)? > days_bytes.len() {
@@ -48,12 +48,12 @@ fn main() -> Result<(), Box<dyn Error>> {
     let ratio = of_day(11)? as f64 / of_day(2)? as f64;
 
     model.apply(create_table("Others"))?;
-    model.pass(2 * DAY_US);
+    model.advance(2 * DAY_US);
     idle(&mut model)?;
     let idle_bytes = in_use_bytes().saturating_sub(begin_bytes);
 
     model.apply(delete_table(TABLE))?;
-    model.pass(36 * DAY_US);
+    model.advance(36 * DAY_US);
     idle(&mut model)?;
     let gone_bytes = in_use_bytes().saturating_sub(begin_bytes);
 
@@ -71,7 +71,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     ))
 }
 
-/// Calls that ask for nothing.
+/// Makes trivial calls, each of which frees some garbage.
 fn idle(model: &mut Model) -> Result<(), Box<dyn Error>> {
     for _ in 0..IDLE_CALLS {
         model.apply(list_tables())?;

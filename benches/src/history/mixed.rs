@@ -1,4 +1,4 @@
-//! All that values do not identify: counters, deletions, conditions, transactions, scans, answers that are lost.
+//! Operations whose values do not identify a write: counters, deletions, conditions, transactions, scans and lost responses.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -6,30 +6,30 @@ use std::fmt::Write as _;
 use lookback_checker::history::Entry;
 use oorandom::Rand64;
 
-use super::Histories;
+use super::HistorySpec;
 use super::recorder::{Answer, Recorder};
 
-/// Of so many calls one is a scan of the whole table.
+/// One in this many calls scans the whole table.
 const SCAN_EVERY: u64 = 5_000;
 
-/// Of so many calls one is a put whose answer is lost.
+/// One in this many calls is a put whose response is lost.
 const LOST_EVERY: u64 = 1_000;
 
-/// What an item holds besides its key.
+/// An item's non-key attributes.
 #[derive(Clone, Copy)]
 struct Row {
     counter: Option<u64>,
     value: Option<u64>,
 }
 
-/// The items, and the calls on them.
+/// The generator, with the table's current state.
 struct Mixed<'a, F> {
     state: BTreeMap<u64, Row>,
     recorder: &'a mut Recorder<F>,
 }
 
 pub(super) fn record<F: FnMut(Entry)>(
-    histories: &Histories,
+    spec: &HistorySpec,
     draw: &mut Rand64,
     recorder: &mut Recorder<F>,
 ) -> Result<(), serde_json::Error> {
@@ -37,8 +37,8 @@ pub(super) fn record<F: FnMut(Entry)>(
         state: BTreeMap::new(),
         recorder,
     };
-    for index in 0..histories.calls {
-        let key = draw.rand_range(0..histories.keys);
+    for index in 0..spec.calls {
+        let key = draw.rand_range(0..spec.keys);
         let percent = draw.rand_range(0..100);
         if index % SCAN_EVERY == SCAN_EVERY - 1 {
             mixed.scan()?;
@@ -51,10 +51,10 @@ pub(super) fn record<F: FnMut(Entry)>(
                 60..75 => mixed.put(key, index)?,
                 75..85 => mixed.put_if_absent(key, index)?,
                 85..95 => mixed.delete(key)?,
-                _ => mixed.put_two(key, (key + 1) % histories.keys, index)?,
+                _ => mixed.put_two(key, (key + 1) % spec.keys, index)?,
             }
         }
-        if histories.has_backup_after(index) {
+        if spec.has_backup_after(index) {
             let items = mixed.items();
             mixed.recorder.backup(items)?;
         }
@@ -64,7 +64,7 @@ pub(super) fn record<F: FnMut(Entry)>(
 
 impl<F: FnMut(Entry)> Mixed<'_, F> {
     fn get(&mut self, key: u64) -> Result<(), serde_json::Error> {
-        let input = format!(r#"{{{},"ConsistentRead":true}}"#, named(key));
+        let input = format!(r#"{{{},"ConsistentRead":true}}"#, table_and_key(key));
         let output = match self.state.get(&key) {
             Some(row) => format!(r#"{{"Item":{}}}"#, item(key, row)),
             None => done(),
@@ -72,23 +72,23 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
         self.recorder.call("GetItem", input, Answer::Output(output))
     }
 
-    fn count(&mut self, key: u64, told: bool) -> Result<(), serde_json::Error> {
+    fn count(&mut self, key: u64, returns_value: bool) -> Result<(), serde_json::Error> {
         let row = self.state.entry(key).or_insert(Row {
             counter: None,
             value: None,
         });
         let counter = row.counter.unwrap_or(0) + 1;
         row.counter = Some(counter);
-        let returned = if told {
+        let returned = if returns_value {
             r#","ReturnValues":"UPDATED_NEW""#
         } else {
             ""
         };
         let input = format!(
             r#"{{{},"UpdateExpression":"ADD n :one","ExpressionAttributeValues":{{":one":{{"N":"1"}}}}{returned}}}"#,
-            named(key)
+            table_and_key(key)
         );
-        let output = if told {
+        let output = if returns_value {
             format!(r#"{{"Attributes":{{"n":{{"N":"{counter}"}}}}}}"#)
         } else {
             done()
@@ -123,7 +123,7 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
             item(key, &written(value))
         );
         let answer = if self.state.contains_key(&key) {
-            Answer::Refused("ConditionalCheckFailedException")
+            Answer::Rejected("ConditionalCheckFailedException")
         } else {
             self.replace(key, value);
             Answer::Output(done())
@@ -146,7 +146,7 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
 
     fn delete(&mut self, key: u64) -> Result<(), serde_json::Error> {
         self.state.remove(&key);
-        let input = format!("{{{}}}", named(key));
+        let input = format!("{{{}}}", table_and_key(key));
         self.recorder
             .call("DeleteItem", input, Answer::Output(done()))
     }
@@ -186,7 +186,7 @@ fn done() -> String {
 }
 
 /// The members of a request that name an item.
-fn named(key: u64) -> String {
+fn table_and_key(key: u64) -> String {
     format!(r#""TableName":"t","Key":{{"pk":{{"S":"key-{key:06}"}}}}"#)
 }
 

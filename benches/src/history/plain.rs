@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use lookback_checker::history::Entry;
 use oorandom::Rand64;
 
-use super::Histories;
+use super::HistorySpec;
 use super::recorder::{Answer, Recorder};
 
 pub(super) fn record<F: FnMut(Entry)>(
-    histories: &Histories,
+    spec: &HistorySpec,
     draw: &mut Rand64,
     recorder: &mut Recorder<F>,
 ) -> Result<(), serde_json::Error> {
     let mut state: BTreeMap<u64, u64> = BTreeMap::new();
-    for index in 0..histories.calls {
-        let key = draw.rand_range(0..histories.keys);
+    for index in 0..spec.calls {
+        let key = draw.rand_range(0..spec.keys);
         if index % 2 == 0 {
             state.insert(key, index);
             let input = format!(r#"{{"TableName":"t","Item":{}}}"#, item(key, index));
@@ -30,7 +30,7 @@ pub(super) fn record<F: FnMut(Entry)>(
             };
             recorder.call("GetItem", input, Answer::Output(output))?;
         }
-        if histories.has_backup_after(index) {
+        if spec.has_backup_after(index) {
             let items = state.iter().map(|(key, value)| item(*key, *value));
             recorder.backup(items.collect())?;
         }

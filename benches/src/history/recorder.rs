@@ -1,9 +1,9 @@
-//! Puts calls, answers and backups into the order of time.
+//! Emits calls, responses and backups in time order.
 
 use lookback_checker::history::{Artefact, Call, End, Entry, Return, Table};
 use serde_json::value::RawValue;
 
-/// Calls that are under way at one time.
+/// The number of concurrent calls.
 const CLIENTS: u64 = 16;
 
 /// Time between two calls, in microseconds.
@@ -14,21 +14,21 @@ pub(super) enum Answer {
     /// With this body.
     Output(String),
     /// With this error.
-    Refused(&'static str),
-    /// Nobody knows.
+    Rejected(&'static str),
+    /// Without a response.
     Lost,
 }
 
-/// Lets one client after the other call. A call is answered when it is its client's turn again.
+/// Assigns calls to clients round-robin. A call returns when its client's next one starts.
 pub(super) struct Recorder<F> {
     take: F,
     calls: u64,
-    /// By client: the answer to come.
+    /// Each client's pending response.
     answers: Vec<Option<Return>>,
 }
 
 impl<F: FnMut(Entry)> Recorder<F> {
-    /// A recorder that gives a table first.
+    /// Starts a history by emitting its table.
     pub fn new(mut take: F) -> Result<Self, serde_json::Error> {
         take(Entry::Table(Table {
             name: "t".to_owned(),
@@ -44,7 +44,7 @@ impl<F: FnMut(Entry)> Recorder<F> {
         })
     }
 
-    /// The next client calls.
+    /// Records a call of the next client.
     pub fn call(
         &mut self,
         op: &str,
@@ -73,7 +73,7 @@ impl<F: FnMut(Entry)> Recorder<F> {
         Ok(())
     }
 
-    /// What a restore of a backup that is taken now shows.
+    /// Records a backup with these items at the current time.
     pub fn backup(&mut self, items: Vec<String>) -> Result<(), serde_json::Error> {
         let anchor_us = self.now_us();
         (self.take)(Entry::Artefact(Artefact {
@@ -91,7 +91,7 @@ impl<F: FnMut(Entry)> Recorder<F> {
         Ok(())
     }
 
-    /// All calls are answered, and the history ends.
+    /// Emits the pending responses and the end of the history.
     pub fn finish(mut self) {
         self.calls += CLIENTS;
         let at_us = self.now_us();
@@ -117,7 +117,7 @@ fn returned(id: u64, answer: Answer) -> Result<Option<Return>, serde_json::Error
     };
     match answer {
         Answer::Output(body) => returned.output = Some(raw(body)?),
-        Answer::Refused(error) => returned.error = Some(error.to_owned()),
+        Answer::Rejected(error) => returned.error = Some(error.to_owned()),
         Answer::Lost => returned.uncertain = Some("no answer".to_owned()),
     }
     Ok(Some(returned))

@@ -1,20 +1,23 @@
-//! Backups, restores and exports: single calls that take long enough to be measured by themselves, until what they make is there.
+//! Times individual backups, restores and exports, from the request to completion.
 
 use std::time::Instant;
 
 use serde_json::{Value, json};
 
 use crate::call::{Caller, Failure};
-use crate::field::{POLL, Player};
+use crate::field::{POLL, Participant};
 use crate::report::Duration;
 use crate::wire;
 
-/// How long one of them may take.
-const PATIENCE: std::time::Duration = std::time::Duration::from_secs(20);
+#[allow(deprecated)]
+pub use crate::compat::taken;
+
+/// Timeout for completion.
+const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 /// The bucket that exports go to.
 const BUCKET: &str = "lookback-bench";
 
-/// What is measured.
+/// The operation to time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// CreateBackup, until the backup is AVAILABLE.
@@ -27,11 +30,11 @@ pub enum Kind {
     Export,
 }
 
-/// All of them, in the order of the tables.
+/// All operations, in report order.
 pub const ALL: [Kind; 4] = [Kind::Backup, Kind::Restore, Kind::Rewind, Kind::Export];
 
 impl Kind {
-    /// What it is called in tables.
+    /// Its name in reports.
     pub fn name(self) -> &'static str {
         match self {
             Self::Backup => "CreateBackup",
@@ -41,38 +44,38 @@ impl Kind {
         }
     }
 
-    /// Does it once on a table, and takes away what it made; gives how many milliseconds it took.
+    /// Runs the operation on a table, deletes the result, and returns the duration in milliseconds.
     ///
     /// # Errors
-    /// The service does not do it, or not in time.
-    pub async fn once(self, player: &mut Player, table: &str) -> Result<f64, Failure> {
-        let source = player.table(table);
+    /// The operation is unsupported, fails or times out.
+    pub async fn once(self, participant: &mut Participant, table: &str) -> Result<f64, Failure> {
+        let source = participant.table(table);
         match self {
             Self::Backup => {
-                let (arn, took_ms) = backup(&mut player.caller, &source).await?;
-                forget(&mut player.caller, &arn).await;
+                let (arn, took_ms) = backup(&mut participant.caller, &source).await?;
+                delete_backup(&mut participant.caller, &arn).await;
                 Ok(took_ms)
             }
             Self::Restore => {
-                let (arn, _) = backup(&mut player.caller, &source).await?;
-                let target = player.table("restored");
+                let (arn, _) = backup(&mut participant.caller, &source).await?;
+                let target = participant.table("restored");
                 let body = json!({"TargetTableName": target, "BackupArn": arn});
-                let took = restored(player, self.name(), &body, &target).await;
-                forget(&mut player.caller, &arn).await;
+                let took = time_restore(participant, self.name(), &body, &target).await;
+                delete_backup(&mut participant.caller, &arn).await;
                 took
             }
             Self::Rewind => {
-                let target = player.table("restored");
+                let target = participant.table("restored");
                 let body = json!({"SourceTableName": source, "TargetTableName": target, "UseLatestRestorableTime": true});
-                restored(player, self.name(), &body, &target).await
+                time_restore(participant, self.name(), &body, &target).await
             }
-            Self::Export => export(&mut player.caller, &source).await,
+            Self::Export => export(&mut participant.caller, &source).await,
         }
     }
 }
 
-/// The median of what some tries took, or why the first did not succeed.
-pub fn taken(mut tries: Vec<Result<f64, Failure>>) -> Duration {
+/// The median duration of the attempts, or the first failure.
+pub fn summarize(mut tries: Vec<Result<f64, Failure>>) -> Duration {
     let failure = tries
         .iter()
         .find_map(|one| one.as_ref().err().map(ToString::to_string));
@@ -96,8 +99,8 @@ fn text(answer: &Value, pointer: &str) -> Result<String, Failure> {
         .ok_or_else(|| Failure::Other(format!("an answer without {pointer}")))
 }
 
-/// Asks until a status is no longer that of something on its way.
-async fn until(
+/// Polls until the status at `pointer` equals `done`.
+async fn wait_for_status(
     caller: &mut Caller,
     (operation, body, pointer): (&str, &Value, &str),
     done: &str,
@@ -110,9 +113,9 @@ async fn until(
             return Ok(());
         }
         let pending = ["CREATING", "IN_PROGRESS"].contains(&status.as_str());
-        if !pending || begun.elapsed() > PATIENCE {
+        if !pending || begun.elapsed() > TIMEOUT {
             return Err(Failure::Other(match pending {
-                true => format!("more than {} s", PATIENCE.as_secs()),
+                true => format!("more than {} s", TIMEOUT.as_secs()),
                 false => format!("ended as {status}"),
             }));
         }
@@ -127,36 +130,36 @@ async fn backup(caller: &mut Caller, table: &str) -> Result<(String, f64), Failu
     let arn = text(&answer, "/BackupDetails/BackupArn")?;
     let body = json!({"BackupArn": arn});
     let status = "/BackupDescription/BackupDetails/BackupStatus";
-    until(caller, ("DescribeBackup", &body, status), "AVAILABLE").await?;
+    wait_for_status(caller, ("DescribeBackup", &body, status), "AVAILABLE").await?;
     Ok((arn, ms(begun)))
 }
 
-async fn forget(caller: &mut Caller, arn: &str) {
+async fn delete_backup(caller: &mut Caller, arn: &str) {
     let _ = caller
         .call("DeleteBackup", &json!({"BackupArn": arn}))
         .await;
 }
 
-async fn restored(
-    player: &mut Player,
+async fn time_restore(
+    participant: &mut Participant,
     operation: &str,
     body: &Value,
     target: &str,
 ) -> Result<f64, Failure> {
     let begun = Instant::now();
-    player.caller.call(operation, body).await?;
-    player.made(target);
+    participant.caller.call(operation, body).await?;
+    participant.track_table(target);
     let status = "/Table/TableStatus";
     let described = json!({"TableName": target});
-    let done = until(
-        &mut player.caller,
+    let done = wait_for_status(
+        &mut participant.caller,
         ("DescribeTable", &described, status),
         "ACTIVE",
     )
     .await;
     let took_ms = ms(begun);
-    player.delete(target).await;
-    player.gone(target).await;
+    participant.delete(target).await;
+    participant.wait_until_deleted(target).await;
     done.map(|()| took_ms)
 }
 
@@ -165,7 +168,7 @@ async fn export(caller: &mut Caller, table: &str) -> Result<f64, Failure> {
         .call("DescribeTable", &json!({"TableName": table}))
         .await?;
     let arn = text(&table, "/Table/TableArn")?;
-    let made = wire::of_s3(caller.host(), "PUT", &format!("/{BUCKET}"));
+    let made = wire::s3_request(caller.host(), "PUT", &format!("/{BUCKET}"));
     let (status, _) = caller.send(&made).await?;
     if !matches!(status, 200 | 409) {
         return Err(Failure::Other("no S3".to_owned()));
@@ -177,17 +180,17 @@ async fn export(caller: &mut Caller, table: &str) -> Result<f64, Failure> {
     let arn = text(&answer, "/ExportDescription/ExportArn")?;
     let body = json!({"ExportArn": arn});
     let status = "/ExportDescription/ExportStatus";
-    until(caller, ("DescribeExport", &body, status), "COMPLETED").await?;
+    wait_for_status(caller, ("DescribeExport", &body, status), "COMPLETED").await?;
     let took_ms = ms(begun);
-    if emptied(caller).await? == 0 {
+    if empty_bucket(caller).await? == 0 {
         return Err(Failure::Other("COMPLETED without a file".to_owned()));
     }
     Ok(took_ms)
 }
 
-/// Deletes the objects of the bucket; gives how many there were.
-async fn emptied(caller: &mut Caller) -> Result<usize, Failure> {
-    let list = wire::of_s3(caller.host(), "GET", &format!("/{BUCKET}?list-type=2"));
+/// Deletes the bucket's objects and returns their number.
+async fn empty_bucket(caller: &mut Caller) -> Result<usize, Failure> {
+    let list = wire::s3_request(caller.host(), "GET", &format!("/{BUCKET}?list-type=2"));
     let (_, listed) = caller.send(&list).await?;
     let listed = String::from_utf8_lossy(&listed).into_owned();
     let keys = listed
@@ -197,7 +200,7 @@ async fn emptied(caller: &mut Caller) -> Result<usize, Failure> {
     let mut count = 0;
     for key in keys {
         count += 1;
-        let delete = wire::of_s3(caller.host(), "DELETE", &format!("/{BUCKET}/{key}"));
+        let delete = wire::s3_request(caller.host(), "DELETE", &format!("/{BUCKET}/{key}"));
         caller.send(&delete).await?;
     }
     Ok(count)

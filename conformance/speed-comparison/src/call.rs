@@ -1,4 +1,4 @@
-//! Single calls whose answers are looked at: what is made before a measurement, and what takes long enough to be measured by itself.
+//! Calls with parsed responses, for setup and for individually timed operations.
 
 use std::time::Duration;
 
@@ -7,10 +7,13 @@ use serde_json::Value;
 use crate::service::Service;
 use crate::wire::{self, Connection};
 
-/// How long an answer may take: a service that copies a large table within the call answers late.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// How much of an answer that nobody understands is told, in characters.
-const WORDS_MAX: usize = 120;
+#[allow(deprecated)]
+pub use crate::compat::fault;
+
+/// Generous, because some services copy a large table before they respond.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum length of a quoted error.
+const ERROR_CHARS_MAX: usize = 120;
 
 /// Why a call did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -31,7 +34,7 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// For this service.
+    /// A client for this service.
     pub fn new(service: &Service) -> Self {
         Self {
             host: service.host(),
@@ -39,7 +42,7 @@ impl Caller {
         }
     }
 
-    /// Calls an operation; gives its answer.
+    /// Calls an operation and parses its response.
     ///
     /// # Errors
     /// It did not succeed.
@@ -51,38 +54,41 @@ impl Caller {
             .map_err(|error| Failure::Other(format!("{operation}: no JSON: {error}")))
     }
 
-    /// Sends a request of this operation; gives the body of its answer.
+    /// Sends a prepared request and returns the body of a successful response.
     ///
     /// # Errors
     /// It did not succeed.
     pub async fn succeed(&mut self, operation: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
         match self.send(request).await? {
             (200, body) => Ok(body),
-            (status, body) if is_lacking(status, &body) => Err(Failure::Lacks),
-            (_, body) => Err(Failure::Other(format!("{operation}: {}", fault(&body)))),
+            (status, body) if is_unsupported(status, &body) => Err(Failure::Lacks),
+            (_, body) => Err(Failure::Other(format!(
+                "{operation}: {}",
+                error_summary(&body)
+            ))),
         }
     }
 
-    /// What requests name as their host.
+    /// The value of the `Host` header.
     pub fn host(&self) -> &str {
         &self.host
     }
 
-    /// Sends any request; gives the status and the body.
+    /// Sends any request and returns the status and the body.
     ///
     /// # Errors
     /// No answer came.
     pub async fn send(&mut self, request: &[u8]) -> Result<(u16, Vec<u8>), Failure> {
-        let answered = tokio::time::timeout(PATIENCE, self.connection.send(request)).await;
+        let answered = tokio::time::timeout(TIMEOUT, self.connection.send(request)).await;
         let answered = answered
-            .map_err(|_| Failure::Other(format!("no answer within {} s", PATIENCE.as_secs())))?;
+            .map_err(|_| Failure::Other(format!("no answer within {} s", TIMEOUT.as_secs())))?;
         let status = answered.map_err(|error| Failure::Other(error.to_string()))?;
         Ok((status, self.connection.body().to_vec()))
     }
 }
 
-/// Whether an answer means that there is no such operation, in the words of the services that are known.
-fn is_lacking(status: u16, body: &[u8]) -> bool {
+/// Whether a response says that the operation is unsupported, in the wording of any known emulator.
+fn is_unsupported(status: u16, body: &[u8]) -> bool {
     let text = String::from_utf8_lossy(body).to_ascii_lowercase();
     let flat: String = text.split([' ', '_', '-']).collect();
     let words = [
@@ -95,8 +101,8 @@ fn is_lacking(status: u16, body: &[u8]) -> bool {
         || words.iter().any(|word| flat.contains(word))
 }
 
-/// What an error says, in one line.
-pub fn fault(body: &[u8]) -> String {
+/// Summarises an error response in one line.
+pub fn error_summary(body: &[u8]) -> String {
     let value: Value = serde_json::from_slice(body).unwrap_or_default();
     let text = |name: &str| value.get(name).and_then(Value::as_str);
     let kind = text("__type").and_then(|kind| kind.rsplit('#').next());
@@ -105,14 +111,14 @@ pub fn fault(body: &[u8]) -> String {
         (Some(kind), None) => kind.to_owned(),
         _ => {
             let text = String::from_utf8_lossy(body);
-            // Of a page its title.
+            // For an HTML page, use its title.
             let title = text.split("<title>").nth(1);
             let title = title.and_then(|rest| rest.split("</title>").next());
             title.unwrap_or(&text).to_owned()
         }
     };
     let line = words.split_whitespace().collect::<Vec<_>>().join(" ");
-    line.chars().take(WORDS_MAX).collect()
+    line.chars().take(ERROR_CHARS_MAX).collect()
 }
 
 #[cfg(test)]
@@ -120,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn services_say_in_their_own_words_that_they_lack_an_operation() {
+    fn unsupported_operations_are_recognised() {
         for (status, body) in [
             (
                 400,
@@ -129,7 +135,7 @@ mod tests {
             (501, ""),
             (500, "<h1>NotImplementedError</h1>"),
         ] {
-            assert!(is_lacking(status, body.as_bytes()), "{body}");
+            assert!(is_unsupported(status, body.as_bytes()), "{body}");
         }
         for (status, body) in [
             (
@@ -138,16 +144,16 @@ mod tests {
             ),
             (500, "oops"),
         ] {
-            assert!(!is_lacking(status, body.as_bytes()), "{body}");
+            assert!(!is_unsupported(status, body.as_bytes()), "{body}");
         }
     }
 
     #[test]
-    fn an_error_is_told_in_one_line() {
+    fn an_error_is_summarised_in_one_line() {
         let body = br#"{"__type":"com.amazonaws.dynamodb.v20120810#ValidationException","message":"a\n b"}"#;
-        assert_eq!(fault(body), "ValidationException: a b");
-        assert_eq!(fault(b"<h1>\n oops"), "<h1> oops");
+        assert_eq!(error_summary(body), "ValidationException: a b");
+        assert_eq!(error_summary(b"<h1>\n oops"), "<h1> oops");
         let page = b"<!doctype html><title>500 Internal Server Error</title><h1>Oops</h1>";
-        assert_eq!(fault(page), "500 Internal Server Error");
+        assert_eq!(error_summary(page), "500 Internal Server Error");
     }
 }

@@ -12,16 +12,19 @@ use crate::service::Service;
 use crate::wire;
 use crate::work::{BATCH, fill};
 
-/// How long a table may take to become ACTIVE.
-const PATIENCE: Duration = Duration::from_secs(20);
-/// How often a status is asked for.
-pub const POLL: Duration = Duration::from_millis(2);
-/// Connections that fill a table.
-const FILLERS: usize = 8;
+#[allow(deprecated)]
+pub use crate::compat::Player;
 
-/// One service with what was made in it.
+/// How long a table may take to become ACTIVE.
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// The interval between status polls.
+pub const POLL: Duration = Duration::from_millis(2);
+/// The number of connections that fill a table.
+const FILL_CONNECTIONS: usize = 8;
+
+/// A service under comparison, with the tables created in it.
 #[derive(Debug)]
-pub struct Player {
+pub struct Participant {
     /// The service.
     pub service: Service,
     /// Its connections.
@@ -30,18 +33,18 @@ pub struct Player {
     pub caller: Caller,
     /// Whether it has point-in-time recovery.
     pub recovers: bool,
-    /// How many items each table holds that was to have so many.
+    /// The number of items actually written, by the table's intended size.
     pub sizes: BTreeMap<usize, usize>,
-    /// The operations that it answered too late, with the number of connections at which it did.
+    /// The operations that timed out, with the number of connections at which they did.
     pub(crate) overloaded: BTreeMap<&'static str, usize>,
-    /// What its tables' names begin with.
+    /// The prefix of its table names.
     prefix: String,
-    /// The tables that are there.
+    /// The tables to delete at the end.
     tables: Vec<String>,
 }
 
-impl Player {
-    /// A service that holds nothing of this comparison yet.
+impl Participant {
+    /// A participant without tables.
     pub fn new(service: Service, prefix: &str) -> Self {
         Self {
             caller: Caller::new(&service),
@@ -60,19 +63,19 @@ impl Player {
         format!("{}-{name}", self.prefix)
     }
 
-    /// Makes a table and waits until it can be used.
+    /// Creates a table and waits until it is ACTIVE.
     ///
     /// # Errors
-    /// It was not made.
+    /// The creation fails or times out.
     pub async fn create(&mut self, name: &str) -> Result<(), Failure> {
         let name = self.table(name);
         self.caller.call("CreateTable", &item::table(&name)).await?;
-        self.made(&name);
-        self.active(&name).await
+        self.track_table(&name);
+        self.wait_until_active(&name).await
     }
 
-    /// There is a table more, to be deleted at the end.
-    pub fn made(&mut self, name: &str) {
+    /// Registers a table for deletion at the end.
+    pub fn track_table(&mut self, name: &str) {
         self.tables.push(name.to_owned());
     }
 
@@ -80,8 +83,8 @@ impl Player {
     ///
     /// # Errors
     /// It takes too long, or cannot be described.
-    pub async fn active(&mut self, name: &str) -> Result<(), Failure> {
-        let asked = Instant::now();
+    pub async fn wait_until_active(&mut self, name: &str) -> Result<(), Failure> {
+        let started = Instant::now();
         loop {
             let body = json!({"TableName": name});
             let described = self.caller.call("DescribeTable", &body).await?;
@@ -90,9 +93,9 @@ impl Player {
                 .and_then(|it| it.as_str())
             {
                 Some("ACTIVE") => return Ok(()),
-                status if asked.elapsed() > PATIENCE => {
+                status if started.elapsed() > TIMEOUT => {
                     let status = status.unwrap_or("without a status").to_owned();
-                    let waited_s = PATIENCE.as_secs();
+                    let waited_s = TIMEOUT.as_secs();
                     return Err(Failure::Other(format!(
                         "the table is {status} after {waited_s} s"
                     )));
@@ -102,7 +105,7 @@ impl Player {
         }
     }
 
-    /// Writes the items from `from` up to `to` into a table, for as long as `limit` at most; gives how many were written.
+    /// Writes the items `from..to` until `limit` has passed, and returns how many were written.
     ///
     /// # Errors
     /// A write failed.
@@ -113,19 +116,19 @@ impl Player {
         version: usize,
         limit: Duration,
     ) -> Result<usize, Failure> {
-        /// How many batches are made at once: they take memory.
-        const MADE: usize = 64;
+        /// Bounds the memory of prepared requests.
+        const PREPARED_BATCHES_MAX: usize = 64;
         let (name, host) = (self.table(name), self.service.host());
         let begun = Instant::now();
         let mut at = from;
         while at < to && begun.elapsed() < limit {
-            let end = to.min(at + MADE * BATCH);
+            let end = to.min(at + PREPARED_BATCHES_MAX * BATCH);
             let batches = (at..end).step_by(BATCH);
             let bodies = batches.map(|at| fill(&name, at, version).to_string());
             let requests: Vec<Vec<u8>> = bodies
                 .map(|body| wire::operation(&host, "BatchWriteItem", body.as_bytes()))
                 .collect();
-            load::once(&self.service, &mut self.pool, &requests, FILLERS)
+            load::once(&self.service, &mut self.pool, &requests, FILL_CONNECTIONS)
                 .await
                 .map_err(|why| Failure::Other(format!("BatchWriteItem: {why}")))?;
             at = end;
@@ -136,8 +139,8 @@ impl Player {
     /// Switches point-in-time recovery on.
     ///
     /// # Errors
-    /// The service does not do so.
-    pub async fn recover(&mut self, name: &str) -> Result<(), Failure> {
+    /// The service does not enable it.
+    pub async fn enable_recovery(&mut self, name: &str) -> Result<(), Failure> {
         let specification = json!({"PointInTimeRecoveryEnabled": true});
         let body = json!({"TableName": self.table(name), "PointInTimeRecoverySpecification": specification});
         let updated = self.caller.call("UpdateContinuousBackups", &body).await?;
@@ -151,7 +154,7 @@ impl Player {
         }
     }
 
-    /// Deletes a table; whether it was there does not matter.
+    /// Deletes a table, ignoring errors.
     pub async fn delete(&mut self, name: &str) {
         let _ = self
             .caller
@@ -161,9 +164,9 @@ impl Player {
     }
 
     /// Waits until a table is no longer there, so that its name can be used again.
-    pub async fn gone(&mut self, name: &str) {
-        let asked = Instant::now();
-        while asked.elapsed() < PATIENCE {
+    pub async fn wait_until_deleted(&mut self, name: &str) {
+        let started = Instant::now();
+        while started.elapsed() < TIMEOUT {
             let body = json!({"TableName": name});
             if self.caller.call("DescribeTable", &body).await.is_err() {
                 return;
@@ -172,8 +175,8 @@ impl Player {
         }
     }
 
-    /// Deletes what is left in a service that goes on running.
-    pub async fn leave(&mut self) {
+    /// Deletes the remaining tables, unless the service is about to be stopped anyway.
+    pub async fn clean_up(&mut self) {
         if self.service.process.is_none() {
             for name in std::mem::take(&mut self.tables) {
                 self.delete(&name).await;

@@ -48,7 +48,7 @@ pub fn item(number: usize, version: usize) -> Value {
     })
 }
 
-/// Text that neither repeats nor differs too much: services that compress have something to do.
+/// Moderately compressible text, so that services that compress do realistic work.
 fn notes(number: usize) -> String {
     const WORDS: [&str; 16] = [
         "quartet", "blue", "river", "in", "the", "second", "night", "of", "a", "horn", "slow",
@@ -67,7 +67,7 @@ fn notes(number: usize) -> String {
     text
 }
 
-/// What the other attributes and the version leave of the item's size.
+/// The text length that brings the item to [`ITEM_BYTES`].
 const NOTES_BYTES: usize = 964;
 
 #[cfg(test)]

@@ -1,19 +1,21 @@
-//! DynamoDB-compatible services side by side: which one is faster at what, on this machine, and whether that is more than noise.
+//! Compares the speed of DynamoDB-compatible services, and separates real differences from noise.
 //!
 //! ```text
-//! service ── process     one that runs, or one that is started here and stopped whatever happens
+//! service ── process     a running service, or a supervised child process
 //!    │
 //! field                  its tables and connections
 //!    ├── rounds          operations under load, in turns: load ── wire, work, item
 //!    └── artefacts       backups, restores, exports: call ── wire
-//! ratio                  what two services differ by, with an interval
+//! ratio                  throughput ratios with confidence intervals
 //! run ── report ── table
 //! ```
 //!
-//! Everything is made on one thread: the load is to take as little as it can of what the services run on.
+//! Get each [`service::Service`], pass them to [`run::compare`], and render a [`report::Report`] with [`table`]. The load
+//! generator uses one thread, to leave as much CPU as possible to the services.
 
 pub mod artefacts;
 pub mod call;
+mod compat;
 pub mod field;
 pub mod item;
 pub mod load;

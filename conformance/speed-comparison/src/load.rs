@@ -1,38 +1,38 @@
-//! The load: each connection sends its next request as soon as the last one is answered.
+//! A closed-loop load generator: each connection sends its next request as soon as the last one is answered.
 
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use tokio::time::{error::Elapsed, timeout};
 
-use crate::call::fault;
+use crate::call::error_summary;
 use crate::service::Service;
 use crate::wire::Connection;
 
 /// A service that answers later than this is not measured any further.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a late answer is still waited for. A service goes on working on an abandoned request, during the next measurement.
-const DRAIN: Duration = Duration::from_secs(120);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// What one slice of load on one service has shown.
+/// The results of one short period of load on one service.
 #[derive(Clone, Debug, Default)]
 pub struct Slice {
     /// Requests that succeeded.
     pub answers: usize,
     /// Requests that were rejected, or not answered.
     pub failures: usize,
-    /// Successful requests per second. Each connection counts by itself, from the beginning to its own last answer: what is
-    /// still on its way when the slice is over would make slow services look slower than they are.
+    /// Successful requests per second, summed over the connections. Each is timed up to its own last response, so that requests
+    /// in flight at the end do not penalise slow services.
     pub per_s: f64,
     /// How long each successful request took, in microseconds.
     pub latencies_us: Vec<u32>,
-    /// What the first failure was.
+    /// The first failure.
     pub failure: Option<String>,
     /// Whether requests were not answered in time.
     pub is_stuck: bool,
 }
 
-/// Connections that are kept between slices, so that none of them is made within one.
+/// Connections that are reused across slices, so that connecting is not measured.
 #[derive(Debug, Default)]
 pub struct Pool(Vec<(Connection, usize)>);
 
@@ -44,8 +44,8 @@ impl Pool {
     }
 }
 
-/// Puts a service under load for a while. Connection `n` of `c` sends the requests `n`, `n + c`, `n + 2c`, ...: what no two
-/// connections should touch at once stands side by side.
+/// Puts a service under load for `length`. Connection `n` of `c` sends the requests `n`, `n + c`, `n + 2c`, ..., so no two
+/// connections send the same request.
 pub async fn run(
     service: &Service,
     pool: &mut Pool,
@@ -56,12 +56,12 @@ pub async fn run(
     pool.grow(service, connections);
     let begun = Instant::now();
     let clients = pool.0.iter_mut().take(connections);
-    let clients = clients.enumerate().map(|(place, (connection, next))| {
+    let clients = clients.enumerate().map(|(index, (connection, next))| {
         client(
             connection,
             next,
             requests,
-            (place, connections),
+            (index, connections),
             begun,
             length,
         )
@@ -81,7 +81,7 @@ pub async fn run(
 /// Sends each request once.
 ///
 /// # Errors
-/// What the first failure was.
+/// The first failure.
 pub async fn once(
     service: &Service,
     pool: &mut Pool,
@@ -90,8 +90,8 @@ pub async fn once(
 ) -> Result<(), String> {
     pool.grow(service, connections);
     let clients = pool.0.iter_mut().take(connections).enumerate();
-    let clients = clients.map(async |(place, (connection, _))| {
-        for request in requests.iter().skip(place).step_by(connections) {
+    let clients = clients.map(async |(index, (connection, _))| {
+        for request in requests.iter().skip(index).step_by(connections) {
             if let Some(failure) = answer(connection, request).await {
                 return Err(failure);
             }
@@ -102,22 +102,28 @@ pub async fn once(
 }
 
 /// Like `timeout`, but a late request is completed before the time-out is reported.
-async fn drained<T>(patience: Duration, request: impl Future<Output = T>) -> Result<T, Elapsed> {
+async fn timeout_and_drain<T>(
+    limit: Duration,
+    request: impl Future<Output = T>,
+) -> Result<T, Elapsed> {
     let mut request = std::pin::pin!(request);
-    let answered = timeout(patience, &mut request).await;
+    let answered = timeout(limit, &mut request).await;
     if answered.is_err() {
-        let _ = timeout(DRAIN, request).await;
+        let _ = timeout(DRAIN_TIMEOUT, request).await;
     }
     answered
 }
 
-/// Sends a request and waits for its answer; gives what went wrong.
+/// Sends a request and returns its failure, if any.
 async fn answer(connection: &mut Connection, request: &[u8]) -> Option<String> {
-    match drained(PATIENCE, connection.send(request)).await {
+    match timeout_and_drain(TIMEOUT, connection.send(request)).await {
         Ok(Ok(200)) => None,
-        Ok(Ok(status)) => Some(format!("HTTP {status}: {}", fault(connection.body()))),
+        Ok(Ok(status)) => Some(format!(
+            "HTTP {status}: {}",
+            error_summary(connection.body())
+        )),
         Ok(Err(error)) => Some(error.to_string()),
-        Err(_) => Some(format!("no answer within {} s", PATIENCE.as_secs())),
+        Err(_) => Some(format!("no answer within {} s", TIMEOUT.as_secs())),
     }
 }
 
@@ -125,29 +131,29 @@ async fn client(
     connection: &mut Connection,
     next: &mut usize,
     requests: &[Vec<u8>],
-    (place, step): (usize, usize),
+    (index, step): (usize, usize),
     begun: Instant,
     length: Duration,
 ) -> Slice {
     let mut slice = Slice::default();
-    // Where it went on last time, in its own row.
-    *next = *next / step * step + place;
+    // Resume near the previous position, within this connection's share of the requests.
+    *next = *next / step * step + index;
     let mut sent = begun;
     let mut last = begun;
     while sent.duration_since(begun) < length {
-        let Some(request) = requests.get(*next).or_else(|| requests.get(place)) else {
+        let Some(request) = requests.get(*next).or_else(|| requests.get(index)) else {
             break;
         };
         *next = if *next < requests.len() {
             *next + step
         } else {
-            place + step
+            index + step
         };
         let failure = answer(connection, request).await;
         let now = Instant::now();
         if failure.is_some() {
             slice.failures += 1;
-            slice.is_stuck |= now.duration_since(sent) >= PATIENCE;
+            slice.is_stuck |= now.duration_since(sent) >= TIMEOUT;
             slice.failure = slice.failure.or(failure);
         } else {
             slice.answers += 1;
@@ -173,13 +179,13 @@ mod tests {
     async fn a_late_request_is_completed_before_the_next_measurement() {
         let mut completed = false;
         let request = async {
-            // The second sleep begins after the patience has ended, however busy the machine is.
+            // The second sleep begins after the timeout, however busy the machine is.
             for _ in 0..2 {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
             completed = true;
         };
-        assert!(drained(Duration::ZERO, request).await.is_err());
+        assert!(timeout_and_drain(Duration::ZERO, request).await.is_err());
         assert!(completed);
     }
 }

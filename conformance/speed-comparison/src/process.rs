@@ -1,4 +1,4 @@
-//! Services that are started for a measurement, and stopped whatever happens.
+//! Starts services as child processes that never outlive this program.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -9,31 +9,34 @@ use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 
+#[allow(deprecated)]
+pub use crate::compat::Recipe;
+
 /// Runs the service, and ends its whole group when standard input ends: that happens however this program ends. Where the service
 /// ends by itself, so does the shell.
 const GUARD: &str =
     r#"{ "$@" </dev/null; kill -TERM 0; } & cat >/dev/null; trap "" TERM; kill -TERM 0; wait"#;
-/// How long a service may take to end when it is asked to.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The time between SIGTERM and SIGKILL.
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// How many lines of a service's output an error shows.
 const LINES_MAX: usize = 10;
 
 /// How a service is started; `{port}` stands for the port that it is to listen on.
 #[derive(Clone, Debug, Deserialize)]
-pub struct Recipe {
-    /// What a person calls it.
+pub struct LaunchSpec {
+    /// The service's name in reports.
     pub name: String,
     /// The program and its arguments.
     pub command: Vec<String>,
-    /// Variables beside those of this program.
+    /// Additional environment variables.
     #[serde(default)]
     pub environment: BTreeMap<String, String>,
-    /// Where it is started.
+    /// The working directory.
     #[serde(default)]
     pub folder: Option<PathBuf>,
 }
 
-/// A service that runs for as long as this is held.
+/// A running service, stopped on drop.
 #[derive(Debug)]
 pub struct Process {
     child: Child,
@@ -44,8 +47,8 @@ impl Process {
     /// Starts the service on this port of the loopback address.
     ///
     /// # Errors
-    /// It cannot be started: the system's reason.
-    pub fn start(recipe: &Recipe, port: u16) -> std::io::Result<Self> {
+    /// The process cannot be spawned.
+    pub fn start(recipe: &LaunchSpec, port: u16) -> std::io::Result<Self> {
         let fill = |word: &String| word.replace("{port}", &port.to_string());
         let output = tempfile::tempfile()?;
         let mut command = Command::new("sh");
@@ -72,7 +75,7 @@ impl Process {
         })
     }
 
-    /// The number of the process that all of its others come from.
+    /// The process id of the supervising shell.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
@@ -83,7 +86,7 @@ impl Process {
     }
 
     /// The last lines that it has printed.
-    pub fn said(&mut self) -> String {
+    pub fn output_tail(&mut self) -> String {
         let mut text = Vec::new();
         let _ = self.output.rewind();
         let _ = self.output.read_to_end(&mut text);
@@ -105,13 +108,13 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // The end of its input is what the shell waits for.
+        // Closing its input makes the shell terminate the group.
         drop(self.child.stdin.take());
-        let asked = Instant::now();
-        while !self.has_ended() && asked.elapsed() < PATIENCE {
+        let started = Instant::now();
+        while !self.has_ended() && started.elapsed() < TIMEOUT {
             std::thread::sleep(Duration::from_millis(5));
         }
-        // Something of the group may still be there even so.
+        // Some processes of the group may have ignored SIGTERM.
         self.kill();
     }
 }
@@ -120,8 +123,8 @@ impl Drop for Process {
 mod tests {
     use super::*;
 
-    fn recipe(script: &str) -> Recipe {
-        Recipe {
+    fn recipe(script: &str) -> LaunchSpec {
+        LaunchSpec {
             name: "test".to_owned(),
             command: ["sh", "-c", script].map(str::to_owned).to_vec(),
             environment: [("PORT".to_owned(), "{port}".to_owned())].into(),
@@ -130,19 +133,19 @@ mod tests {
     }
 
     #[test]
-    fn a_service_gets_its_port_and_says_what_was_wrong() {
+    fn a_service_gets_its_port_and_its_output_is_captured() {
         let mut process = Process::start(&recipe("echo on $PORT {port}; exit 3"), 7).unwrap();
         while !process.has_ended() {
             std::thread::sleep(Duration::from_millis(5));
         }
-        assert_eq!(process.said(), "on 7 7");
+        assert_eq!(process.output_tail(), "on 7 7");
     }
 
     #[test]
-    fn a_service_and_what_it_started_end_with_their_holder() {
+    fn dropping_a_process_stops_its_descendants() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("alive");
-        // A process of a process that writes for as long as it lives.
+        // A grandchild process that writes for as long as it lives.
         let script = format!(
             "while :; do date >> '{}'; sleep 0.01; done & wait",
             file.display()

@@ -1,18 +1,18 @@
-//! What two services differ by: the ratio of each pair of neighbouring slices, and an interval for the middle one.
+//! The median throughput ratio of two services, from paired slices, with a confidence interval.
 //!
-//! What slows both down (another program, a warmer processor) is in both slices of a pair and leaves their ratio alone. The
-//! interval is that of the sign test: it holds whatever the ratios are distributed like, and needs no draws. The crates with
-//! paired statistics assume normal differences of times, or measure functions and commands, not services.
+//! Outside load slows both slices of a pair and cancels out of their ratio. The interval comes from the sign test, which needs
+//! neither an assumed distribution nor resampling. Existing crates for paired statistics assume normal differences, or measure
+//! functions and commands instead of services.
 
 use serde::{Deserialize, Serialize};
 
-/// How often the interval may miss the true median.
-const MISSES: f64 = 0.05;
+/// The probability that the interval misses the true median.
+const SIGNIFICANCE: f64 = 0.05;
 
-/// With fewer pairs there is no interval of 95 %: half of two to the power of six are more than one in twenty.
+/// The fewest pairs for a 95 % interval. The range of five misses the median with a probability of 1/16.
 pub const PAIRS_MIN: usize = 6;
 
-/// The median of ratios, and between which two of them the true median lies in 95 of 100 runs.
+/// A median ratio with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ratio {
     /// The median.
@@ -23,20 +23,20 @@ pub struct Ratio {
     pub high: f64,
 }
 
-/// What a ratio says.
+/// Whether a service's throughput differs from the baseline's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Finding {
-    /// More than the other, beyond the noise.
+    /// Higher, beyond the noise.
     More,
-    /// Less than the other, beyond the noise.
+    /// Lower, beyond the noise.
     Less,
     /// No difference was shown: the same service differs from itself by as much.
     None,
 }
 
 impl Ratio {
-    /// Of these ratios; none where they are too few.
+    /// Summarises ratios. `None` if fewer than [`PAIRS_MIN`] are finite.
     pub fn of(mut ratios: Vec<f64>) -> Option<Self> {
         ratios.retain(|ratio| ratio.is_finite());
         ratios.sort_by(f64::total_cmp);
@@ -44,11 +44,11 @@ impl Ratio {
         if count < PAIRS_MIN {
             return None;
         }
-        let cut = cut(count);
+        let tail_count = tail_count(count);
         Some(Self {
             median: median(&ratios)?,
-            low: *ratios.get(cut)?,
-            high: *ratios.get(count - 1 - cut)?,
+            low: *ratios.get(tail_count)?,
+            high: *ratios.get(count - 1 - tail_count)?,
         })
     }
 
@@ -58,7 +58,7 @@ impl Ratio {
         low >= 1.0 - share && high <= 1.0 + share
     }
 
-    /// What it says beside `noise`, the ratio of a service to itself: only what lies outside of that is a difference.
+    /// Compares the interval with `noise`, the baseline's ratio to itself. Overlapping intervals show no difference.
     pub fn finding(&self, noise: &Self) -> Finding {
         if self.low > noise.high.max(1.0) {
             Finding::More
@@ -80,14 +80,14 @@ pub fn median(sorted: &[f64]) -> Option<f64> {
     Some(f64::midpoint(upper, *sorted.get(middle.checked_sub(1)?)?))
 }
 
-/// How many ratios may be left out at each end: as many heads of `count` fair coins as come up in one of forty throws at most.
-fn cut(count: usize) -> usize {
+/// How many ratios to drop at each end: the largest k with P(Binomial(count, 1/2) <= k) <= 2.5 %.
+fn tail_count(count: usize) -> usize {
     let coins = count as f64;
     let mut chance = 0.5_f64.powf(coins);
     let mut sum = 0.0;
     for heads in 0..count {
         sum += chance;
-        if sum > MISSES / 2.0 {
+        if sum > SIGNIFICANCE / 2.0 {
             return heads.saturating_sub(1);
         }
         let heads = heads as f64;
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_lies_outside_of_the_noise_is_a_difference() {
+    fn only_ratios_outside_the_noise_are_significant() {
         let ratio = |low, high| Ratio {
             median: f64::midpoint(low, high),
             low,
@@ -131,10 +131,10 @@ mod tests {
             (ratio(1.03, 1.2), Finding::None),
             (ratio(0.8, 0.96), Finding::None),
             (ratio(0.8, 0.94), Finding::Less),
-            // A noise that lies to one side excuses nothing on the other.
         ] {
             assert_eq!(one.finding(&noise), finding, "{one:?}");
         }
+        // Noise that lies wholly above 1 does not make a ratio of 1 significant.
         assert_eq!(ratio(0.99, 1.01).finding(&ratio(1.02, 1.05)), Finding::None);
     }
 }

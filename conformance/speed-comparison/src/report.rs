@@ -1,8 +1,11 @@
-//! What a comparison has shown, as it is written to JSON: figures alone, from which every table and page is made.
+//! The JSON report of a comparison, from which all tables and pages are rendered.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ratio::{Finding, Ratio};
+
+#[allow(deprecated)]
+pub use crate::compat::Subject;
 
 /// The newest version of this file's format.
 pub const VERSION: u32 = 1;
@@ -16,33 +19,32 @@ pub struct Report {
     pub tool: String,
     /// The day, such as `2026-12-22`.
     pub day: String,
-    /// The command that measures the same again.
+    /// The command that repeats the measurement.
     pub command: String,
-    /// Processor, its number, system.
+    /// The CPU model, the number of cores and the operating system.
     pub hardware: String,
     /// How long it took, in seconds.
     pub took_s: f64,
-    /// What the load itself took of one processor while it ran, in percent.
+    /// The load generator's CPU usage, in percent of one core.
     pub load_cpu_pct: Option<f64>,
-    /// What everything else on the machine took of all its processors meanwhile, in percent; nobody knows where a service
-    /// runs that was not started here.
+    /// The CPU usage of unrelated processes, in percent of all cores. Known only if the benchmark started all services.
     pub others_cpu_pct: Option<f64>,
     /// The services; the others are compared with the first.
-    pub services: Vec<Subject>,
+    pub services: Vec<ServiceSummary>,
     /// Operations under load.
     pub rows: Vec<Row>,
     /// Backups, restores and exports by size.
     pub curves: Vec<Curve>,
 }
 
-/// A service.
+/// A service's name, startup time and memory.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Subject {
-    /// What it is called.
+pub struct ServiceSummary {
+    /// Its name.
     pub name: String,
-    /// From its start to its first answer, in milliseconds, where it was started here.
+    /// The time from its start to its first response, if the benchmark started it.
     pub start_ms: Option<f64>,
-    /// Resident memory with so many items, where it was started here.
+    /// Its resident memory, if the benchmark started it.
     pub memory: Option<Memory>,
 }
 
@@ -51,9 +53,9 @@ pub struct Subject {
 pub struct Memory {
     /// The items that the service held.
     pub items: usize,
-    /// Before the first of them, in megabytes.
+    /// Before the tables were filled, in megabytes.
     pub empty_mb: f64,
-    /// With all of them, in megabytes.
+    /// After they were filled, in megabytes.
     pub filled_mb: f64,
 }
 
@@ -62,9 +64,9 @@ pub struct Memory {
 pub struct Row {
     /// The operation.
     pub work: String,
-    /// Connections side by side.
+    /// Concurrent connections.
     pub connections: usize,
-    /// The first service beside itself: what differs by no more than this shows nothing.
+    /// The first service's ratio to itself. Smaller differences are not significant.
     pub noise: Option<Ratio>,
     /// One for each service.
     pub cells: Vec<Cell>,
@@ -75,15 +77,15 @@ pub struct Row {
 pub struct Cell {
     /// Successful requests per second, the median of all slices.
     pub per_s: f64,
-    /// Half of the requests took at most so long.
+    /// The median latency.
     pub latency_ms_p50: f64,
-    /// 99 of 100 requests took at most so long.
+    /// The 99th percentile of latency.
     pub latency_ms_p99: f64,
-    /// Processor time of the service for each request, in microseconds, where it was started here.
+    /// The service's CPU time per request, if the benchmark started it.
     pub cpu_us: Option<f64>,
-    /// Throughput beside the first service's.
+    /// Throughput relative to the first service.
     pub ratio: Option<Ratio>,
-    /// What that says.
+    /// Whether the ratio is significant.
     pub finding: Option<Finding>,
     /// The share of requests that failed, in percent.
     pub failed_pct: f64,
@@ -91,12 +93,12 @@ pub struct Cell {
     pub failure: Option<String>,
 }
 
-/// What one operation takes at growing sizes.
+/// The durations of one operation at growing sizes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Curve {
     /// The operation.
     pub work: String,
-    /// What grows.
+    /// The quantity that the size counts.
     pub axis: String,
     /// From small to large.
     pub points: Vec<Point>,
@@ -116,7 +118,7 @@ pub struct Point {
 pub struct Duration {
     /// The median, in milliseconds.
     pub took_ms: Option<f64>,
-    /// Why there is none.
+    /// Why it was not measured.
     pub failure: Option<String>,
 }
 
@@ -131,7 +133,7 @@ impl Report {
     /// Reads such a file.
     ///
     /// # Errors
-    /// It is none, or of a later version.
+    /// The text is not a report, or has a later version.
     pub fn read(text: &str) -> Result<Self, serde_json::Error> {
         lookback_files::read(text, VERSION)
     }

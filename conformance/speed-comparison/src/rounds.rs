@@ -1,29 +1,29 @@
-//! One operation at one number of connections: services take turns in short slices, until the ratios are known well enough.
+//! Measures one operation at one number of connections. The services take turns until the ratios are precise enough.
 
 use std::time::{Duration, Instant};
 
-use crate::field::Player;
+use crate::field::Participant;
 use crate::load::{self, Slice};
 use crate::ratio::{PAIRS_MIN, Ratio, median};
 use crate::report::{Cell, Row};
 use crate::wire;
-use crate::work::Work;
+use crate::work::Workload;
 
-/// How long one slice is. The shorter, the more alike is the machine within a round.
+/// The length of one turn. Short turns keep the machine's conditions similar within a round.
 const SLICE: Duration = Duration::from_millis(200);
-/// Slices that are not counted, so that services with a compiler in them have met the operation.
+/// Unmeasured load that warms up JIT compilers.
 const WARM_UP: Duration = Duration::from_millis(300);
-/// How long the fewest rounds may take beyond their time.
+/// Extra time for completing the minimum number of rounds.
 const GRACE: Duration = Duration::from_secs(10);
-/// Ratios are known well enough when their interval ends so close to the median.
+/// Measuring stops when both ends of every interval are within this fraction of the median.
 const WIDTH: f64 = 0.05;
 
-/// What one service has shown so far.
+/// One service's samples so far.
 #[derive(Default)]
-struct Score {
+struct Samples {
     requests: Vec<Vec<u8>>,
     /// Why it does not take part.
-    out: Option<String>,
+    excluded: Option<String>,
     per_s: Vec<f64>,
     ratios: Vec<f64>,
     latencies_us: Vec<u32>,
@@ -32,21 +32,21 @@ struct Score {
     cpu_ms: Option<u64>,
 }
 
-impl Score {
+impl Samples {
     fn add(&mut self, slice: Slice) {
         self.per_s.push(slice.per_s);
         self.latencies_us.extend(slice.latencies_us);
         self.failures += slice.failures;
         if slice.is_stuck {
-            self.out.clone_from(&slice.failure);
+            self.excluded.clone_from(&slice.failure);
         }
         self.failure = self.failure.take().or(slice.failure);
     }
 
     fn cell(mut self, noise: Option<&Ratio>) -> Cell {
-        if self.out.is_some() {
+        if self.excluded.is_some() {
             return Cell {
-                failure: self.out,
+                failure: self.excluded,
                 ..Cell::default()
             };
         }
@@ -54,8 +54,8 @@ impl Score {
         self.latencies_us.sort_unstable();
         let answers = self.latencies_us.len();
         let latency_ms = |percent: usize| {
-            let place = (answers * percent / 100).min(answers.saturating_sub(1));
-            f64::from(self.latencies_us.get(place).copied().unwrap_or_default()) / 1e3
+            let index = (answers * percent / 100).min(answers.saturating_sub(1));
+            f64::from(self.latencies_us.get(index).copied().unwrap_or_default()) / 1e3
         };
         let all = answers + self.failures;
         let ratio = Ratio::of(self.ratios);
@@ -74,46 +74,45 @@ impl Score {
     }
 }
 
-/// Measures; `limit` is when it ends, but for the fewest rounds that have an interval, which may take a little longer.
+/// Measures until the deadline `limit`, which the minimum number of rounds may exceed slightly.
 pub async fn measure(
-    players: &mut [Player],
-    work: &Work,
+    participants: &mut [Participant],
+    work: &Workload,
     connections: usize,
     limit: Instant,
 ) -> Row {
-    let mut scores = Vec::new();
-    for player in players.iter_mut() {
-        scores.push(ready(player, work, connections).await);
+    let mut all_samples = Vec::new();
+    for participant in participants.iter_mut() {
+        all_samples.push(prepare(participant, work, connections).await);
     }
     let mut noise = Vec::new();
     let mut rounds = 0;
-    // With one service there are its own figures alone.
-    // Who answers very slowly gets no interval rather than all of the time.
+    // A very slow service gets no interval instead of using up all the time.
     let last = limit.max(Instant::now()) + GRACE;
     while Instant::now() < last
-        && (rounds < PAIRS_MIN || (Instant::now() < limit && !are_known(&scores, &noise)))
+        && (rounds < PAIRS_MIN || (Instant::now() < limit && !are_precise(&all_samples, &noise)))
     {
         rounds += 1;
         let mut first = None;
-        for (player, score) in players.iter_mut().zip(&mut scores) {
-            if score.out.is_some() {
+        for (participant, samples) in participants.iter_mut().zip(&mut all_samples) {
+            if samples.excluded.is_some() {
                 continue;
             }
-            let slice = turn(player, score, connections).await;
+            let slice = turn(participant, samples, connections).await;
             if slice.is_stuck {
-                player.overloaded.insert(work.name, connections);
+                participant.overloaded.insert(work.name, connections);
             }
             let per_s = slice.per_s;
-            score.add(slice);
+            samples.add(slice);
             match first {
                 None => {
-                    // The first service twice: what it differs by from itself is the noise.
-                    let again = turn(player, score, connections).await;
+                    // The first service runs twice: its ratio to itself is the noise.
+                    let again = turn(participant, samples, connections).await;
                     noise.push(again.per_s / per_s);
                     first = Some(f64::midpoint(per_s, again.per_s));
-                    score.add(again);
+                    samples.add(again);
                 }
-                Some(first) => score.ratios.push(per_s / first),
+                Some(first) => samples.ratios.push(per_s / first),
             }
         }
         if first.is_none() {
@@ -122,12 +121,14 @@ pub async fn measure(
     }
     let noise = Ratio::of(noise);
     // Without the first service there is nothing to compare with.
-    let is_compared = scores.first().is_some_and(|score| score.out.is_none());
-    let cells = scores.into_iter().map(|mut score| {
+    let is_compared = all_samples
+        .first()
+        .is_some_and(|samples| samples.excluded.is_none());
+    let cells = all_samples.into_iter().map(|mut samples| {
         if !is_compared {
-            score.ratios.clear();
+            samples.ratios.clear();
         }
-        score.cell(noise.as_ref())
+        samples.cell(noise.as_ref())
     });
     Row {
         work: work.name.to_owned(),
@@ -137,74 +138,76 @@ pub async fn measure(
     }
 }
 
-fn are_known(scores: &[Score], noise: &[f64]) -> bool {
-    let ratios = scores.iter().filter(|score| !score.ratios.is_empty());
-    let ratios = ratios.map(|score| score.ratios.clone());
+fn are_precise(all_samples: &[Samples], noise: &[f64]) -> bool {
+    let ratios = all_samples
+        .iter()
+        .filter(|samples| !samples.ratios.is_empty());
+    let ratios = ratios.map(|samples| samples.ratios.clone());
     ratios
         .chain([noise.to_vec()])
         .all(|ratios| Ratio::of(ratios).is_some_and(|ratio| ratio.is_within(WIDTH)))
 }
 
-/// Makes the requests, and looks whether the service does such a thing at all.
-async fn ready(player: &mut Player, work: &Work, connections: usize) -> Score {
-    let mut score = Score::default();
+/// Builds the requests, checks that the service supports the operation, and warms it up.
+async fn prepare(participant: &mut Participant, work: &Workload, connections: usize) -> Samples {
+    let mut samples = Samples::default();
     // More connections would only queue more work than can be drained.
-    if player
+    if participant
         .overloaded
         .get(work.name)
         .is_some_and(|at| *at < connections)
     {
-        score.out = Some("too slow with fewer connections".to_owned());
-        return score;
+        samples.excluded = Some("too slow with fewer connections".to_owned());
+        return samples;
     }
-    let table = player.table(if work.recovers { "10000" } else { "items" });
-    let host = player.service.host();
+    let table = participant.table(if work.recovers { "10000" } else { "items" });
+    let host = participant.service.host();
     let bodies = work.bodies(&table);
     if let Some(body) = bodies.first() {
         let request = wire::operation(&host, work.operation, body);
-        if let Err(failure) = player.caller.succeed(work.operation, &request).await {
-            score.out = Some(failure.to_string());
-            return score;
+        if let Err(failure) = participant.caller.succeed(work.operation, &request).await {
+            samples.excluded = Some(failure.to_string());
+            return samples;
         }
     }
-    if work.recovers && !player.recovers {
-        score.out = Some("no recovery".to_owned());
-        return score;
+    if work.recovers && !participant.recovers {
+        samples.excluded = Some("no recovery".to_owned());
+        return samples;
     }
     let requests = bodies
         .iter()
         .map(|body| wire::operation(&host, work.operation, body));
-    score.requests = requests.collect();
+    samples.requests = requests.collect();
     let warm_up = load::run(
-        &player.service,
-        &mut player.pool,
-        &score.requests,
+        &participant.service,
+        &mut participant.pool,
+        &samples.requests,
         connections,
         WARM_UP,
     );
     let warm_up = warm_up.await;
     if warm_up.is_stuck {
-        player.overloaded.insert(work.name, connections);
-        score.out = warm_up.failure;
+        participant.overloaded.insert(work.name, connections);
+        samples.excluded = warm_up.failure;
     }
-    score
+    samples
 }
 
-async fn turn(player: &mut Player, score: &mut Score, connections: usize) -> Slice {
-    let before_ms = player.service.cpu_ms();
+async fn turn(participant: &mut Participant, samples: &mut Samples, connections: usize) -> Slice {
+    let before_ms = participant.service.cpu_ms();
     let slice = load::run(
-        &player.service,
-        &mut player.pool,
-        &score.requests,
+        &participant.service,
+        &mut participant.pool,
+        &samples.requests,
         connections,
         SLICE,
     )
     .await;
-    let spent_ms = player
+    let spent_ms = participant
         .service
         .cpu_ms()
         .zip(before_ms)
         .map(|(after_ms, before_ms)| after_ms.saturating_sub(before_ms));
-    score.cpu_ms = spent_ms.map(|spent_ms| spent_ms + score.cpu_ms.unwrap_or_default());
+    samples.cpu_ms = spent_ms.map(|spent_ms| spent_ms + samples.cpu_ms.unwrap_or_default());
     slice
 }

@@ -1,71 +1,74 @@
-//! A whole comparison: fill, backups and exports by size, operations under load.
+//! A whole comparison: fills tables, times backups, restores and exports, then measures throughput.
 
 use std::time::{Duration, Instant};
 
-use crate::artefacts::{self, Kind, taken};
+use crate::artefacts::{self, Kind, summarize};
 use crate::call::Failure;
-use crate::field::Player;
-use crate::report::{Curve, Memory, Point, Row, Subject};
+use crate::field::Participant;
+use crate::report::{Curve, Memory, Point, Row, ServiceSummary};
 use crate::rounds;
 use crate::service::Service;
 use crate::usage;
 use crate::wire;
-use crate::work::{self, Work};
+use crate::work::{self, Workload};
+
+#[allow(deprecated)]
+pub use crate::compat::Found;
 
 /// Sizes of the tables that are backed up, restored and exported.
 const SIZES: [usize; 3] = [1_000, 10_000, 100_000];
-/// How often each item of a table was written before it is restored to a time.
+/// The numbers of versions per item at which point-in-time restores are timed.
 const VERSIONS: [usize; 3] = [1, 10, 50];
-/// The table that is overwritten for it.
+/// The table that gets these versions.
 const OVERWRITTEN: &str = "1000";
-/// How often each backup, restore and export is made.
-const TIMES: usize = 3;
-/// What takes longer is made once, in milliseconds.
+/// How many times each backup, restore and export is timed.
+const REPETITIONS: usize = 3;
+/// Slower operations are timed only once.
 const LONG_MS: f64 = 1_000.0;
-/// The share of the time that tables may take to be filled, and that of backups, restores and exports.
-const FILLING: f64 = 0.35;
-const COPYING: f64 = 0.25;
-/// How long a small table may take to be filled.
-const SMALL: Duration = Duration::from_secs(60);
-/// How far a movable clock is moved once the tables are filled: the latest restorable time is some minutes behind.
-const AHEAD: &[u8] = br#"{"advance_s":600}"#;
+/// The shares of the time budget for filling tables, and for backups, restores and exports.
+const FILL_SHARE: f64 = 0.35;
+const BACKUP_SHARE: f64 = 0.25;
+/// Timeout for filling a small table.
+const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
+/// Advances the reference server's clock after filling, because the latest restorable time lags by some minutes.
+const ADVANCE_CLOCK: &[u8] = br#"{"advance_s":600}"#;
 
-/// How much is compared.
+/// The scope of a comparison.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// How long it may take in all.
+    /// The total time budget.
     pub limit: Duration,
-    /// Connections side by side, one row for each number.
+    /// The numbers of concurrent connections, one row for each.
     pub connections: Vec<usize>,
-    /// Operations under load: those whose name contains one of these words; all without a word.
+    /// Selects the operations whose name contains one of these words; all if empty.
     pub only: Vec<String>,
 }
 
-/// What was found.
+/// The results of a comparison.
 #[derive(Debug, Default)]
-pub struct Found {
+pub struct Measurements {
     /// The services.
-    pub subjects: Vec<Subject>,
+    pub subjects: Vec<ServiceSummary>,
     /// Operations under load.
     pub rows: Vec<Row>,
     /// Backups, restores, exports.
     pub curves: Vec<Curve>,
-    /// What the load itself took of one processor, in percent.
+    /// The load generator's CPU usage, in percent of one core.
     pub load_cpu_pct: Option<f64>,
-    /// What everything else on the machine took of all processors, in percent.
+    /// The CPU usage of unrelated processes, in percent of all cores.
     pub others_cpu_pct: Option<f64>,
 }
 
 impl Plan {
-    fn takes(&self, name: &str) -> bool {
+    fn selects(&self, name: &str) -> bool {
         let name = name.to_ascii_lowercase();
         let mut words = self.only.iter();
         self.only.is_empty() || words.any(|word| name.contains(&word.to_ascii_lowercase()))
     }
 
-    fn works(&self) -> Vec<(Work, usize)> {
-        let works = work::ALL.iter().filter(|work| self.takes(work.name));
-        works
+    fn workloads(&self) -> Vec<(Workload, usize)> {
+        let workloads = work::ALL.iter().filter(|work| self.selects(work.name));
+        workloads
             .flat_map(|work| {
                 self.connections
                     .iter()
@@ -76,107 +79,119 @@ impl Plan {
 
     fn kinds(&self) -> Vec<Kind> {
         let kinds = artefacts::ALL.into_iter();
-        kinds.filter(|kind| self.takes(kind.name())).collect()
+        kinds.filter(|kind| self.selects(kind.name())).collect()
     }
 }
 
-/// Compares the services with the first of them. `say` is told what is being done.
-pub async fn compare(services: Vec<Service>, plan: &Plan, say: &mut dyn FnMut(&str)) -> Found {
+/// Compares the services with the first of them. `progress` receives status messages.
+pub async fn compare(
+    services: Vec<Service>,
+    plan: &Plan,
+    progress: &mut dyn FnMut(&str),
+) -> Measurements {
     let begun = Instant::now();
     let prefix = format!("lookback-bench-{:x}", std::process::id());
-    let mut players: Vec<Player> = services
+    let mut participants: Vec<Participant> = services
         .into_iter()
-        .map(|service| Player::new(service, &prefix))
+        .map(|service| Participant::new(service, &prefix))
         .collect();
-    let mut found = Found::default();
-    // What is left over of either share is the load's.
-    let filled = begun + plan.limit.mul_f64(FILLING);
-    let copied = filled + plan.limit.mul_f64(COPYING);
-    found.subjects = fill(&mut players, filled, say).await;
+    let mut found = Measurements::default();
+    // Unused time of both phases goes to the throughput phase.
+    let filled = begun + plan.limit.mul_f64(FILL_SHARE);
+    let copied = filled + plan.limit.mul_f64(BACKUP_SHARE);
+    found.subjects = fill(&mut participants, filled, progress).await;
     let kinds = plan.kinds();
     if !kinds.is_empty() {
-        found.curves = by_size(&mut players, &kinds, copied, say).await;
+        found.curves = by_size(&mut participants, &kinds, copied, progress).await;
         if kinds.contains(&Kind::Rewind) {
             found
                 .curves
-                .push(by_versions(&mut players, copied, say).await);
+                .push(by_versions(&mut participants, copied, progress).await);
         }
     }
-    let meter = Meter::start(&players);
-    let works = plan.works();
-    for (place, (work, connections)) in works.iter().enumerate() {
-        say(&format!(
+    let meter = CpuMeter::start(&participants);
+    let workloads = plan.workloads();
+    for (index, (work, connections)) in workloads.iter().enumerate() {
+        progress(&format!(
             "{}, {connections} connections ({} of {})",
             work.name,
-            place + 1,
-            works.len()
+            index + 1,
+            workloads.len()
         ));
         let now = Instant::now();
         let rest = (begun + plan.limit).saturating_duration_since(now);
-        let share = rest / u32::try_from(works.len() - place).unwrap_or(1);
+        let share = rest / u32::try_from(workloads.len() - index).unwrap_or(1);
         found
             .rows
-            .push(rounds::measure(&mut players, work, *connections, now + share).await);
+            .push(rounds::measure(&mut participants, work, *connections, now + share).await);
     }
-    (found.load_cpu_pct, found.others_cpu_pct) = meter.read(&players);
-    for player in &mut players {
-        player.leave().await;
+    (found.load_cpu_pct, found.others_cpu_pct) = meter.read(&participants);
+    for participant in &mut participants {
+        participant.clean_up().await;
     }
     found
 }
 
-/// Fills the tables; what it takes of memory is known before anything else has happened.
-async fn fill(players: &mut [Player], until: Instant, say: &mut dyn FnMut(&str)) -> Vec<Subject> {
+/// Fills the tables, and measures memory before any other operation affects it.
+async fn fill(
+    participants: &mut [Participant],
+    until: Instant,
+    progress: &mut dyn FnMut(&str),
+) -> Vec<ServiceSummary> {
     let mut subjects = Vec::new();
-    let count = players.len();
-    for (place, player) in players.iter_mut().enumerate() {
-        say(&format!("{}: filling tables", player.service.name));
-        let empty = player.service.memory_bytes();
+    let count = participants.len();
+    for (index, participant) in participants.iter_mut().enumerate() {
+        progress(&format!("{}: filling tables", participant.service.name));
+        let empty = participant.service.memory_bytes();
         let rest = until.saturating_duration_since(Instant::now());
-        let limit = rest / u32::try_from(count - place + 1).unwrap_or(1);
+        let limit = rest / u32::try_from(count - index + 1).unwrap_or(1);
         let mut held = 0;
-        // Small tables are filled whatever it takes: all services are to answer from the same items.
+        // Small tables ignore the time budget, because all services must serve the same items.
         let small = SIZES.map(|size| (size.to_string(), size));
         let small = small.into_iter().chain([("items".to_owned(), work::ITEMS)]);
         let mut tables: Vec<(String, usize)> = small.collect();
         tables.sort_by_key(|(_, size)| *size);
         for (name, size) in tables {
-            let limit = if size > work::ITEMS { limit } else { SMALL };
-            let filled = match player.create(&name).await {
-                Ok(()) => player.fill(&name, (0, size), 0, limit).await,
+            let limit = if size > work::ITEMS {
+                limit
+            } else {
+                SMALL_FILL_TIMEOUT
+            };
+            let filled = match participant.create(&name).await {
+                Ok(()) => participant.fill(&name, (0, size), 0, limit).await,
                 Err(error) => Err(error),
             };
             let items = filled.unwrap_or_else(|error| {
-                say(&format!("{}: {error}", player.service.name));
+                progress(&format!("{}: {error}", participant.service.name));
                 0
             });
             held += items;
             if name != "items" {
-                player.sizes.insert(size, items);
+                participant.sizes.insert(size, items);
             }
         }
         let mb = |bytes: u64| bytes as f64 / 1e6;
-        let filled = player.service.memory_bytes();
+        let filled = participant.service.memory_bytes();
         let memory = empty.zip(filled).map(|(empty, filled)| Memory {
             items: held,
             empty_mb: mb(empty),
             filled_mb: mb(filled),
         });
         for size in SIZES {
-            let _ = player.recover(&size.to_string()).await;
+            let _ = participant.enable_recovery(&size.to_string()).await;
         }
         let ahead = wire::request(
             "POST",
             "/_lookback/clock",
-            &player.service.host(),
+            &participant.service.host(),
             "dynamodb",
             "",
-            AHEAD,
+            ADVANCE_CLOCK,
         );
-        let _ = player.caller.send(&ahead).await;
-        subjects.push(Subject {
-            name: player.service.name.clone(),
-            start_ms: player.service.start_ms,
+        let _ = participant.caller.send(&ahead).await;
+        subjects.push(ServiceSummary {
+            name: participant.service.name.clone(),
+            start_ms: participant.service.start_ms,
             memory,
         });
     }
@@ -184,17 +199,17 @@ async fn fill(players: &mut [Player], until: Instant, say: &mut dyn FnMut(&str))
 }
 
 async fn by_size(
-    players: &mut [Player],
+    participants: &mut [Participant],
     kinds: &[Kind],
     until: Instant,
-    say: &mut dyn FnMut(&str),
+    progress: &mut dyn FnMut(&str),
 ) -> Vec<Curve> {
     let mut curves = Vec::new();
     for kind in kinds {
         let mut points = Vec::new();
         for size in SIZES {
-            say(&format!("{} of {size} items", kind.name()));
-            let cells = in_turns(players, *kind, size, until).await;
+            progress(&format!("{} of {size} items", kind.name()));
+            let cells = in_turns(participants, *kind, size, until).await;
             points.push(Point { size, cells });
         }
         curves.push(Curve {
@@ -206,26 +221,35 @@ async fn by_size(
     curves
 }
 
-async fn by_versions(players: &mut [Player], until: Instant, say: &mut dyn FnMut(&str)) -> Curve {
+async fn by_versions(
+    participants: &mut [Participant],
+    until: Instant,
+    progress: &mut dyn FnMut(&str),
+) -> Curve {
     let size = SIZES.first().copied().unwrap_or_default();
     let (mut points, mut written) = (Vec::new(), 1);
     for versions in VERSIONS {
-        say(&format!(
+        progress(&format!(
             "{} of {size} items, each written {versions} times",
             Kind::Rewind.name()
         ));
-        for player in players.iter_mut().filter(|player| player.recovers) {
+        for participant in participants
+            .iter_mut()
+            .filter(|participant| participant.recovers)
+        {
             for version in written..versions {
                 let rest = until.saturating_duration_since(Instant::now());
-                let items = player.fill(OVERWRITTEN, (0, size), version, rest).await;
+                let items = participant
+                    .fill(OVERWRITTEN, (0, size), version, rest)
+                    .await;
                 if !items.is_ok_and(|items| items == size) {
-                    player.sizes.remove(&size);
+                    participant.sizes.remove(&size);
                     break;
                 }
             }
         }
         written = versions;
-        let cells = in_turns(players, Kind::Rewind, size, until).await;
+        let cells = in_turns(participants, Kind::Rewind, size, until).await;
         points.push(Point {
             size: versions,
             cells,
@@ -239,53 +263,56 @@ async fn by_versions(players: &mut [Player], until: Instant, say: &mut dyn FnMut
 }
 
 async fn in_turns(
-    players: &mut [Player],
+    participants: &mut [Participant],
     kind: Kind,
     size: usize,
     until: Instant,
 ) -> Vec<crate::report::Duration> {
-    let mut tries = vec![Vec::new(); players.len()];
-    for _ in 0..TIMES {
-        for (player, tries) in players.iter_mut().zip(&mut tries) {
+    let mut tries = vec![Vec::new(); participants.len()];
+    for _ in 0..REPETITIONS {
+        for (participant, tries) in participants.iter_mut().zip(&mut tries) {
             let again = |one: &Result<f64, _>| one.as_ref().is_ok_and(|took_ms| *took_ms < LONG_MS);
-            // The smallest size is tried whatever else has taken the time.
+            // The smallest size is tried once even after the deadline.
             let is_late =
                 Instant::now() > until && !(tries.is_empty() && SIZES.first() == Some(&size));
             if !tries.last().is_none_or(|last| again(last) && !is_late) {
                 continue;
             }
-            tries.push(match player.sizes.get(&size) {
+            tries.push(match participant.sizes.get(&size) {
                 Some(items) if *items == size && !is_late => {
-                    kind.once(player, &size.to_string()).await
+                    kind.once(participant, &size.to_string()).await
                 }
                 _ => Err(Failure::Other("not reached in time".to_owned())),
             });
         }
     }
-    tries.into_iter().map(taken).collect()
+    tries.into_iter().map(summarize).collect()
 }
 
-/// Who has used the processors.
-struct Meter {
+/// A snapshot of CPU usage counters.
+struct CpuMeter {
     begun: Instant,
     own_ms: Option<u64>,
     machine_ms: Option<u64>,
     services_ms: Option<u64>,
 }
 
-impl Meter {
-    fn start(players: &[Player]) -> Self {
+impl CpuMeter {
+    fn start(participants: &[Participant]) -> Self {
         Self {
             begun: Instant::now(),
             own_ms: usage::own_cpu_ms(),
             machine_ms: usage::machine_cpu_ms(),
-            services_ms: players.iter().map(|player| player.service.cpu_ms()).sum(),
+            services_ms: participants
+                .iter()
+                .map(|participant| participant.service.cpu_ms())
+                .sum(),
         }
     }
 
-    /// What the load took of one processor, and everything that took no part of all of them, in percent.
-    fn read(&self, players: &[Player]) -> (Option<f64>, Option<f64>) {
-        let now = Self::start(players);
+    /// The usage since the snapshot: the load generator's in percent of one core, unrelated processes' in percent of all.
+    fn read(&self, participants: &[Participant]) -> (Option<f64>, Option<f64>) {
+        let now = Self::start(participants);
         let took_ms = self.begun.elapsed().as_secs_f64() * 1e3;
         let since = |after: Option<u64>, before: Option<u64>| Some(after? as f64 - before? as f64);
         let own = since(now.own_ms, self.own_ms);

@@ -1,4 +1,4 @@
-//! A service that takes part: one that runs, or one that is started here.
+//! A service to measure: already running, or started by the benchmark.
 
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs as _};
 use std::time::{Duration, Instant};
@@ -7,32 +7,32 @@ use lookback_command::NotMade;
 use serde_json::json;
 
 use crate::call::{Caller, Failure};
-use crate::process::{Process, Recipe};
+use crate::process::{LaunchSpec, Process};
 use crate::ratio::median;
 
 /// How long a service may take from its start to its first answer.
-const START: Duration = Duration::from_secs(60);
-/// How often a service that starts is asked.
-const ASK_EVERY: Duration = Duration::from_millis(1);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+/// Poll interval during startup.
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A service.
 #[derive(Debug)]
 pub struct Service {
-    /// What it is called in tables.
+    /// Its name in reports.
     pub name: String,
     /// Where it listens.
     pub address: SocketAddr,
-    /// What it runs in, where it was started here.
+    /// Its process, if the benchmark started it.
     pub process: Option<Process>,
     /// From the start to the first answer, in milliseconds: the median of some starts.
     pub start_ms: Option<f64>,
 }
 
 impl Service {
-    /// One that runs, such as `http://127.0.0.1:8000`.
+    /// Connects to a running service, such as `http://127.0.0.1:8000`.
     ///
     /// # Errors
-    /// The address is none of plain HTTP, or nobody answers there.
+    /// The URL is not plain HTTP, or the service does not respond.
     pub async fn at(url: &str) -> Result<Self, NotMade> {
         let wrong = |why: &str| NotMade(format!("--endpoint {url}: {why}"));
         let rest = url
@@ -44,7 +44,7 @@ impl Service {
             false => format!("{host}:80"),
         };
         let found: Vec<SocketAddr> = full.to_socket_addrs().into_iter().flatten().collect();
-        // `localhost` has two addresses, and most services listen on the older one.
+        // `localhost` has two addresses, and most services listen on IPv4.
         let address = found
             .iter()
             .find(|address| address.is_ipv4())
@@ -65,11 +65,11 @@ impl Service {
         }
     }
 
-    /// Starts one so many times on a free port, and keeps the last.
+    /// Starts a service repeatedly on a free port to time its startup, and keeps the last instance.
     ///
     /// # Errors
     /// It does not start, or does not answer.
-    pub async fn start(recipe: &Recipe, times: usize) -> Result<Self, NotMade> {
+    pub async fn start(recipe: &LaunchSpec, times: usize) -> Result<Self, NotMade> {
         let wrong = |why: String| NotMade(format!("{}: {why}", recipe.name));
         let mut took_ms = Vec::new();
         let mut started = None;
@@ -87,16 +87,16 @@ impl Service {
             };
             while service.answers().await.is_err() {
                 let process = service.process.as_mut();
-                let ended =
-                    process.is_some_and(|process| process.has_ended() || begun.elapsed() > START);
+                let ended = process
+                    .is_some_and(|process| process.has_ended() || begun.elapsed() > START_TIMEOUT);
                 if ended {
-                    let said = service.process.as_mut().map(Process::said);
+                    let output_tail = service.process.as_mut().map(Process::output_tail);
                     return Err(wrong(format!(
                         "did not answer on port {port}; it printed:\n{}",
-                        said.unwrap_or_default()
+                        output_tail.unwrap_or_default()
                     )));
                 }
-                tokio::time::sleep(ASK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
             took_ms.push(begun.elapsed().as_secs_f64() * 1e3);
             started = Some(service);
@@ -114,17 +114,17 @@ impl Service {
             .map(drop)
     }
 
-    /// What requests name as their host.
+    /// The value of the `Host` header.
     pub fn host(&self) -> String {
         self.address.to_string()
     }
 
-    /// Processor time so far, in milliseconds, where it was started here.
+    /// Its CPU time so far, if the benchmark started it.
     pub fn cpu_ms(&self) -> Option<u64> {
         crate::usage::cpu_ms(self.process.as_ref()?.id())
     }
 
-    /// Resident memory, where it was started here.
+    /// Its resident memory, if the benchmark started it.
     pub fn memory_bytes(&self) -> Option<u64> {
         crate::usage::memory_bytes(self.process.as_ref()?.id())
     }

@@ -1,10 +1,11 @@
-//! The figures in tables: the same ones for a terminal, a page and Markdown.
+//! Builds the tables that the terminal, HTML and Markdown outputs share.
 
+use crate::artefacts::Kind;
 use crate::ratio::Finding;
-use crate::report::{Cell, Report, Subject};
+use crate::report::{Cell, Report, ServiceSummary};
 
-/// The number of connections that the shortest table is about.
-const USUAL_CONNECTIONS: usize = 8;
+/// The number of connections in the headline table.
+const HEADLINE_CONNECTIONS: usize = 8;
 
 /// A table with a heading.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,9 +14,9 @@ pub struct Section {
     pub title: String,
     /// How to read it.
     pub about: String,
-    /// What the columns are.
+    /// The column headings.
     pub head: Vec<String>,
-    /// The cells; the first of a row says what it is about.
+    /// The rows; the first cell of each is its label.
     pub rows: Vec<Vec<String>>,
 }
 
@@ -32,14 +33,14 @@ impl Section {
     }
 }
 
-/// Everything that was found.
+/// All non-empty tables of a report.
 pub fn sections(report: &Report) -> Vec<Section> {
     let all = [
         throughput(report),
         by_row(
             report,
             "Latency",
-            "Milliseconds within which half and 99 of 100 requests were answered.",
+            "Median / 99th percentile, in milliseconds.",
             &|cell| {
                 Some(format!(
                     "{} / {}",
@@ -51,7 +52,7 @@ pub fn sections(report: &Report) -> Vec<Section> {
         by_row(
             report,
             "Processor time",
-            "Microseconds of all processors for each request: other programs disturb these figures least.",
+            "CPU microseconds per request. These figures are the least sensitive to other load.",
             &|cell| cell.cpu_us.map(|us| format!("{us:.0}")),
         ),
         curves(report),
@@ -62,7 +63,7 @@ pub fn sections(report: &Report) -> Vec<Section> {
         .collect()
 }
 
-/// The same as one piece of Markdown, with when and how it was measured.
+/// All tables as Markdown, after the conditions of the measurement.
 pub fn markdown(report: &Report) -> String {
     let mut text = format!("{}\n", measured(report));
     for section in sections(report) {
@@ -75,7 +76,7 @@ pub fn markdown(report: &Report) -> String {
     text
 }
 
-/// When, on what, by which command, and what else the machine did.
+/// Describes the date, command, hardware and background load.
 pub fn measured(report: &Report) -> String {
     let percent = |share: Option<f64>| {
         share.map_or("an unknown share".to_owned(), |share| {
@@ -83,63 +84,59 @@ pub fn measured(report: &Report) -> String {
         })
     };
     format!(
-        "Measured on {} by `{}` within {:.0} s. Hardware: {}. The load took {} of one processor, everything else on the machine {} \
-         of all of them.",
+        "Measured on {} by `{}`. Hardware: {}. The load generator used {} of one processor, unrelated programs {} of all processors.",
         report.day,
         report.command,
-        report.took_s,
         report.hardware,
         percent(report.load_cpu_pct),
         percent(report.others_cpu_pct),
     )
 }
 
-/// A row for each service, and few columns: for a README.
+/// A short table for a README: each service's write and read throughput, and its time to restore the largest backup.
 pub fn headline(report: &Report) -> String {
     let rows: Vec<_> = report
         .rows
         .iter()
-        .filter(|row| row.connections == USUAL_CONNECTIONS)
+        .filter(|row| row.connections == HEADLINE_CONNECTIONS)
         .collect();
     let points: Vec<_> = report
         .curves
         .iter()
-        .filter(|curve| curve.axis == "items")
-        .filter_map(|curve| Some((curve, curve.points.last()?)))
+        .filter(|curve| curve.work == Kind::Restore.name())
+        .filter_map(|curve| curve.points.last())
         .collect();
-    let names = ["PutItem", "GetItem", "Query, 25 items"];
+    let names = ["PutItem", "GetItem"];
     let rows: Vec<_> = names
         .iter()
         .filter_map(|name| rows.iter().find(|row| row.work == *name))
         .collect();
     let head = ["service".to_owned()]
         .into_iter()
-        .chain(rows.iter().map(|row| format!("{}, requests/s", row.work)))
-        .chain(points.iter().map(|(curve, point)| {
-            format!("{} of {} items", curve.work, grouped(point.size as f64))
-        }))
-        .chain(["start".to_owned()]);
-    let of = |(place, subject): (usize, &Subject)| {
+        .chain(rows.iter().map(|row| format!("{}/s", row.work)))
+        .chain(
+            points
+                .iter()
+                .map(|point| format!("restore of {} items", grouped(point.size as f64))),
+        );
+    let of = |(index, subject): (usize, &ServiceSummary)| {
         let loads = rows.iter().map(|row| {
-            let cell = row.cells.get(place);
+            let cell = row.cells.get(index);
             cell.map_or_else(String::new, |cell| {
                 missing(cell).unwrap_or_else(|| grouped(cell.per_s))
             })
         });
-        let copies = points.iter().map(|(_, point)| {
-            let cell = point.cells.get(place);
+        let restores = points.iter().map(|point| {
+            let cell = point.cells.get(index);
             cell.map_or_else(String::new, |cell| {
                 took(cell.took_ms, cell.failure.as_deref())
             })
         });
-        let start = subject
-            .start_ms
-            .map_or_else(String::new, |ms| took(Some(ms), None));
+
         [subject.name.clone()]
             .into_iter()
             .chain(loads)
-            .chain(copies)
-            .chain([start])
+            .chain(restores)
             .collect()
     };
     let section = Section {
@@ -168,8 +165,8 @@ fn throughput(report: &Report) -> Section {
         })
     });
     section.about = format!(
-        "Requests per second of {first}, and how many times as many each other service answered. In brackets the interval that the \
-         median ratio lies in (95 %). What differs by no more than {first} from itself is no difference."
+        "Requests per second of {first}, and each other service's ratio to that, with its 95 % confidence interval. \
+         A ratio within the variation of {first} itself shows no difference."
     );
     section
 }
@@ -199,7 +196,7 @@ fn by_row(
         title: title.to_owned(),
         about: about.to_owned(),
         head: head.chain(names(report)).collect(),
-        // A figure that nobody has needs no table.
+        // Omit rows without any value.
         rows: rows
             .filter(|row| row.iter().skip(2).any(|cell| !cell.is_empty()))
             .collect(),
@@ -296,7 +293,7 @@ fn missing(cell: &Cell) -> Option<String> {
     Some(escaped(failure))
 }
 
-/// Text of a service within a cell of Markdown.
+/// Makes a service's text safe for a Markdown cell.
 fn escaped(text: &str) -> String {
     text.replace('|', "/").replace('<', "‹").replace('>', "›")
 }
@@ -309,7 +306,7 @@ fn took(ms: Option<f64>, failure: Option<&str>) -> String {
     }
 }
 
-/// As many digits as say something.
+/// Formats a number with fewer decimals the larger it is.
 fn short(number: f64) -> String {
     match number {
         ..1.0 => format!("{number:.2}"),
@@ -325,12 +322,12 @@ fn times(ratio: f64) -> String {
     }
 }
 
-/// A whole number with its thousands apart.
+/// Formats a whole number with thousands separators.
 fn grouped(number: f64) -> String {
     let digits = format!("{number:.0}");
     let mut text = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             text.push(',');
         }
         text.push(digit);

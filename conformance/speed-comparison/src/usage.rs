@@ -1,6 +1,6 @@
 //! Processor time and memory: of this process, of a service with all of its processes, of the machine.
 //!
-//! Linux tells them; elsewhere nobody does, and reports go without.
+//! Most of these figures are only available on Linux; elsewhere reports omit them.
 
 /// Processor time so far, in milliseconds.
 pub type CpuMs = u64;
@@ -30,7 +30,7 @@ mod linux {
         children.collect()
     }
 
-    /// Of a service, which is started by a shell of a shell: see [`crate::process`].
+    /// A service's CPU time and resident bytes, without the two shells that supervise it: see [`crate::process`].
     pub fn of(shell: u32) -> Option<(CpuMs, u64)> {
         let shell = Process::new(shell.cast_signed()).ok()?;
         let mut sum = (0, 0);
@@ -42,7 +42,7 @@ mod linux {
         (sum.1 > 0).then_some(sum)
     }
 
-    /// Of everything that runs on this machine, also what other machines took of its processors.
+    /// The machine's total busy time, including time stolen by the hypervisor.
     pub fn machine() -> Option<CpuMs> {
         let total = KernelStats::current().ok()?.total;
         let more = [total.irq_ms(), total.softirq_ms(), total.steal_ms()];
@@ -50,7 +50,7 @@ mod linux {
         Some(total.user_ms() + total.nice_ms() + total.system_ms() + more)
     }
 
-    /// What processor it has.
+    /// The CPU model.
     pub fn processor() -> Option<String> {
         let info = procfs::CpuInfo::current().ok()?;
         info.model_name(0).map(str::to_owned)
@@ -84,9 +84,9 @@ pub fn memory_bytes(pid: u32) -> Option<u64> {
     linux::of(pid).map(|(_, bytes)| bytes)
 }
 
-/// Processor time of this process: the load itself.
+/// The CPU time of this process, which is the load generator.
 pub fn own_cpu_ms() -> Option<CpuMs> {
-    // The services are children: counted by themselves.
+    // This excludes the services, which are child processes.
     own::cpu_ms()
 }
 

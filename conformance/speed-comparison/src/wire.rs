@@ -1,4 +1,4 @@
-//! Requests as bytes that are made once, and answers read only as far as their end has to be found.
+//! A minimal HTTP/1.1 client: requests are serialized in advance, and responses are only parsed far enough to find their end.
 //!
 //! A general HTTP client costs as much as a fast service, and would hide the difference between two of them.
 
@@ -8,12 +8,15 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Headers of an answer at most.
+#[allow(deprecated)]
+pub use crate::compat::of_s3;
+
+/// The maximum number of response headers.
 const HEADERS_MAX: usize = 64;
 /// How much is read at once, in bytes.
 const READ_BYTES: usize = 64 * 1024;
 
-/// Emulators read who calls and verify nothing.
+/// A dummy signature: emulators read the credential scope but do not verify it.
 fn authorization(service: &str) -> String {
     format!(
         "AWS4-HMAC-SHA256 Credential=lookback/20260101/us-east-1/{service}/aws4_request, \
@@ -29,8 +32,8 @@ pub fn operation(host: &str, name: &str, body: &[u8]) -> Vec<u8> {
     request("POST", "/", host, "dynamodb", &target, body)
 }
 
-/// A request of S3.
-pub fn of_s3(host: &str, method: &str, path: &str) -> Vec<u8> {
+/// An S3 request without a body.
+pub fn s3_request(host: &str, method: &str, path: &str) -> Vec<u8> {
     request(
         method,
         path,
@@ -41,17 +44,17 @@ pub fn of_s3(host: &str, method: &str, path: &str) -> Vec<u8> {
     )
 }
 
-/// A request of any kind; `more` are whole lines of headers.
+/// Any request. `extra_headers` consists of complete header lines.
 pub fn request(
     method: &str,
     path: &str,
     host: &str,
     service: &str,
-    more: &str,
+    extra_headers: &str,
     body: &[u8],
 ) -> Vec<u8> {
     let mut bytes = format!(
-        "{method} {path} HTTP/1.1\r\nHost: {host}\r\n{more}X-Amz-Date: 20260101T000000Z\r\nAuthorization: {}\r\nContent-Length: {}\r\n\r\n",
+        "{method} {path} HTTP/1.1\r\nHost: {host}\r\n{extra_headers}X-Amz-Date: 20260101T000000Z\r\nAuthorization: {}\r\nContent-Length: {}\r\n\r\n",
         authorization(service),
         body.len()
     )
@@ -75,37 +78,37 @@ struct Head {
     closes: bool,
 }
 
-/// A connection that is kept, and made anew where the service closes it.
+/// A keep-alive connection that reconnects when the service closes it.
 #[derive(Debug)]
 pub struct Connection {
     address: SocketAddr,
     stream: Option<TcpStream>,
     buffer: Vec<u8>,
-    /// The body of the last answer lies here in the buffer, or in `joined` where it came in chunks.
+    /// The position of the last body in the buffer. A chunked body is in `dechunked` instead.
     body: std::ops::Range<usize>,
-    joined: Option<Vec<u8>>,
+    dechunked: Option<Vec<u8>>,
 }
 
 impl Connection {
-    /// One to this address; it is made with the first request.
+    /// A connection that is opened by the first request.
     pub fn new(address: SocketAddr) -> Self {
         Self {
             address,
             stream: None,
             buffer: Vec::new(),
             body: 0..0,
-            joined: None,
+            dechunked: None,
         }
     }
 
-    /// Sends a request and waits for the end of its answer; gives the status.
+    /// Sends a request, reads the whole response, and returns its status.
     ///
     /// # Errors
-    /// No answer came, or none of HTTP.
+    /// The connection failed, or the response is not valid HTTP.
     pub async fn send(&mut self, request: &[u8]) -> Result<u16> {
         if self.stream.is_some() {
             match self.exchange(request).await {
-                // A service may close a connection that has rested: the request did not reach it.
+                // The service closed the idle connection, so the request did not reach it.
                 Err(_) if self.buffer.is_empty() => {}
                 answered => return answered,
             }
@@ -119,13 +122,13 @@ impl Connection {
     /// The body of the last answer.
     pub fn body(&self) -> &[u8] {
         let kept = || self.buffer.get(self.body.clone()).unwrap_or_default();
-        self.joined.as_deref().unwrap_or_else(kept)
+        self.dechunked.as_deref().unwrap_or_else(kept)
     }
 
     async fn exchange(&mut self, request: &[u8]) -> Result<u16> {
         self.buffer.clear();
-        self.joined = None;
-        // Taken out: whoever gives up waiting leaves no connection with half an answer in it.
+        self.dechunked = None;
+        // Taking the stream closes it on cancellation, so a half-read response is never reused.
         let mut stream = self.stream.take().ok_or(ErrorKind::NotConnected)?;
         stream.write_all(request).await?;
         let head = loop {
@@ -152,9 +155,9 @@ impl Connection {
                 self.body = head.bytes..end;
             }
             Framing::Chunks => loop {
-                let came = self.buffer.get(head.bytes..).unwrap_or_default();
-                if let Some(body) = joined(came)? {
-                    self.joined = Some(body);
+                let received = self.buffer.get(head.bytes..).unwrap_or_default();
+                if let Some(body) = dechunked(received)? {
+                    self.dechunked = Some(body);
                     break;
                 }
                 if read(&mut stream, &mut self.buffer).await? == 0 {
@@ -192,11 +195,11 @@ fn within_limit(bytes: usize) -> Result<()> {
 fn invalid(error: impl std::fmt::Display) -> Error {
     Error::new(
         ErrorKind::InvalidData,
-        format!("no answer of HTTP: {error}"),
+        format!("invalid HTTP response: {error}"),
     )
 }
 
-/// The head of an answer, once it is there whole.
+/// Parses a response's head. `None` while it is incomplete.
 fn head(bytes: &[u8]) -> Result<Option<Head>> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut response = httparse::Response::new(&mut headers);
@@ -209,13 +212,13 @@ fn head(bytes: &[u8]) -> Result<Option<Head>> {
         let found = headers.find(|header| header.name.eq_ignore_ascii_case(name));
         found.map(|header| header.value.trim_ascii())
     };
-    let says = |name: &str, word: &str| {
+    let header_is = |name: &str, word: &str| {
         header(name).is_some_and(|value| value.eq_ignore_ascii_case(word.as_bytes()))
     };
     let length_header = header("content-length").and_then(|value| std::str::from_utf8(value).ok());
     let framing = if matches!(status, 100..200 | 204 | 304) {
         Framing::Length(0)
-    } else if says("transfer-encoding", "chunked") {
+    } else if header_is("transfer-encoding", "chunked") {
         Framing::Chunks
     } else if let Some(value) = length_header {
         Framing::Length(value.parse().map_err(invalid)?)
@@ -223,8 +226,8 @@ fn head(bytes: &[u8]) -> Result<Option<Head>> {
         Framing::UntilClosed
     };
     let closes = match response.version {
-        Some(0) => !says("connection", "keep-alive"),
-        _ => says("connection", "close"),
+        Some(0) => !header_is("connection", "keep-alive"),
+        _ => header_is("connection", "close"),
     };
     Ok(Some(Head {
         status,
@@ -234,27 +237,29 @@ fn head(bytes: &[u8]) -> Result<Option<Head>> {
     }))
 }
 
-/// The body that came in chunks, once the last one is there.
-fn joined(mut came: &[u8]) -> Result<Option<Vec<u8>>> {
+/// Decodes a chunked body. `None` while it is incomplete.
+fn dechunked(mut received: &[u8]) -> Result<Option<Vec<u8>>> {
     // Joined only at the end: this runs again after every read.
     let mut chunks: Vec<&[u8]> = Vec::new();
     loop {
         let size =
-            httparse::parse_chunk_size(came).map_err(|_| invalid("a chunk without a size"))?;
+            httparse::parse_chunk_size(received).map_err(|_| invalid("a chunk without a size"))?;
         let httparse::Status::Complete((skip, size)) = size else {
             return Ok(None);
         };
         let end = usize::try_from(size).map_err(invalid)?.saturating_add(skip);
-        // Each chunk ends with an empty line; the last one is empty, and nobody sends trailers here.
-        let (Some(chunk), Some(rest)) = (came.get(skip..end), came.get(end.saturating_add(2)..))
-        else {
+        // Each chunk ends with CRLF, and the last one is empty. Trailers are not supported.
+        let (Some(chunk), Some(rest)) = (
+            received.get(skip..end),
+            received.get(end.saturating_add(2)..),
+        ) else {
             return Ok(None);
         };
         if chunk.is_empty() {
             return Ok(Some(chunks.concat()));
         }
         chunks.push(chunk);
-        came = rest;
+        received = rest;
     }
 }
 

@@ -1,13 +1,16 @@
-//! What is asked of the services: each operation with its requests, made before anything is measured.
+//! The workloads: one operation each, with requests that are generated before measuring.
 
 use oorandom::Rand64;
 use serde_json::{Value, json};
 
 use crate::item::{GROUP, album, item, key};
 
+#[allow(deprecated)]
+pub use crate::compat::Work;
+
 /// Items of the table that is read and written.
 pub const ITEMS: usize = 10_000;
-/// What the requests are drawn from: all services get the same ones, and so does the next run.
+/// Fixed, so that all services and all runs get the same requests.
 const SEED: u128 = 19;
 /// Items of a page.
 const PAGE: usize = 25;
@@ -18,8 +21,8 @@ pub const BATCH: usize = 25;
 
 /// One row of the comparison.
 #[derive(Clone, Copy, Debug)]
-pub struct Work {
-    /// What it is called in tables.
+pub struct Workload {
+    /// Its name in reports.
     pub name: &'static str,
     /// The operation.
     pub operation: &'static str,
@@ -30,51 +33,51 @@ pub struct Work {
     body: fn(&mut Rand64, &str, usize) -> Value,
 }
 
-/// Everything that is compared, in the order of the tables.
-pub const ALL: [Work; 7] = [
-    Work {
+/// All workloads, in report order.
+pub const ALL: [Workload; 7] = [
+    Workload {
         name: "PutItem",
         operation: "PutItem",
         requests: 4096,
         recovers: false,
         body: put,
     },
-    Work {
+    Workload {
         name: "PutItem, recovery on",
         operation: "PutItem",
         requests: 4096,
         recovers: true,
         body: put,
     },
-    Work {
+    Workload {
         name: "GetItem",
         operation: "GetItem",
         requests: 4096,
         recovers: false,
         body: get,
     },
-    Work {
+    Workload {
         name: "UpdateItem",
         operation: "UpdateItem",
         requests: 4096,
         recovers: false,
         body: update,
     },
-    Work {
+    Workload {
         name: "Query, 25 items",
         operation: "Query",
         requests: 1024,
         recovers: false,
         body: query,
     },
-    Work {
+    Workload {
         name: "TransactWriteItems, 10 puts",
         operation: "TransactWriteItems",
         requests: 512,
         recovers: false,
         body: transact,
     },
-    Work {
+    Workload {
         name: "BatchWriteItem, 25 puts",
         operation: "BatchWriteItem",
         requests: 256,
@@ -83,11 +86,11 @@ pub const ALL: [Work; 7] = [
     },
 ];
 
-impl Work {
+impl Workload {
     /// The bodies of its requests on this table.
     pub fn bodies(&self, table: &str) -> Vec<Vec<u8>> {
-        let mut draws = Rand64::new(SEED);
-        let bodies = (0..self.requests).map(|number| (self.body)(&mut draws, table, number));
+        let mut rng = Rand64::new(SEED);
+        let bodies = (0..self.requests).map(|number| (self.body)(&mut rng, table, number));
         bodies.map(|body| body.to_string().into_bytes()).collect()
     }
 }
@@ -100,42 +103,42 @@ pub fn fill(table: &str, from: usize, version: usize) -> Value {
     json!({"RequestItems": {table: puts}})
 }
 
-fn any(draws: &mut Rand64) -> usize {
-    draws.rand_range(0..ITEMS as u64) as usize
+fn random_item(rng: &mut Rand64) -> usize {
+    rng.rand_range(0..ITEMS as u64) as usize
 }
 
-fn put(draws: &mut Rand64, table: &str, number: usize) -> Value {
-    json!({"TableName": table, "Item": item(any(draws), number)})
+fn put(rng: &mut Rand64, table: &str, number: usize) -> Value {
+    json!({"TableName": table, "Item": item(random_item(rng), number)})
 }
 
-fn get(draws: &mut Rand64, table: &str, _: usize) -> Value {
-    json!({"TableName": table, "Key": key(any(draws))})
+fn get(rng: &mut Rand64, table: &str, _: usize) -> Value {
+    json!({"TableName": table, "Key": key(random_item(rng))})
 }
 
-fn update(draws: &mut Rand64, table: &str, number: usize) -> Value {
+fn update(rng: &mut Rand64, table: &str, number: usize) -> Value {
     json!({
         "TableName": table,
-        "Key": key(any(draws)),
+        "Key": key(random_item(rng)),
         "UpdateExpression": "SET #year = :year ADD Plays :one",
         "ExpressionAttributeNames": {"#year": "Year"},
         "ExpressionAttributeValues": {":year": {"N": (1_900 + number % 100).to_string()}, ":one": {"N": "1"}},
     })
 }
 
-fn query(draws: &mut Rand64, table: &str, _: usize) -> Value {
+fn query(rng: &mut Rand64, table: &str, _: usize) -> Value {
     json!({
         "TableName": table,
         "KeyConditionExpression": "Album = :album",
-        "ExpressionAttributeValues": {":album": {"S": album(any(draws) / GROUP)}},
+        "ExpressionAttributeValues": {":album": {"S": album(random_item(rng) / GROUP)}},
         "Limit": PAGE,
     })
 }
 
-/// No two of these touch the same item: transactions that do are rejected.
+/// Transactions use disjoint items, because conflicting ones would be rejected.
 fn transact(_: &mut Rand64, table: &str, number: usize) -> Value {
     let from = number * TRANSACTION;
     let puts: Vec<Value> = (from..from + TRANSACTION)
-        .map(|place| json!({"Put": {"TableName": table, "Item": item(place, number)}}))
+        .map(|index| json!({"Put": {"TableName": table, "Item": item(index, number)}}))
         .collect();
     json!({"TransactItems": puts})
 }

@@ -1,8 +1,8 @@
-//! `lookback bench`: services side by side.
+//! `lookback bench`: compares the speed of services.
 
 pub mod args;
-mod field;
 mod page;
+mod services;
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -12,7 +12,7 @@ use comfy_table::{CellAlignment, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use jiff::Timestamp;
 use lookback_bench::report::{Report, VERSION};
-use lookback_bench::run::{Found, Plan, compare};
+use lookback_bench::run::{Measurements, Plan, compare};
 use lookback_bench::{table, usage};
 use lookback_command::{INTERRUPTED, read, write};
 
@@ -20,18 +20,18 @@ use super::{NotMade, listen, print};
 use crate::report::compare::placed;
 use args::BenchArgs;
 
-/// What stands before and after the tables in a file that is kept up to date.
-const ALL: (&str, &str) = ("<!-- bench:begin -->\n", "<!-- bench:end -->");
-/// The same for the short table.
-const SHORT: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:end -->");
+/// The markers between which `--into` writes all tables.
+const FULL_MARKERS: (&str, &str) = ("<!-- bench:begin -->\n", "<!-- bench:end -->");
+/// The markers of the headline table.
+const HEADLINE_MARKERS: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:end -->");
 
-/// Runs the command; gives the exit status.
+/// Runs the command and returns the exit status.
 ///
 /// # Errors
 /// There is nothing to compare, a service does not answer, or a file cannot be read or written.
 pub async fn run(args: &BenchArgs) -> Result<u8, NotMade> {
     let report = match &args.report {
-        Some(path) => earlier(path)?,
+        Some(path) => read_report(path)?,
         None => match measured(args).await? {
             Some(report) => report,
             None => return Ok(INTERRUPTED),
@@ -44,13 +44,13 @@ pub async fn run(args: &BenchArgs) -> Result<u8, NotMade> {
         write(path, &page::text(&report))?;
     }
     for path in &args.into {
-        place(path, &report)?;
+        update_tables(path, &report)?;
     }
     print(&text(&report));
     Ok(0)
 }
 
-fn earlier(path: &Path) -> Result<Report, NotMade> {
+fn read_report(path: &Path) -> Result<Report, NotMade> {
     let wrong = |reason: String| {
         NotMade(format!(
             "{}: {reason}; give what --json wrote",
@@ -61,7 +61,7 @@ fn earlier(path: &Path) -> Result<Report, NotMade> {
     Report::read(&text).map_err(|error| wrong(error.to_string()))
 }
 
-/// Measures; nothing where it is interrupted.
+/// Runs the comparison. `None` if it is interrupted.
 async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
     let mut signals = listen()?;
     let plan = Plan {
@@ -71,7 +71,7 @@ async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
     };
     let begun = Instant::now();
     let args = args.clone();
-    // The load has a thread of its own: a runtime of several would take from the services what it spends on waking its threads.
+    // A single-threaded runtime: waking worker threads would take CPU time from the services.
     let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
     let work = tokio::task::spawn_blocking(move || {
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -80,7 +80,7 @@ async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
         let runtime = runtime.map_err(|error| NotMade(format!("cannot start: {error}")))?;
         runtime.block_on(async {
             tokio::select! {
-                found = field(&args, &plan) => found.map(Some),
+                found = compare_with_progress(&args, &plan) => found.map(Some),
                 _ = stopped => Ok(None),
             }
         })
@@ -110,7 +110,7 @@ async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
     }))
 }
 
-async fn field(args: &BenchArgs, plan: &Plan) -> Result<Found, NotMade> {
+async fn compare_with_progress(args: &BenchArgs, plan: &Plan) -> Result<Measurements, NotMade> {
     let shown = std::io::stderr().is_terminal();
     let bar = if shown {
         ProgressBar::new_spinner()
@@ -120,20 +120,20 @@ async fn field(args: &BenchArgs, plan: &Plan) -> Result<Found, NotMade> {
     if let Ok(style) = ProgressStyle::with_template("{spinner} {elapsed} {msg}") {
         bar.set_style(style);
     }
-    let mut say = |line: &str| match shown {
+    let mut progress = |line: &str| match shown {
         true => {
             bar.set_message(line.to_owned());
             bar.tick();
         }
         false => lookback_command::print_diagnostic(line),
     };
-    let services = field::services(args, &mut say).await?;
-    let found = compare(services, plan, &mut say).await;
+    let services = services::services(args, &mut progress).await?;
+    let found = compare(services, plan, &mut progress).await;
     bar.finish_and_clear();
     Ok(found)
 }
 
-/// The words of this command, without those that only say where results go.
+/// The command line without its output options.
 fn command() -> String {
     let mut words = std::env::args().skip(1).peekable();
     let mut kept = vec!["lookback".to_owned()];
@@ -146,14 +146,14 @@ fn command() -> String {
     kept.join(" ")
 }
 
-/// Writes the tables where a file has places for them.
-fn place(path: &Path, report: &Report) -> Result<(), NotMade> {
+/// Replaces the tables between a file's markers.
+fn update_tables(path: &Path, report: &Report) -> Result<(), NotMade> {
     let wrong = |reason: String| NotMade(format!("{}: {reason}", path.display()));
     let text = read(path).map_err(|error| wrong(error.to_string()))?;
-    let whole = placed(&text, ALL, &table::markdown(report));
+    let whole = placed(&text, FULL_MARKERS, &table::markdown(report));
     let short = placed(
         whole.as_deref().unwrap_or(&text),
-        SHORT,
+        HEADLINE_MARKERS,
         &table::headline(report),
     );
     let text = short.or(whole).ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! `lookback bench` on servers that it starts: every figure is there, and nothing goes on running.
+//! Tests `lookback bench` on servers that it starts.
 
 use lookback_bench::report::Report;
 
@@ -58,7 +58,7 @@ fn two_servers_are_compared() {
             .contains("<polyline")
     );
 
-    // The same figures again, into a page.
+    // Render the saved report into a Markdown page.
     std::fs::write(&page, "a\n<!-- bench:begin -->\n<!-- bench:end -->\nb\n").unwrap();
     let out = bench(&["--report", &json, "--into", &page]);
     assert_eq!(out.status, Some(0), "{}", out.err);
@@ -70,7 +70,7 @@ fn two_servers_are_compared() {
 }
 
 #[test]
-fn what_cannot_be_measured_says_what_to_do() {
+fn errors_say_what_to_do() {
     let nowhere = nowhere::url();
     let over_tls = nowhere.replace("http:", "https:");
     for (words, text) in [

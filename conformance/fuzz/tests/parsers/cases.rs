@@ -1,4 +1,4 @@
-//! Case files: read, explained, and their patterns compared with what they ask for.
+//! Fuzzes case files: parsing, round trip, explanation and pattern matching.
 
 use lookback_runner::case::load::parse;
 use lookback_runner::{explain, pattern};
@@ -11,8 +11,8 @@ pub fn check(input: &[u8]) {
     let case = match parse("group/name", "name.json", &text) {
         Ok(case) => case,
         Err(error) => {
-            let told = error.to_string();
-            assert!(told.starts_with("name.json:"), "{told}");
+            let message = error.to_string();
+            assert!(message.starts_with("name.json:"), "{message}");
             return;
         }
     };

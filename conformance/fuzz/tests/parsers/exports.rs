@@ -1,5 +1,5 @@
-//! Exports: the summary, the list of data files, then the lines of each data file. `$MD5` and `$ETAG` in the list are those
-//! of the data file that has the number of the line.
+//! Fuzzes export verification. The input is the summary, the file manifest, then each data file's lines. `$MD5` and `$ETAG` in
+//! line n of the manifest are replaced with those of data file n.
 
 use std::fs;
 use std::io::Write;
@@ -15,7 +15,7 @@ use lookback_verify_export::place::S3;
 use lookback_verify_export::{Options, Report, text, verify};
 use tokio::runtime::Runtime;
 
-use crate::BETWEEN;
+use crate::SEPARATOR;
 
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().unwrap());
 
@@ -23,7 +23,7 @@ pub fn check(input: &[u8]) {
     let Ok(input) = std::str::from_utf8(input) else {
         return;
     };
-    let mut parts = input.split(BETWEEN);
+    let mut parts = input.split(SEPARATOR);
     let (Some(summary), Some(list)) = (parts.next(), parts.next()) else {
         return;
     };
@@ -53,13 +53,13 @@ pub fn check(input: &[u8]) {
     }
     let report = verified(folder.path(), None);
     if report.is_some_and(|report| report.sound) {
-        // What is sound is the same as itself.
+        // A valid export must equal itself.
         let compared = verified(folder.path(), Some(folder.path()));
         assert!(compared.is_none_or(|report| report.sound));
     }
 }
 
-/// `None`: nothing can be said.
+/// `None` if the verification could not run.
 fn verified(export: &Path, against: Option<&Path>) -> Option<Report> {
     let options = Options {
         export: export.display().to_string(),

@@ -1,4 +1,4 @@
-//! Other files that people keep: whatever one of them is read as, it is written as the same.
+//! Fuzzes the other JSON file formats: everything that parses must survive a round trip.
 
 use std::fmt::Debug;
 
@@ -15,17 +15,17 @@ pub fn check(input: &[u8]) {
     let Ok(text) = lookback_files::text(input.to_vec()) else {
         return;
     };
-    again::<Expectations>(&text, 1);
-    again::<State>(&text, 2);
-    again::<Report>(&text, 1);
-    again::<explored::Report>(&text, explored::VERSION);
-    again::<Profile>(&text, 1);
-    if let Some(known) = again::<Known>(&text, 1) {
+    round_trip::<Expectations>(&text, 1);
+    round_trip::<State>(&text, 2);
+    round_trip::<Report>(&text, 1);
+    round_trip::<explored::Report>(&text, explored::VERSION);
+    round_trip::<Profile>(&text, 1);
+    if let Some(known) = round_trip::<Known>(&text, 1) {
         let _ = Matchers::new(&known);
     }
 }
 
-fn again<T: Serialize + DeserializeOwned + Debug>(text: &str, newest: u32) -> Option<T> {
+fn round_trip<T: Serialize + DeserializeOwned + Debug>(text: &str, newest: u32) -> Option<T> {
     let read: T = lookback_files::read(text, newest).ok()?;
     let written = serde_json::to_string(&read).unwrap();
     let again: T = lookback_files::read(&written, newest).unwrap();

@@ -1,5 +1,5 @@
-//! One target for each thing that the server and the runner read. `cargo test` reads the kept inputs again, `cargo bolero
-//! test` looks for more: docs/CONTRIBUTING.md says how.
+//! Fuzz targets for the inputs of the server and the runner. `cargo test` replays the saved inputs; `cargo bolero test` searches
+//! for new ones (docs/CONTRIBUTING.md).
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -15,8 +15,8 @@ mod server;
 
 use bolero::check;
 
-/// What stands between the parts of an input that has several.
-const BETWEEN: &str = "\n%%\n";
+/// Separates the parts of an input.
+const SEPARATOR: &str = "\n%%\n";
 
 #[test]
 fn cases() {

@@ -1,4 +1,4 @@
-//! Requests to the reference server, one after the other, without a socket.
+//! Fuzzes the reference server with sequences of requests, without a socket.
 //!
 //! Each has a line, headers, a blank line and a body. The line is an operation's name, or method, path and the service that it
 //! is signed for: `PutItem`, `GET /_lookback/clock`, `PUT /bucket/key s3`.
@@ -16,12 +16,12 @@ use lookback_server::server::http::{State, router};
 use tokio::runtime::{Builder, Runtime};
 use tower_service::Service as _;
 
-use crate::BETWEEN;
+use crate::SEPARATOR;
 
 const START_US: i64 = 1_763_640_000_250_000;
 
-/// What is there already.
-const BEFORE: [&str; 4] = [
+/// Requests that run before each input.
+const SETUP: [&str; 4] = [
     "CreateTable\n\n{\"TableName\":\"tab\",\"KeySchema\":[{\"AttributeName\":\"pk\",\"KeyType\":\"HASH\"}],\
      \"AttributeDefinitions\":[{\"AttributeName\":\"pk\",\"AttributeType\":\"S\"}],\"BillingMode\":\"PAY_PER_REQUEST\"}",
     "DescribeTable\n\n{\"TableName\":\"tab\"}",
@@ -36,7 +36,7 @@ pub fn check(input: &[u8]) {
     let Ok(text) = std::str::from_utf8(input) else {
         return;
     };
-    // A fault that delays would do so.
+    // An injected delay would stall the fuzzer.
     if text.contains("delay") {
         return;
     }
@@ -45,15 +45,15 @@ pub fn check(input: &[u8]) {
     let state = State::new(clock, Box::new(service), Arc::new(Store::memory()));
     let mut server = router(Arc::new(state));
     RUNTIME.block_on(async {
-        for request in BEFORE {
-            assert_eq!(ask(&mut server, request).await, Some(StatusCode::OK));
+        for request in SETUP {
+            assert_eq!(send(&mut server, request).await, Some(StatusCode::OK));
         }
-        // Faults on demand and unknown encodings are answered so on purpose.
+        // Injected faults and unknown encodings cause server errors on purpose.
         let may_fail = ["/_lookback/faults", "ncoding"];
         let may_fail = may_fail.iter().any(|word| text.contains(word));
-        for request in text.split(BETWEEN) {
-            let status = ask(&mut server, request).await;
-            // 501 says what is not served.
+        for request in text.split(SEPARATOR) {
+            let status = send(&mut server, request).await;
+            // 501 is the correct response to an unsupported operation.
             let failed = status.is_some_and(|status| {
                 status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED
             });
@@ -62,8 +62,8 @@ pub fn check(input: &[u8]) {
     });
 }
 
-/// The status of the answer; none where there is no such request, or no answer to it.
-async fn ask(server: &mut Router, text: &str) -> Option<StatusCode> {
+/// Sends a request and returns the status. `None` if the text is no valid request or the response breaks off.
+async fn send(server: &mut Router, text: &str) -> Option<StatusCode> {
     let (head, body) = text.split_once("\n\n").unwrap_or((text, ""));
     let mut head = head.lines();
     let mut line = head.next()?.split(' ');

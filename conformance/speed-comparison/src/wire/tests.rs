@@ -34,7 +34,7 @@ async fn body_of(answer: &'static str) -> (u16, String) {
 }
 
 #[tokio::test]
-async fn bodies_end_where_their_service_says() {
+async fn all_body_framings_are_read() {
     for answer in [
         "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello",
         "HTTP/1.1 200 OK\r\nConte|nt-Length: 5\r\n\r\nhe|llo",
@@ -47,7 +47,7 @@ async fn bodies_end_where_their_service_says() {
 }
 
 #[tokio::test]
-async fn a_connection_is_kept_and_made_anew_where_it_was_closed() {
+async fn a_connection_is_reused_and_reopened() {
     const KEPT: &str = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
     const LAST: &str = "HTTP/1.1 400 No\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
     let address = service(vec![vec![KEPT, LAST], vec![KEPT], vec![KEPT]]).await;
@@ -60,7 +60,7 @@ async fn a_connection_is_kept_and_made_anew_where_it_was_closed() {
 }
 
 #[tokio::test]
-async fn what_is_no_answer_is_an_error() {
+async fn an_invalid_or_truncated_response_is_an_error() {
     for answer in [
         "SSH-2.0\r\n\r\n",
         "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nhello",

@@ -6,41 +6,41 @@ use clap::Args;
 
 use crate::cli::args::url;
 
-/// What follows the help.
+/// The text after the options in the help.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback bench --endpoint http://127.0.0.1:8000 --endpoint http://127.0.0.1:5001
   lookback bench --peers --html bench.html       the reference server and all emulators
   lookback bench --start-cmd 'lookback serve --port {port}' --start-cmd './yours --port {port}'
 
-All are compared with the first service. It takes part twice: what it differs by from itself is
-noise, and no service is called faster or slower for as little. Give the machine nothing else to do
-meanwhile. Tables whose names begin with lookback-bench- are made, and deleted at the end.
+All are compared with the first service. It runs twice per round, and differences within its own
+variation count as noise. Keep the machine otherwise idle. Tables whose names begin with
+lookback-bench- are created, and deleted at the end.
 Exit status: 0 it was measured, 2 the run could not be made, 130 interrupted.";
 
 /// The options of `lookback bench`.
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
 pub struct BenchArgs {
-    /// A service that runs, over plain HTTP; may be repeated
+    /// A running service, over plain HTTP; may be repeated
     #[arg(long = "endpoint", value_name = "URL", value_parser = url)]
     pub endpoints: Vec<String>,
     /// A command that starts a service on port {port} of 127.0.0.1; may be repeated. Start and memory are measured, too
-    #[arg(long = "start-cmd", value_name = "COMMAND", value_parser = starts)]
+    #[arg(long = "start-cmd", value_name = "COMMAND", value_parser = start_command)]
     pub commands: Vec<String>,
-    /// The reference server and the emulators of conformance/peers, installed where need be, started and stopped
+    /// Install, start and compare the reference server and the emulators of conformance/peers
     #[arg(long)]
     pub peers: bool,
-    /// With --peers: these emulators alone, such as dynoxide,moto
+    /// With --peers: only these emulators, such as dynoxide,moto
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "peers")]
     pub peer: Vec<String>,
-    /// Only operations whose name has this in it; may be repeated
+    /// Only operations whose name contains this word; may be repeated
     #[arg(long, value_name = "WORD")]
     pub only: Vec<String>,
-    /// Connections side by side
+    /// Numbers of concurrent connections
     #[arg(long, value_name = "N,N", value_delimiter = ',', default_value = "1,8,64", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub connections: Vec<u16>,
-    /// How long it may take in all; many slow services take longer than little time
+    /// Time budget; slow services can exceed it
     #[arg(long, value_name = "N", default_value = "9", value_parser = minutes)]
     pub minutes: f64,
     /// Write the figures as JSON
@@ -58,7 +58,7 @@ pub struct BenchArgs {
     pub into: Vec<PathBuf>,
 }
 
-fn starts(text: &str) -> Result<String, String> {
+fn start_command(text: &str) -> Result<String, String> {
     match text.contains("{port}") {
         true => Ok(text.to_owned()),
         false => Err("put {port} where the command takes its port".to_owned()),

@@ -1,4 +1,4 @@
-//! The figures as a page that opens without a network: curves first, then every table.
+//! Renders a report as a self-contained HTML page: charts, then all tables.
 
 use lookback_bench::report::{Curve, Report};
 use lookback_bench::table;
@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use crate::report::page::document;
 
-/// The drawing, in its own units.
+/// The chart's dimensions, in SVG units.
 const WIDTH: f64 = 520.0;
 const HEIGHT: f64 = 240.0;
 const LEFT: f64 = 64.0;
@@ -30,8 +30,8 @@ pub fn text(report: &Report) -> String {
                 section aria-labelledby="curves" {
                     h2 id="curves" { "Against size" }
                     ul.legend {
-                        @for (place, service) in report.services.iter().enumerate() {
-                            li { svg viewBox="0 0 26 12" class="curve" { (line(place, "1,6 25,6")) } (service.name) }
+                        @for (index, service) in report.services.iter().enumerate() {
+                            li { svg viewBox="0 0 26 12" class="curve" { (line(index, "1,6 25,6")) } (service.name) }
                         }
                     }
                     div.curves { @for curve in drawn { (picture(curve, report)) } }
@@ -46,8 +46,8 @@ pub fn text(report: &Report) -> String {
                             thead { tr { @for cell in &section.head { th scope="col" { (cell) } } } }
                             tbody {
                                 @for row in &section.rows {
-                                    tr { @for (place, cell) in row.iter().enumerate() {
-                                        @if place == 0 { th scope="row" { (cell) } } @else { td { (cell) } }
+                                    tr { @for (index, cell) in row.iter().enumerate() {
+                                        @if index == 0 { th scope="row" { (cell) } } @else { td { (cell) } }
                                     } }
                                 }
                             }
@@ -71,7 +71,7 @@ struct Axes {
 }
 
 impl Axes {
-    /// Around everything that took some time; nothing where nobody did it.
+    /// Axes that cover all measured durations; `None` if there are none.
     fn of(curve: &Curve) -> Option<Self> {
         let sizes = curve.points.iter().map(|point| point.size as f64);
         let took = curve
@@ -122,13 +122,13 @@ fn picture(curve: &Curve, report: &Report) -> Markup {
                 @for point in &curve.points {
                     text x=(px(axes.x(point.size as f64))) y=(px(HEIGHT - 10.0)) text-anchor="middle" { (point.size) }
                 }
-                @for (place, service) in report.services.iter().enumerate() {
-                    @let points = points(curve, &axes, place);
+                @for (index, service) in report.services.iter().enumerate() {
+                    @let points = points(curve, &axes, index);
                     @if !points.is_empty() { g { title { (service.name) }
-                        (line(place, &points))
-                        // One size alone makes no line.
+                        (line(index, &points))
+                        // Markers keep a series with a single point visible.
                         @for point in points.split(' ') {
-                            @if let Some((x, y)) = point.split_once(',') { circle class=(format!("s{}", place % 6)) cx=(x) cy=(y) r="3" {} }
+                            @if let Some((x, y)) = point.split_once(',') { circle class=(format!("s{}", index % 6)) cx=(x) cy=(y) r="3" {} }
                         }
                     } }
                 }
@@ -138,9 +138,9 @@ fn picture(curve: &Curve, report: &Report) -> Markup {
     }
 }
 
-fn points(curve: &Curve, axes: &Axes, place: usize) -> String {
+fn points(curve: &Curve, axes: &Axes, index: usize) -> String {
     let points = curve.points.iter().filter_map(|point| {
-        let ms = point.cells.get(place)?.took_ms?;
+        let ms = point.cells.get(index)?.took_ms?;
         Some(format!(
             "{},{}",
             px(axes.x(point.size as f64)),
@@ -150,9 +150,9 @@ fn points(curve: &Curve, axes: &Axes, place: usize) -> String {
     points.collect::<Vec<_>>().join(" ")
 }
 
-/// Colours alone do not tell lines apart for everybody: dashes do, too.
-fn line(place: usize, points: &str) -> Markup {
-    html! { polyline class=(format!("s{}", place % 6)) points=(points) {} }
+/// The class sets both colour and dash pattern, for colour-blind readers.
+fn line(index: usize, points: &str) -> Markup {
+    html! { polyline class=(format!("s{}", index % 6)) points=(points) {} }
 }
 
 fn label(ms: f64) -> String {

@@ -1,10 +1,10 @@
-//! Contracts: read, written, and judged by.
+//! Fuzzes contracts: parsing, round trip, and checking a history against them.
 
 use lookback_checker::Contract;
 use lookback_checker::history::{Artefact, Entry, History, read};
 
-use crate::histories::judged;
-use crate::steps::in_proportion;
+use crate::allocation::with_allocation_limit;
+use crate::histories::check_and_render;
 
 const HISTORY: &[u8] = include_bytes!("../../../checker/tests/history/golden.jsonl");
 
@@ -12,20 +12,20 @@ pub fn check(input: &[u8]) {
     let Ok(text) = lookback_files::text(input.to_vec()) else {
         return;
     };
-    let Ok(contract) = in_proportion(text.len(), || Contract::from_json(&text)) else {
+    let Ok(contract) = with_allocation_limit(text.len(), || Contract::from_json(&text)) else {
         return;
     };
     let written = serde_json::to_string(&contract).unwrap();
     assert_eq!(Contract::from_json(&written).unwrap(), contract);
-    judged(&with_each_kind(&contract), &contract);
+    check_and_render(&with_each_kind(&contract), &contract);
 }
 
 /// A history with an artefact of each of the first kinds of a contract.
 fn with_each_kind(contract: &Contract) -> History {
     let mut history = read(HISTORY).unwrap();
     let is_artefact = |entry: &Entry| matches!(entry, Entry::Artefact(_));
-    let place = history.entries.iter().position(is_artefact).unwrap();
-    let Entry::Artefact(artefact) = history.entries.remove(place) else {
+    let index = history.entries.iter().position(is_artefact).unwrap();
+    let Entry::Artefact(artefact) = history.entries.remove(index) else {
         panic!("there is an artefact");
     };
     for (id, kind) in (1..).zip(contract.artefacts.keys().take(4)) {
@@ -35,7 +35,7 @@ fn with_each_kind(contract: &Contract) -> History {
             kind,
             ..artefact.clone()
         };
-        history.entries.insert(place, Entry::Artefact(one));
+        history.entries.insert(index, Entry::Artefact(one));
     }
     history
 }

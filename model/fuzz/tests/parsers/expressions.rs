@@ -1,4 +1,4 @@
-//! Expressions of every kind, with the same names and values; what holds for an item, or changes it, is asked as well.
+//! Fuzzes all kinds of expression with fixed placeholders: parsing, round trip, and evaluation on an item.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -11,15 +11,15 @@ use lookback_protocol::expression::{
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
-use crate::steps::in_proportion;
-use crate::written::Written;
+use crate::allocation::with_allocation_limit;
+use crate::printer::Printer;
 
 type Names = BTreeMap<String, String>;
 type Values = BTreeMap<String, AttributeValue>;
 
 static NAMES: LazyLock<Names> = LazyLock::new(|| {
     let names = [("#a", "a"), ("#b", "b"), ("#s", "size"), ("#x", "x y.z[0]")];
-    let names = names.map(|(mark, name)| (mark.to_owned(), name.to_owned()));
+    let names = names.map(|(placeholder, name)| (placeholder.to_owned(), name.to_owned()));
     names.into()
 });
 
@@ -45,8 +45,8 @@ pub fn check(input: &[u8]) {
     let placeholders = || Placeholders::new(Some(names), Some(values)).unwrap();
     for kind in [ExpressionKind::Condition, ExpressionKind::Filter] {
         let read = || Condition::parse(kind, text, &mut placeholders());
-        if let Some(condition) = told(in_proportion(text.len(), read)) {
-            same_condition(kind, &condition);
+        if let Some(condition) = ok_or_explained(with_allocation_limit(text.len(), read)) {
+            assert_condition_round_trip(kind, &condition);
             let opposite = Condition::Not(Box::new(condition.clone()));
             for item in [None, Some(item)] {
                 assert_ne!(condition.holds(item), opposite.holds(item));
@@ -54,42 +54,42 @@ pub fn check(input: &[u8]) {
         }
     }
     let read = || KeyTerms::parse(text, &mut placeholders());
-    told(in_proportion(text.len(), read));
+    ok_or_explained(with_allocation_limit(text.len(), read));
     let read = || Projection::parse(text, &mut placeholders());
-    if let Some(projection) = told(in_proportion(text.len(), read)) {
+    if let Some(projection) = ok_or_explained(with_allocation_limit(text.len(), read)) {
         let kept = projection.project(item);
         assert!(kept.iter().all(|(name, _)| item.get(name).is_some()));
     }
     let read = || Update::parse(text, &mut placeholders());
-    if let Some(update) = told(in_proportion(text.len(), read)) {
-        same_update(&update);
+    if let Some(update) = ok_or_explained(with_allocation_limit(text.len(), read)) {
+        assert_update_round_trip(&update);
         for item in [Item::new(), item.clone()] {
-            told(update.apply(item));
+            ok_or_explained(update.apply(item));
         }
     }
 }
 
-/// What was read. An error says something.
-fn told<T>(read: Result<T, ServiceError>) -> Option<T> {
+/// Returns the value, or asserts that the error has a message.
+fn ok_or_explained<T>(read: Result<T, ServiceError>) -> Option<T> {
     read.map_err(|error| assert!(!error.to_string().is_empty()))
         .ok()
 }
 
-fn same_condition(kind: ExpressionKind, condition: &Condition<'_>) {
-    let mut written = Written::default();
-    written.condition(condition);
-    if written.text.len() <= EXPRESSION_BYTES_MAX {
-        let again = Condition::parse(kind, &written.text, &mut written.placeholders());
-        assert_eq!(again.as_ref(), Ok(condition), "{}", written.text);
+fn assert_condition_round_trip(kind: ExpressionKind, condition: &Condition<'_>) {
+    let mut printer = Printer::default();
+    printer.condition(condition);
+    if printer.text.len() <= EXPRESSION_BYTES_MAX {
+        let again = Condition::parse(kind, &printer.text, &mut printer.placeholders());
+        assert_eq!(again.as_ref(), Ok(condition), "{}", printer.text);
     }
 }
 
-fn same_update(update: &Update<'_>) {
-    let mut written = Written::default();
-    written.update(update);
-    if written.text.len() <= EXPRESSION_BYTES_MAX {
-        let again = Update::parse(&written.text, &mut written.placeholders());
-        assert_eq!(again.as_ref(), Ok(update), "{}", written.text);
+fn assert_update_round_trip(update: &Update<'_>) {
+    let mut printer = Printer::default();
+    printer.update(update);
+    if printer.text.len() <= EXPRESSION_BYTES_MAX {
+        let again = Update::parse(&printer.text, &mut printer.placeholders());
+        assert_eq!(again.as_ref(), Ok(update), "{}", printer.text);
     }
 }
 

@@ -1,12 +1,12 @@
-//! Histories: read, written, judged, and drawn where they break their contract.
+//! Fuzzes histories: parsing, round trip, checking, and rendering of violations.
 
 use lookback_checker::history::{History, HistoryError, Reader, read, to_lines};
 use lookback_checker::picture::{self, Glyphs};
 use lookback_checker::{Contract, Options, judge};
 
-use crate::steps::in_proportion;
+use crate::allocation::with_allocation_limit;
 
-/// What the judge may take for an item: enough for what fits into an input.
+/// A search budget that suffices for fuzz-sized inputs.
 pub const OPTIONS: Options = Options {
     threads: 1,
     steps_max: 10_000,
@@ -14,7 +14,7 @@ pub const OPTIONS: Options = Options {
 };
 
 pub fn check(input: &[u8]) {
-    let whole = in_proportion(input.len(), || read(input));
+    let whole = with_allocation_limit(input.len(), || read(input));
     let pieces = in_pieces(input, 1 + input.len() / 3);
     assert_eq!(format!("{pieces:?}"), format!("{whole:?}"));
     let Ok(history) = whole else {
@@ -22,11 +22,11 @@ pub fn check(input: &[u8]) {
     };
     let lines = to_lines(&history);
     assert_eq!(to_lines(&read(&lines).unwrap()), lines);
-    judged(&history, &Contract::dynamodb());
+    check_and_render(&history, &Contract::dynamodb());
 }
 
-/// Judges a history; what is found can be told in every form.
-pub fn judged(history: &History, contract: &Contract) {
+/// Checks a history and renders each violation in every format.
+pub fn check_and_render(history: &History, contract: &Contract) {
     let verdict = judge(history, contract, &OPTIONS);
     for violation in &verdict.violations {
         assert!(!violation.witness.headline().is_empty());

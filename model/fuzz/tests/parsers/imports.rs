@@ -1,4 +1,4 @@
-//! Sources of imports: what ImportTable says of them on the first line, then the object.
+//! Fuzzes import sources. The input is an `ImportTableDescription` on the first line, then the S3 object.
 
 use std::io::{BufRead, BufReader};
 
@@ -17,19 +17,19 @@ pub fn check(input: &[u8]) {
     };
     let object = object.get(1..).unwrap_or_default();
     let (whole, bytes) = read(&source, object);
-    let is_damaged = |told: &String| told.contains("cannot be read: ");
+    let is_damaged = |message: &String| message.contains("cannot be read: ");
     if whole.last().is_some_and(is_damaged) {
-        // How much comes out of a damaged object depends on how much of it is unpacked at a time.
+        // The output before a decompression error depends on the buffer size.
         return;
     }
     let (pieces, bytes_of_pieces) = read(&source, BufReader::with_capacity(3, object));
     assert_eq!(pieces, whole);
-    // An error may end the object before its end: then more was read, or less, than was taken apart.
+    // After an early error, the byte count depends on the buffer size too.
     let ends_with_error = whole.last().is_some_and(|last| !last.starts_with('{'));
     assert!(ends_with_error || bytes_of_pieces == bytes);
 }
 
-/// What the items are, and how many bytes were read.
+/// Returns each item or error as text, and the number of bytes read.
 fn read(source: &ImportSource, object: impl BufRead + Send) -> (Vec<String>, u64) {
     let mut items = source.read(object);
     let mut found = Vec::new();

@@ -1,5 +1,5 @@
-//! One target for each parser of the model. `cargo test` reads the kept inputs again, `cargo bolero test` looks for more:
-//! docs/CONTRIBUTING.md says how.
+//! Fuzz targets for the model's parsers. `cargo test` replays the saved inputs; `cargo bolero test` searches for new ones
+//! (docs/CONTRIBUTING.md).
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -9,15 +9,15 @@
     missing_docs
 )]
 
+mod allocation;
 mod contracts;
 mod expressions;
 mod histories;
 mod imports;
 mod numbers;
+mod printer;
 mod records;
 mod requests;
-mod steps;
-mod written;
 
 use bolero::check;
 

@@ -1,4 +1,4 @@
-//! Numbers: two of them, one on each line.
+//! Fuzzes number parsing, ordering and arithmetic. The input is two numbers, one per line.
 
 use std::str::FromStr;
 
@@ -13,7 +13,7 @@ pub fn check(input: &[u8]) {
     let (Ok(one), Ok(other)) = (read(one), read(other)) else {
         return;
     };
-    // The order of the keys is that of the numbers.
+    // The key encoding preserves numeric order.
     assert_eq!(encoded(&one).cmp(&encoded(&other)), one.cmp(&other));
     assert_eq!(exact(&one).cmp(&exact(&other)), one.cmp(&other));
     let sum = one.checked_add(&other);
@@ -26,14 +26,14 @@ pub fn check(input: &[u8]) {
     }
 }
 
-/// Reads a number; what is printed or encoded reads back as the same.
+/// Parses a number, and checks the round trips through text and the key encoding.
 fn read(text: &str) -> Result<Number, ()> {
     let number = Number::parse(text).map_err(|error| assert!(!error.to_string().is_empty()))?;
     let printed = number.to_string();
     assert_eq!(Number::parse(&printed), Ok(number), "{text}");
     let bytes = encoded(&number);
     assert_eq!(Number::decode_ordered(&bytes), Some((number, bytes.len())));
-    // A sign, and 38 digits that begin and end within a pair.
+    // The largest size is that of a negative number whose 38 digits span 20 digit pairs.
     assert!((1..=22).contains(&number.size_bytes()), "{text}");
     assert_eq!(exact(&number), BigDecimal::from_str(text).unwrap());
     Ok(number)
@@ -45,7 +45,7 @@ fn encoded(number: &Number) -> Vec<u8> {
     bytes
 }
 
-/// The same number to another library.
+/// The same number in an independent library, as the oracle.
 fn exact(number: &Number) -> BigDecimal {
     BigDecimal::from_str(&number.to_string()).unwrap()
 }

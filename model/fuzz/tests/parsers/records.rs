@@ -1,17 +1,17 @@
-//! Records of exports: one line, in DynamoDB JSON or in Ion.
+//! Fuzzes export records. The input is one line of DynamoDB JSON or Ion.
 
 use lookback_formats::Format;
 
-use crate::steps::in_proportion;
+use crate::allocation::with_allocation_limit;
 
 const FORMATS: [Format; 2] = [Format::DynamoDbJson, Format::Ion];
 
 pub fn check(line: &[u8]) {
     for format in FORMATS {
-        let Ok(record) = in_proportion(line.len(), || format.read_record(line)) else {
+        let Ok(record) = with_allocation_limit(line.len(), || format.read_record(line)) else {
             continue;
         };
-        // Both formats say the same.
+        // The record must survive a round trip through either format.
         for format in FORMATS {
             let mut written = Vec::new();
             format.write_record(&record, &mut written);

@@ -1,9 +1,9 @@
-//! Requests: the operation's name on the first line, then the body.
+//! Fuzzes request and response parsing. The input is the operation's name on the first line, then the body.
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::{Operation, Request, Response};
 
-use crate::steps::in_proportion;
+use crate::allocation::with_allocation_limit;
 
 pub fn check(input: &[u8]) {
     let end = input.iter().position(|byte| *byte == b'\n');
@@ -12,9 +12,9 @@ pub fn check(input: &[u8]) {
     let Some(operation) = Operation::from_name(name) else {
         return;
     };
-    // The API model is read once.
+    // Load the API model first, so that it does not count towards the allocation limit.
     lookback_protocol::shape::api().unwrap();
-    match in_proportion(body.len(), || Request::parse(operation, body)) {
+    match with_allocation_limit(body.len(), || Request::parse(operation, body)) {
         Ok(request) => {
             let written = json(|out| request.to_json(out));
             let again = Request::parse(operation, written.as_bytes());
@@ -30,7 +30,7 @@ pub fn check(input: &[u8]) {
         }
     }
     // Answers are read by the checker and by exploration.
-    if let Ok(response) = in_proportion(body.len(), || Response::parse(operation, body)) {
+    if let Ok(response) = with_allocation_limit(body.len(), || Response::parse(operation, body)) {
         let written = json(|out| response.to_json(out));
         let again = Response::parse(operation, written.as_bytes()).unwrap();
         assert_eq!(json(|out| again.to_json(out)), written);

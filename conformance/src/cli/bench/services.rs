@@ -1,20 +1,20 @@
-//! Which services take part.
+//! Connects to or starts the services that the options name.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use lookback_bench::process::Recipe;
+use lookback_bench::process::LaunchSpec;
 use lookback_bench::service::Service;
 
 use super::args::BenchArgs;
 use crate::cli::NotMade;
 
-/// The script that installs emulators and tells how they are started.
+/// The script that installs emulators and prints their launch commands.
 const PEER: &str = "conformance/peers/peer";
-/// How often a service is started to know how long that takes.
+/// How many starts of a service are timed.
 const STARTS: usize = 3;
-/// The reference server, which makes nobody wait for backups and restores unless it is told to.
+/// The reference server's arguments, without its simulated backup and restore delays.
 const REFERENCE: [&str; 7] = [
     "serve",
     "--port",
@@ -25,13 +25,13 @@ const REFERENCE: [&str; 7] = [
     "0",
 ];
 
-/// The services that the options name, once they answer: the reference server first, where it takes part.
+/// The selected services, ready for requests: endpoints first, then peers, then start commands.
 ///
 /// # Errors
 /// There is none, or one of them does not answer.
 pub async fn services(
     args: &BenchArgs,
-    say: &mut dyn FnMut(&str),
+    progress: &mut dyn FnMut(&str),
 ) -> Result<Vec<Service>, NotMade> {
     let mut recipes = Vec::new();
     if args.peers {
@@ -44,10 +44,10 @@ pub async fn services(
         services.push(Service::at(url).await?);
     }
     for recipe in recipes {
-        say(&format!("starting {}", recipe.name));
+        progress(&format!("starting {}", recipe.name));
         services.push(Service::start(&recipe, STARTS).await?);
     }
-    tell_apart(&mut services);
+    number_duplicates(&mut services);
     match services.is_empty() {
         true => Err(NotMade(
             "nothing to compare: give --endpoint URL twice, or --peers (see `lookback bench --help`)".to_owned(),
@@ -57,7 +57,7 @@ pub async fn services(
 }
 
 /// Numbers the services that have the same name.
-fn tell_apart(services: &mut [Service]) {
+fn number_duplicates(services: &mut [Service]) {
     let mut seen: BTreeMap<String, usize> = BTreeMap::new();
     for service in services {
         let times = seen.entry(service.name.clone()).or_default();
@@ -68,11 +68,11 @@ fn tell_apart(services: &mut [Service]) {
     }
 }
 
-fn reference() -> Result<Recipe, NotMade> {
+fn reference() -> Result<LaunchSpec, NotMade> {
     let program = std::env::current_exe();
     let program = program.map_err(|error| NotMade(format!("cannot find this program: {error}")))?;
     let words = [program.display().to_string()].into_iter();
-    Ok(Recipe {
+    Ok(LaunchSpec {
         name: "Lookback".to_owned(),
         command: words.chain(REFERENCE.map(str::to_owned)).collect(),
         environment: BTreeMap::new(),
@@ -80,7 +80,7 @@ fn reference() -> Result<Recipe, NotMade> {
     })
 }
 
-fn peers(names: &[String]) -> Result<Vec<Recipe>, NotMade> {
+fn peers(names: &[String]) -> Result<Vec<LaunchSpec>, NotMade> {
     let here = std::env::current_dir().unwrap_or_default();
     let script = here
         .ancestors()
@@ -91,28 +91,28 @@ fn peers(names: &[String]) -> Result<Vec<Recipe>, NotMade> {
             "--peers needs {PEER}: run it within a checkout of Lookback"
         ))
     })?;
-    let told = Command::new(&script)
+    let output = Command::new(&script)
         .arg("recipe")
         .args(names)
         .stderr(Stdio::inherit())
         .output();
-    let told =
-        told.map_err(|error| NotMade(format!("cannot run {}: {error}", script.display())))?;
-    if !told.status.success() {
+    let output =
+        output.map_err(|error| NotMade(format!("cannot run {}: {error}", script.display())))?;
+    if !output.status.success() {
         return Err(NotMade(
             "an emulator cannot be started: see above".to_owned(),
         ));
     }
-    serde_json::from_slice(&told.stdout)
+    serde_json::from_slice(&output.stdout)
         .map_err(|error| NotMade(format!("{} recipe: {error}", script.display())))
 }
 
-/// A command of the user, which a shell reads as the user's own shell would.
-fn of_command(command: &str) -> Recipe {
+/// Runs a `--start-cmd` through the shell.
+fn of_command(command: &str) -> LaunchSpec {
     let program = command.split_whitespace().next().unwrap_or(command);
     let program = program.trim_matches(['"', '\'']);
     let name = program.rsplit('/').next().unwrap_or(program);
-    Recipe {
+    LaunchSpec {
         name: name.to_owned(),
         command: ["sh", "-c", &format!("exec {command}")]
             .map(str::to_owned)

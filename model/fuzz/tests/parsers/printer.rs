@@ -1,4 +1,4 @@
-//! Expressions as text again, with a placeholder for each name and value.
+//! Prints parsed expressions, with a placeholder for each name and value.
 
 use std::collections::BTreeMap;
 
@@ -8,15 +8,15 @@ use lookback_protocol::expression::update::{Change, SetOperand, SetValue};
 use lookback_protocol::expression::{Condition, Path, Placeholders, Update};
 use lookback_protocol::value::AttributeValue;
 
-/// An expression, and what its placeholders stand for.
+/// An expression's text and its placeholders.
 #[derive(Default)]
-pub struct Written {
+pub struct Printer {
     pub text: String,
     names: BTreeMap<String, String>,
     values: BTreeMap<String, AttributeValue>,
 }
 
-impl Written {
+impl Printer {
     pub fn placeholders(&self) -> Placeholders<'_> {
         let names = Some(&self.names).filter(|names| !names.is_empty());
         let values = Some(&self.values).filter(|values| !values.is_empty());
@@ -25,7 +25,7 @@ impl Written {
 
     pub fn condition(&mut self, condition: &Condition<'_>) {
         match condition {
-            // AND and OR are read from the left.
+            // AND and OR are left-associative.
             Condition::And(both) => {
                 self.within(&both[0], matches!(both[0], Condition::Or(_)));
                 self.text.push_str(" AND ");
@@ -127,15 +127,15 @@ impl Written {
     }
 
     fn name(&mut self, name: &str) {
-        let mark = format!("#{}", self.names.len());
-        self.text.push_str(&mark);
-        self.names.insert(mark, name.to_owned());
+        let placeholder = format!("#{}", self.names.len());
+        self.text.push_str(&placeholder);
+        self.names.insert(placeholder, name.to_owned());
     }
 
     fn value(&mut self, value: &AttributeValue) {
-        let mark = format!(":{}", self.values.len());
-        self.text.push_str(&mark);
-        self.values.insert(mark, value.clone());
+        let placeholder = format!(":{}", self.values.len());
+        self.text.push_str(&placeholder);
+        self.values.insert(placeholder, value.clone());
     }
 
     pub fn update(&mut self, update: &Update<'_>) {
