@@ -1,7 +1,10 @@
-//! Writes the types of requests and answers from the API model, the one place that says which members they have.
+//! Generates the request and response types from the API model.
 
-// The model reads no files. This runs before it is built.
+// The ban on file access applies to the library, not to its build script.
 #![allow(clippy::disallowed_methods)]
+
+#[path = "src/shape/file.rs"]
+mod file;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -9,40 +12,39 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::{env, fs};
 
-use proc_macro2::{TokenStream, TokenTree};
+use file::{ApiFile, ShapeRow};
 
 const MODEL: &str = "../../corpus/api/shapes.json";
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed={MODEL}");
-    let model: TokenStream = fs::read_to_string(MODEL)?.parse()?;
-    let model: BTreeMap<_, _> = model.into_iter().flat_map(members).collect();
-    let rows = |name| model.get(name).cloned().into_iter().flat_map(members);
-    let mut shapes: Shapes = rows("shapes")
-        .map(|(name, row)| (name, shape(row)))
-        .collect();
-    let (mut operations, mut asked) = (String::from("operations! {\n"), BTreeSet::new());
-    for (name, row) in rows("operations") {
-        let of = members(row).map(|(side, shape)| (side, text(&shape)));
-        let of: BTreeMap<_, _> = of.collect();
-        let input = of.get("input").ok_or("an operation without a request")?;
-        let output = of.get("output").map_or("NoMembers", String::as_str);
-        writeln!(operations, "    {name}({input}) -> {output};")?;
-        reach(&shapes, input, &mut asked);
-        for (side, shape) in [("request", input.as_str()), ("answer", output)] {
+    let model: ApiFile = serde_json::from_str(&fs::read_to_string(MODEL)?)?;
+    let mut shapes = model.shapes;
+    let (mut operations, mut variants) = (String::new(), String::new());
+    let mut request_shapes = BTreeSet::new();
+    for (name, row) in &model.operations.0 {
+        let input = row.input.as_str();
+        let output = row.output.as_deref().unwrap_or("NoMembers");
+        let signature = format!("{name}({input}) -> {output}");
+        writeln!(operations, "operation_input!({signature});")?;
+        if row.in_enums {
+            writeln!(variants, "    {signature};")?;
+        }
+        collect_reachable(&shapes, input, &mut request_shapes);
+        for (side, shape) in [("request", input), ("response", output)] {
             if let Some(shape) = shapes.get_mut(shape) {
                 shape.about = format!("The {side} of {name}.");
             }
         }
     }
-    operations.push_str("}\n");
-    let names = model.get("operation_names").ok_or("no names")?.to_string();
-    let count = names.split(',').count();
-    let mut types = types(&shapes, &asked)?;
+    writeln!(operations, "operations! {{\n{variants}}}")?;
+    let names = model.operation_names;
+    let count = names.len();
+    let mut types = types(&shapes, &request_shapes)?;
     writeln!(
         types,
         "/// Every operation of the API, also those that have no types here.
-pub const OPERATION_NAMES: [&str; {count}] = {names};"
+pub const OPERATION_NAMES: [&str; {count}] = {names:?};"
     )?;
     let folder = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(folder.join("operations.rs"), operations)?;
@@ -50,100 +52,69 @@ pub const OPERATION_NAMES: [&str; {count}] = {names};"
     Ok(())
 }
 
-type Shapes = BTreeMap<String, Shape>;
+type Shapes = BTreeMap<String, ShapeRow>;
 
-/// What a type needs to know of its shape.
-#[derive(Default)]
-struct Shape {
-    kind: String,
-    about: String,
-    /// Of a structure: names and shapes, with `!` behind what is required, in the order in which they are written.
-    members: Vec<(String, String)>,
-    /// Of a list or a map: the shape of what it holds.
-    holds: String,
+/// The element shape of a list, or the value shape of a map.
+fn element_shape(shape: &ShapeRow) -> Option<&str> {
+    shape.member.as_deref().or(shape.value.as_deref())
 }
 
-fn shape(row: TokenTree) -> Shape {
-    let mut shape = Shape::default();
-    for (name, value) in members(row) {
-        match name.as_str() {
-            "type" => shape.kind = text(&value),
-            "about" => shape.about = text(&value),
-            "member" | "value" => shape.holds = text(&value),
-            "members" => {
-                let members = members(value).map(|(name, shape)| (name, text(&shape)));
-                shape.members = members.collect();
-            }
-            "written_first" => {
-                let first = value.to_string();
-                let place = |name: &str| first.find(&format!("{name:?}")).unwrap_or(first.len());
-                shape.members.sort_by_key(|(name, _)| place(name));
-            }
-            _ => {}
-        }
-    }
-    shape
+/// The members of a structure in serialization order.
+fn ordered_members(shape: &ShapeRow) -> Vec<&(String, String)> {
+    let mut members: Vec<_> = shape.members.0.iter().collect();
+    members.sort_by_key(|(name, _)| {
+        shape
+            .written_first
+            .iter()
+            .position(|first| first == name)
+            .unwrap_or(usize::MAX)
+    });
+    members
 }
 
-/// The members of an object, in order. JSON's tokens are Rust's tokens: name, colon, value, comma.
-fn members(object: TokenTree) -> impl Iterator<Item = (String, TokenTree)> {
-    let tokens = match object {
-        TokenTree::Group(group) => group.stream(),
-        _ => TokenStream::new(),
-    };
-    let mut tokens = tokens.into_iter();
-    std::iter::from_fn(move || {
-        let (name, value) = (tokens.next()?, tokens.nth(1)?);
-        tokens.next();
-        Some((text(&name), value))
-    })
-}
-
-/// The text of a string. None that is read here has an escape.
-fn text(string: &TokenTree) -> String {
-    string.to_string().trim_matches('"').to_owned()
-}
-
-/// Gathers a shape and all that is in it.
-fn reach(shapes: &Shapes, name: &str, reached: &mut BTreeSet<String>) {
+/// Adds a shape and every shape nested in it to `reached`.
+fn collect_reachable(shapes: &Shapes, name: &str, reached: &mut BTreeSet<String>) {
     let Some(shape) = shapes.get(name).filter(|_| reached.insert(name.to_owned())) else {
         return;
     };
-    let members = shape.members.iter().map(|(_, shape)| shape);
-    for part in members.chain([&shape.holds]) {
-        reach(shapes, part.trim_end_matches('!'), reached);
+    let members = shape.members.0.iter().map(|(_, shape)| shape.as_str());
+    for part in members.chain(element_shape(shape)) {
+        collect_reachable(shapes, part.trim_end_matches('!'), reached);
     }
 }
 
-/// A type for each structure; those in `asked` are part of requests.
-fn types(shapes: &Shapes, asked: &BTreeSet<String>) -> Result<String, Box<dyn Error>> {
+/// Generates one Rust struct for each structure shape.
+fn types(shapes: &Shapes, request_shapes: &BTreeSet<String>) -> Result<String, Box<dyn Error>> {
     let mut code = String::new();
     let structures = shapes
         .iter()
-        .filter(|(name, shape)| shape.kind == "structure" && *name != "AttributeValue");
+        .filter(|(name, shape)| shape.r#type == "structure" && *name != "AttributeValue");
     for (name, shape) in structures {
-        let item = if asked.contains(name) {
+        let item = if request_shapes.contains(name) {
             "WireItem"
         } else {
             "AnswerItem"
         };
-        if shape.members.len() > 64 {
-            // `structure::read` notes those it has seen in as many bits.
+        if shape.members.0.len() > 64 {
+            // `structure::read` tracks the members it has seen in a 64-bit mask.
             return Err(format!("{name} has more than 64 members").into());
         }
         let (mut fields, mut names, mut reads) = (String::new(), Vec::new(), String::new());
-        for (place, (member, shape)) in shape.members.iter().enumerate() {
+        for (index, (member, shape)) in ordered_members(shape).into_iter().enumerate() {
             let field = snake_case(member);
-            let mut of = rust_type(shapes, shape.trim_end_matches('!'), item)?;
+            let mut field_type = rust_type(shapes, shape.trim_end_matches('!'), item)?;
             let mut attribute = format!("rename = {member:?}");
             if !shape.ends_with('!') {
-                of = format!("Option<{of}>");
+                field_type = format!("Option<{field_type}>");
                 attribute.push_str(", skip_serializing_if = \"Option::is_none\"");
             }
-            writeln!(fields, "    #[serde({attribute})]\n    pub {field}: {of},")?;
+            writeln!(
+                fields,
+                "    #[serde({attribute})]\n    pub {field}: {field_type},"
+            )?;
             writeln!(
                 reads,
-                "            {place} => self.{field} = from.next_value()?,"
+                "            {index} => self.{field} = from.next_value()?,"
             )?;
             names.push(member);
         }
@@ -158,8 +129,8 @@ pub struct {name} {{
 impl Structure for {name} {{
     const NAMES: (&'static str, &'static [&'static str]) = ({name:?}, &{names:?});
 
-    fn read<'de, A: MapAccess<'de>>(&mut self, place: usize, from: &mut A) -> Result<(), A::Error> {{
-        match place {{
+    fn read<'de, A: MapAccess<'de>>(&mut self, index: usize, from: &mut A) -> Result<(), A::Error> {{
+        match index {{
 {reads}            _ => {{}}
         }}
         Ok(())
@@ -177,16 +148,16 @@ impl<'de> Deserialize<'de> for {name} {{
     Ok(code)
 }
 
-/// The type of a shape; `item`: that of items, which requests bring unjudged.
+/// The Rust type of a shape. `item` names the item type, which differs between requests and responses.
 fn rust_type(shapes: &Shapes, name: &str, item: &str) -> Result<String, String> {
     let shape = shapes.get(name).ok_or_else(|| format!("no shape {name}"))?;
-    let held = || rust_type(shapes, &shape.holds, item);
-    Ok(match shape.kind.as_str() {
+    let element = || rust_type(shapes, element_shape(shape).unwrap_or_default(), item);
+    Ok(match shape.r#type.as_str() {
         _ if name == "AttributeValue" => "WireValue".to_owned(),
         "structure" => name.to_owned(),
-        "list" => format!("Vec<{}>", held()?),
-        "map" if shape.holds == "AttributeValue" => item.to_owned(),
-        "map" => format!("BTreeMap<String, {}>", held()?),
+        "list" => format!("Vec<{}>", element()?),
+        "map" if element_shape(shape) == Some("AttributeValue") => item.to_owned(),
+        "map" => format!("BTreeMap<String, {}>", element()?),
         "string" => "String".to_owned(),
         "integer" => "i32".to_owned(),
         "long" => "i64".to_owned(),

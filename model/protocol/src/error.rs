@@ -1,18 +1,25 @@
-//! Every error the service answers with, and how it looks on the wire (ERRORS group, WIRE-006..008).
+//! DynamoDB's errors and their wire format (ERRORS group, WIRE-006..008).
+
+mod api_error;
 
 use std::fmt;
 
 use crate::value::Item;
 
-/// Declares the error names once, with their namespace and the spelling of the message member.
+pub use api_error::ApiError;
+
+/// The namespace of the errors that DynamoDB itself defines (WIRE-006).
+const SERVICE_NAMESPACE: &str = "com.amazonaws.dynamodb.v20120810";
+
+/// Generates [`ErrorCode`] from a list of names and namespaces.
 macro_rules! error_codes {
     ($($(#[$doc:meta])* $name:ident, $namespace:ident;)*) => {
-        /// The name of an error: what follows `#` in `__type`.
+        /// The part of `__type` after `#`. This enum is frozen; further errors use [`ApiError::named`].
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum ErrorCode { $($(#[$doc])* $name,)* }
 
         impl ErrorCode {
-            /// Every error there is.
+            /// All variants.
             pub const ALL: &'static [ErrorCode] = &[$(ErrorCode::$name,)*];
 
             /// The name on the wire.
@@ -38,21 +45,21 @@ enum Namespace {
 error_codes! {
     /// The caller may not touch this resource (ERRORS-017).
     AccessDeniedException, Framework;
-    /// A backup feeds a restore (ERRORS-004).
+    /// The backup is being created or restored (ERRORS-004).
     BackupInUseException, Service;
     /// No such backup (ERRORS-003).
     BackupNotFoundException, Service;
     /// A condition did not hold (ITEM-014).
     ConditionalCheckFailedException, Service;
-    /// Backups are not ready yet for a young table (ERRORS-007).
+    /// Backups are not yet available for a new table (ERRORS-007).
     ContinuousBackupsUnavailableException, Service;
-    /// An export token came back with other parameters (ERRORS-011).
+    /// An export token was reused with different parameters (ERRORS-011).
     ExportConflictException, Service;
     /// No such export (ERRORS-012).
     ExportNotFoundException, Service;
-    /// A transaction token came back with other parameters (ITEM-019).
+    /// A transaction token was reused with different parameters (ITEM-019).
     IdempotentParameterMismatchException, Service;
-    /// An import token came back with other parameters (ERRORS-013).
+    /// An import token was reused with different parameters (ERRORS-013).
     ImportConflictException, Service;
     /// No such import (ERRORS-012).
     ImportNotFoundException, Service;
@@ -82,23 +89,23 @@ error_codes! {
     RequestEntityTooLargeException, Framework;
     /// The resource is in a state that forbids this (ERRORS-014).
     ResourceInUseException, Service;
-    /// No such table, for everything outside the backup family (ERRORS-001).
+    /// The table does not exist. Backup operations use TableNotFoundException instead (ERRORS-001).
     ResourceNotFoundException, Service;
-    /// The body is not what the shape says (WIRE-002..005).
+    /// The body is not JSON, or a member has the wrong type (WIRE-002..005).
     SerializationException, Framework;
     /// A restore target exists (ERRORS-005).
     TableAlreadyExistsException, Service;
     /// A restore target is being restored (ERRORS-006).
     TableInUseException, Service;
-    /// No such table, for the backup family (ERRORS-001).
+    /// A backup operation did not find the table (ERRORS-001).
     TableNotFoundException, Service;
     /// Too many calls (ERRORS-015).
     ThrottlingException, Availability;
     /// A transaction was cancelled (ITEM-018).
     TransactionCanceledException, Service;
-    /// Two transactions met (ITEM-018).
+    /// The request conflicts with a running transaction (ITEM-018).
     TransactionConflictException, Service;
-    /// The same token is still at work (ITEM-019).
+    /// A transaction with this token is still running (ITEM-019).
     TransactionInProgressException, Service;
     /// No such operation (WIRE-001).
     UnknownOperationException, Framework;
@@ -121,7 +128,7 @@ impl ErrorCode {
     /// The namespaced `__type` (WIRE-006; record S14).
     pub fn wire_type(self) -> String {
         let namespace = match self.namespace() {
-            Namespace::Service => "com.amazonaws.dynamodb.v20120810",
+            Namespace::Service => SERVICE_NAMESPACE,
             Namespace::Validate => "com.amazon.coral.validate",
             Namespace::Framework => "com.amazon.coral.service",
             Namespace::Availability => "com.amazon.coral.availability",
@@ -129,7 +136,7 @@ impl ErrorCode {
         format!("{namespace}#{}", self.name())
     }
 
-    /// How this error spells its message member: `message`, or `Message` for four of them (WIRE-007).
+    /// The name of the message member, which is `Message` for a few errors and otherwise `message` (WIRE-007).
     pub fn message_member(self) -> &'static str {
         match self {
             Self::IdempotentParameterMismatchException
@@ -142,24 +149,24 @@ impl ErrorCode {
     }
 }
 
-/// Why one member of a transaction was refused (ITEM-018).
+/// Why one member of a transaction was rejected (ITEM-018).
 #[derive(Clone, Debug, PartialEq)]
 pub struct CancellationReason {
     /// `None`, `ConditionalCheckFailed`, `ItemCollectionSizeLimitExceeded`, `TransactionConflict`,
     /// `ProvisionedThroughputExceeded`, `ThrottlingError` or `ValidationError`.
     pub code: String,
-    /// The text, absent for `None`.
+    /// The message. It is absent when the code is `None`.
     pub message: Option<String>,
     /// The item as it was, where ReturnValuesOnConditionCheckFailure asked for it.
     pub item: Option<Item>,
 }
 
-/// An answer that is not success.
+/// An error response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ServiceError {
-    /// Which error.
+    /// The error type.
     pub code: ErrorCode,
-    /// The text for people; `None` where the service sends only the type (UnknownOperationException).
+    /// The message, or `None` if DynamoDB sends only the type, as for UnknownOperationException.
     pub message: Option<String>,
     /// The item that failed a condition, where ReturnValuesOnConditionCheckFailure asked for it.
     pub item: Option<Box<Item>>,
@@ -168,7 +175,7 @@ pub struct ServiceError {
 }
 
 impl ServiceError {
-    /// An error with a text.
+    /// Creates an error with a message.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self {
             code,
@@ -178,7 +185,7 @@ impl ServiceError {
         }
     }
 
-    /// A ValidationException with this text.
+    /// A ValidationException with this message.
     pub fn validation(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::ValidationException, message)
     }
@@ -190,10 +197,10 @@ impl ServiceError {
         ))
     }
 
-    /// The same as writes of one item word it: what is wrong with the request itself is counted. Bare as
-    /// everywhere are the texts about the number of types in a value (record 13.1).
+    /// Prefixes the message with "1 validation error detected: ", as single-item writes do for errors in the request
+    /// itself. Messages about the number of types in a value never get the prefix (record 13.1).
     #[must_use]
-    pub fn counted(mut self) -> Self {
+    pub fn with_error_count(mut self) -> Self {
         const COUNTED: &str = "1 validation error detected: ";
         const BARE: &str = "Supplied AttributeValue ";
         if let Some(message) = &mut self.message
@@ -205,7 +212,7 @@ impl ServiceError {
         self
     }
 
-    /// A SerializationException with this text (WIRE-002).
+    /// A SerializationException with this message (WIRE-002).
     pub fn serialization(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::SerializationException, message)
     }

@@ -1,4 +1,4 @@
-//! What an export holds and how its objects are called, whatever format they are written in (EXPORT-FORMAT).
+//! The records and object names of an export, independent of its file format (EXPORT-FORMAT).
 
 mod layout;
 mod record;

@@ -1,13 +1,11 @@
 //! Condition, filter, key-condition, projection and update expressions (ITEM-014, ITEM-015, ITEM-020).
 //!
-//! A lexer and a recursive descent of our own: the service's refusals quote the token and its
-//! neighbourhood. Parsing borrows from the request (its text, names and values), so a parsed expression
-//! costs a handful of small allocations. [`condition`] and [`update`] are the trees; everything that
-//! speaks about items ([`evaluate`], [`apply_update`], [`projection`], [`key_condition`]) works on trees,
-//! so that the parameters of the time before expressions ([`legacy`]) only have to build one.
+//! A custom recursive-descent parser is needed to reproduce DynamoDB's error messages, which quote the surrounding
+//! tokens. The syntax trees ([`condition`], [`update`]) borrow from the request. [`evaluate`], [`apply_update`],
+//! [`projection`] and [`key_condition`] work on these trees, and [`legacy`] converts the older parameters to them.
 //!
-//! Like the service, a parser reads the whole text first: a syntax error anywhere comes before every other
-//! problem, and of several problems the one of the most severe class is told.
+//! As in DynamoDB, a syntax error anywhere takes precedence over other errors. Among the others, the most severe class
+//! is reported.
 
 pub mod apply_update;
 pub mod condition;
@@ -37,13 +35,13 @@ use crate::error::ServiceError;
 /// The longest expression, in bytes.
 pub const EXPRESSION_BYTES_MAX: usize = 4096;
 
-/// The most operators and functions in one expression.
+/// The maximum number of operators and functions in one expression.
 pub const OPERATORS_MAX: usize = 300;
 
-/// The most operands of one IN.
+/// The maximum number of operands of one IN.
 pub const IN_OPERANDS_MAX: usize = 100;
 
-/// Which member of a request an expression is: refusals start with its name.
+/// The request parameter that contains an expression. Error messages start with its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExpressionKind {
     /// ConditionExpression
@@ -71,7 +69,7 @@ impl ExpressionKind {
     }
 
     /// A ValidationException that starts with "Invalid" and the member's name.
-    pub(crate) fn refusal(self, text: impl std::fmt::Display) -> ServiceError {
+    pub(crate) fn validation_error(self, text: impl std::fmt::Display) -> ServiceError {
         ServiceError::validation(format!("Invalid {}: {text}", self.name()))
     }
 }

@@ -1,9 +1,9 @@
-//! Keys of tables and indexes, encoded so that byte order is key order (ITEM-002, ITEM-004, ITEM-005, ITEM-023).
+//! Table and index keys, encoded so that byte order is key order (ITEM-002, ITEM-004, ITEM-005, ITEM-023).
 //!
-//! An encoded key is the hash part followed by the range part. The hash part delimits itself, so the bytes
-//! of one hash value select exactly one item collection. The range part is the raw bytes of a string or a
-//! binary (what begins with a prefix is one stretch of keys) or the ordered encoding of a number. Where a global index
-//! has several attributes of a role, all but the last range attribute delimit themselves.
+//! An encoded key is the hash part followed by the range part. The hash part is self-delimiting, so it is the prefix of
+//! exactly one item collection. The range part is the ordered encoding of a number or the raw bytes of a string or
+//! binary, which makes `begins_with` a contiguous range. In a multi-attribute index key, every attribute except the
+//! last range attribute is self-delimiting.
 
 mod attributes;
 mod encode;

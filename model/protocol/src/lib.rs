@@ -1,18 +1,18 @@
-//! The language that DynamoDB speaks, without the service behind it.
+//! DynamoDB's data types, expressions and wire protocol, without any service state.
 //!
-//! - [`value`] and [`number`]: what an item is made of, and how large it counts;
-//! - [`key`]: primary keys, encoded so that byte order is key order;
-//! - [`wire`]: the requests and answers, with the exact member names of DynamoDB JSON 1.0;
-//! - [`shape`]: what the API model demands of a request (required members, lengths, ranges, patterns,
-//!   enumerations): data, enforced by one mechanism with the service's own texts;
-//! - [`expression`]: condition, update, projection and key-condition expressions;
-//! - [`item_op`]: what one operation does to one item;
-//! - [`export`]: the records of an export, and the names of its objects;
-//! - [`error`]: every error the service answers with, and how it looks on the wire.
+//! - [`wire`]: requests and responses in DynamoDB JSON 1.0. Start with [`wire::Request::parse`].
+//! - [`value`] and [`number`]: items, attribute values and their sizes.
+//! - [`key`]: keys, encoded so that byte order is key order.
+//! - [`shape`]: request validation against the API model, with DynamoDB's error messages.
+//! - [`expression`]: condition, update, projection and key-condition expressions.
+//! - [`item_op`]: the effect of one operation on one item.
+//! - [`export`]: the records and object names of an export.
+//! - [`error`]: error responses.
+//! - [`time`]: units of time.
 //!
-//! Nothing here knows tables, time or backups: the reference, the checker and the simulation share this
-//! crate and nothing else.
+//! The reference model, the checker and the simulation all build on this crate.
 
+mod compat;
 pub mod error;
 pub mod export;
 pub mod expression;

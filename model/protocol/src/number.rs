@@ -8,7 +8,7 @@ use std::fmt;
 
 use crate::error::ServiceError;
 
-/// The most significant digits a number may have (ITEM-007).
+/// The maximum number of significant digits a number may have (ITEM-007).
 pub const SIGNIFICANT_DIGITS_MAX: u32 = 38;
 
 /// The largest power of ten of a number's first digit: 9.99...E+125 is the largest number (ITEM-007).
@@ -30,13 +30,13 @@ pub struct Number {
     negative: bool,
 }
 
-/// Why a text is no number, or a result is not representable (ITEM-007).
+/// Why a number cannot be parsed or represented (ITEM-007).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NumberError {
     /// The text is empty.
     #[error("The parameter cannot be converted to a numeric value: ")]
     Empty,
-    /// The text is not a decimal number; NaN and Infinity are none either.
+    /// The text is not a decimal number. This includes NaN and Infinity.
     #[error("The parameter cannot be converted to a numeric value: {0}")]
     NotNumeric(String),
     /// More than 38 significant digits.
@@ -55,7 +55,7 @@ pub enum NumberError {
 }
 
 impl NumberError {
-    /// The ValidationException that the service answers with.
+    /// Converts to DynamoDB's ValidationException.
     pub fn to_service_error(&self) -> ServiceError {
         ServiceError::validation(self.to_string())
     }
@@ -78,7 +78,7 @@ impl Number {
     /// Reads a decimal number: optional sign, digits with an optional point, optional exponent.
     ///
     /// # Errors
-    /// [`NumberError`], with the service's text.
+    /// [`NumberError`], with DynamoDB's message.
     pub fn parse(text: &str) -> Result<Number, NumberError> {
         parse::parse(text)
     }
@@ -217,7 +217,7 @@ impl Number {
             return Err(NumberError::TooManyDigits);
         }
         let exponent = i16::try_from(exponent).map_err(|_| NumberError::Overflow)?;
-        // The halves of a u128: truncation is the point.
+        // The casts deliberately truncate, to split the u128.
         let halves = [(coefficient >> 64) as u64, coefficient as u64];
         Ok(Number {
             coefficient: halves,
@@ -332,7 +332,7 @@ fn zeros(count: usize) -> &'static str {
 }
 
 impl Number {
-    /// The coefficient's digits, written into the buffer from behind.
+    /// Writes the coefficient's digits to the end of the buffer.
     fn digits<'b>(&self, buffer: &'b mut [u8; SIGNIFICANT_DIGITS_MAX as usize]) -> &'b str {
         let mut rest = self.coefficient();
         let mut start = buffer.len();

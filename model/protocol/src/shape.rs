@@ -1,18 +1,17 @@
-//! What the API model demands of a request, enforced by one mechanism (VALIDATION group, WIRE-002..005).
+//! Validates requests against the API model in `corpus/api/shapes.json` (VALIDATION group, WIRE-002..005).
 //!
-//! The demands are data: `corpus/api/shapes.json`, read once into [`Api`]. [`parse`] turns a body into a
-//! typed request in one pass: a serde deserializer (`shape::check`) stands between the JSON text and the type,
-//! follows the shape along, refuses values of a wrong type at once, notes every violated constraint with the
-//! path to it, and hands the value on. What is inside an item is not subject to the constraints and is read
-//! without the detour.
+//! A *shape* is AWS's term for a type with its constraints. [`parse`] deserializes and validates in one pass, through a
+//! wrapping serde deserializer (`shape::check`). The contents of items are validated elsewhere.
 //!
-//! A body that breaks the shape gets one of two answers:
-//! - a SerializationException for the first thing that is not JSON or not of the declared type (`shape::mismatch`);
-//! - else one ValidationException that counts and names all violated constraints (`shape::report`).
+//! An invalid body gives one of two errors:
+//!
+//! - a SerializationException for malformed JSON or the first value of a wrong type (`shape::mismatch`);
+//! - otherwise one ValidationException that lists the violated constraints (`shape::report`).
 
 mod access;
 mod check;
 mod constraint;
+mod file;
 pub(crate) mod mismatch;
 mod model;
 mod report;
@@ -49,16 +48,13 @@ pub fn api() -> Result<&'static Api, ServiceError> {
 /// - ValidationException: members are missing or break a constraint; all of them in one text
 ///   (VALIDATION-001).
 pub fn parse<T: DeserializeOwned>(shape: &'static Shape, body: &[u8]) -> Result<T, ServiceError> {
-    let log = report::Log::default();
+    let log = report::ViolationLog::default();
     let mut text = serde_json::Deserializer::from_slice(body);
     let request = T::deserialize(check::Checked::root(&mut text, shape, &log))
         .and_then(|request| text.end().map(|()| request))
         .map_err(mismatch::serialization_error)?;
     match report::message(shape, log, body) {
         None => Ok(request),
-        Some(message) => Err(ServiceError::validation(wording::worded(
-            &shape.name,
-            message,
-        ))),
+        Some(message) => Err(ServiceError::validation(message)),
     }
 }

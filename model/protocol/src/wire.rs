@@ -1,13 +1,11 @@
-//! Requests and answers with the exact member names of DynamoDB JSON 1.0 (WIRE group).
+//! Requests and responses in DynamoDB JSON 1.0 (WIRE group).
 //!
-//! The API model, `corpus/api/shapes.json`, says which members each type has: `build.rs` writes the types from it,
-//! and the modules here sort them by families of operations. [`Request`] and [`Response`] have one variant for each
-//! of the 36 [`Operation`]s. [`Request::parse`] checks a body against the API model (see
-//! [`crate::shape`]) while it reads it, so a request that exists has all its required members and breaks no
-//! constraint of the model. Members that it does not know are ignored (WIRE-012).
+//! `build.rs` generates the types from `corpus/api/shapes.json`, and the submodules group them by topic. Every request
+//! type implements [`OperationInput`]. The frozen enums [`Request`] and [`Response`] cover the 36 [`Operation`]s.
+//! Parsing validates a request against the API model (see [`crate::shape`]) and ignores unknown members (WIRE-012).
 //!
-//! In requests an item is a [`WireItem`], not yet judged; [`item_from_wire`] judges it. In answers an item is
-//! an [`AnswerItem`], which shares the stored item and is written without a copy.
+//! An item in a request is a [`WireItem`], which [`item_from_wire`] validates. An item in a response is an
+//! [`AnswerItem`], which shares the stored item.
 
 mod answer_item;
 mod answer_value;
@@ -24,7 +22,9 @@ pub use answer_value::write_item;
 pub use error_body::error_body;
 pub(crate) use from_wire::check_name;
 pub use from_wire::item_from_wire;
-pub use operation::{NoMembers, Operation, Request, Response, is_known_operation_name};
+pub use operation::{
+    NoMembers, Operation, OperationInput, Request, Response, is_known_operation_name,
+};
 pub use timestamp::Timestamp;
 pub use types::OPERATION_NAMES;
 pub use value::{WireItem, WireValue};
@@ -102,7 +102,7 @@ pub mod item {
     };
 }
 
-/// Conditions and updates as data, from before expressions.
+/// The legacy condition and update parameters.
 pub mod legacy {
     pub use super::types::{AttributeValueUpdate, Condition, ExpectedAttributeValue};
 }

@@ -1,4 +1,4 @@
-//! Resource names: of tables, backups, exports, imports (VALIDATION-004..011, TABLE-018).
+//! Parses and builds the ARNs of tables, backups, exports and imports (VALIDATION-004..011, TABLE-018).
 
 use crate::caller::Caller;
 
@@ -9,14 +9,14 @@ pub(crate) struct Arn<'a> {
     pub service: &'a str,
     pub region: &'a str,
     pub account: &'a str,
-    /// What follows `table/`, up to the next `/`.
+    /// The table name.
     pub table: &'a str,
-    /// `backup`, `export`, `import`, `index` or `stream`, with what follows.
+    /// The sub-resource type (`backup`, `export`, `import`, `index` or `stream`) and its id.
     pub child: Option<(&'a str, &'a str)>,
 }
 
 impl<'a> Arn<'a> {
-    /// Takes a name apart; `None` when it does not even look like one.
+    /// Returns `None` unless the text has the form of a table ARN or of one of its sub-resources.
     pub fn parse(text: &'a str) -> Option<Self> {
         let mut fields = text.splitn(6, ':');
         if fields.next()? != "arn" {
@@ -50,13 +50,19 @@ impl<'a> Arn<'a> {
 }
 
 impl Arn<'_> {
-    /// Whether the service, the partition and the region are such that a caller may name them: the caller's own region,
-    /// whatever it is called, or another one that looks like a region.
-    pub fn is_of_dynamodb(&self, caller: &Caller) -> bool {
+    /// Whether the service, partition and region are valid. The caller's own region may have any name; other regions
+    /// must look like AWS regions.
+    pub fn is_valid_for(&self, caller: &Caller) -> bool {
         self.service == "dynamodb"
             && (self.region == caller.region || is_region(self.region))
             && self.partition == partition(self.region)
     }
+}
+
+/// The account and region that own the resource.
+pub(crate) fn owner_of(arn: &str) -> Option<Caller> {
+    let arn = Arn::parse(arn)?;
+    Some(Caller::new(arn.account, arn.region))
 }
 
 /// The partition that a region belongs to.
@@ -110,8 +116,8 @@ pub(crate) fn table_arn(caller: &Caller, table: &str) -> String {
     )
 }
 
-/// What is wrong with an ARN that is to name a table and does not (record 14.32).
-pub(crate) fn fault_of_table_arn(text: &str) -> &'static str {
+/// The constraint that a malformed table ARN violates (record 14.32).
+pub(crate) fn table_arn_violation(text: &str) -> &'static str {
     let fields: Vec<&str> = text.splitn(6, ':').collect();
     let is_whole = fields.len() == 6 && fields.iter().all(|field| !field.is_empty());
     let resource = fields.last().and_then(|resource| resource.split_once('/'));
@@ -136,7 +142,7 @@ pub(crate) fn is_resource_name(text: &str) -> bool {
 }
 
 /// Whether a text is the id of a backup, export or import: 14 digits, a dash, 8 lower-case hex digits (VALIDATION-006).
-pub(crate) fn is_artefact_id(text: &str) -> bool {
+pub(crate) fn is_resource_id(text: &str) -> bool {
     let Some((digits, suffix)) = text.split_once('-') else {
         return false;
     };
@@ -153,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_backup_arn_comes_apart() {
+    fn parses_a_backup_arn() {
         let arn = Arn::parse(
             "arn:aws:dynamodb:us-east-1:111122223333:table/Music/backup/01489173575360-b308cd7d",
         )
@@ -166,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_table_resource_is_no_arn() {
+    fn only_table_resources_parse() {
         for text in [
             "",
             "Music",
@@ -178,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn regions_are_told_from_nonsense() {
+    fn recognises_region_names() {
         assert!(
             [
                 "us-east-1",
@@ -198,31 +204,31 @@ mod tests {
 
     #[test]
     fn a_callers_own_region_may_have_any_name() {
-        let is_of_dynamodb = |text, region| {
+        let is_valid_for = |text, region| {
             let arn = Arn::parse(text).unwrap();
-            arn.is_of_dynamodb(&Caller::new("1", region))
+            arn.is_valid_for(&Caller::new("1", region))
         };
         let local = "arn:aws:dynamodb:local:1:table/Music";
-        assert!(is_of_dynamodb(local, "local"));
-        assert!(!is_of_dynamodb(local, "us-east-1"));
-        assert!(is_of_dynamodb(
+        assert!(is_valid_for(local, "local"));
+        assert!(!is_valid_for(local, "us-east-1"));
+        assert!(is_valid_for(
             "arn:aws:dynamodb:us-east-1:1:table/Music",
             "local"
         ));
-        assert!(!is_of_dynamodb(
+        assert!(!is_valid_for(
             "arn:aws-cn:dynamodb:us-east-1:1:table/Music",
             "us-east-1"
         ));
-        assert!(!is_of_dynamodb(
+        assert!(!is_valid_for(
             "arn:aws:s3:us-east-1:1:table/Music",
             "us-east-1"
         ));
     }
 
     #[test]
-    fn artefact_ids_have_fourteen_digits_and_eight_hex() {
-        assert!(is_artefact_id("01489173575360-b308cd7d"));
-        assert!(!is_artefact_id("1489173575360-b308cd7d"));
-        assert!(!is_artefact_id("01489173575360-B308CD7D"));
+    fn resource_ids_have_fourteen_digits_and_eight_hex_digits() {
+        assert!(is_resource_id("01489173575360-b308cd7d"));
+        assert!(!is_resource_id("1489173575360-b308cd7d"));
+        assert!(!is_resource_id("01489173575360-B308CD7D"));
     }
 }

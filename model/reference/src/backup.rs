@@ -1,4 +1,4 @@
-//! A backup: a name, a frozen description of its table, and a cut through the table's log.
+//! A backup consists of a name, a copy of its table's description, and a cut that selects its item versions.
 
 use std::sync::Arc;
 
@@ -9,11 +9,10 @@ use lookback_protocol::wire::backup::{
 };
 use lookback_protocol::wire::ttl::TimeToLiveDescription;
 
-use crate::store::{Cut, Figures};
-use crate::stores::StoreId;
+use crate::storage::{Cut, ItemTotals, StoreId};
 use crate::table::{Definition, Encryption, Table, key_schema_to_wire};
 
-/// Who made a backup.
+/// How a backup was created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum BackupKind {
     /// CreateBackup.
@@ -32,7 +31,7 @@ impl BackupKind {
     }
 }
 
-/// Where a backup stands in every listing: by id, which begins with the creation time, then by table.
+/// The sort key of a backup in listings: its id, which starts with the creation time, then its table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BackupKey {
     pub id: String,
@@ -46,24 +45,24 @@ pub(crate) struct SourceTable {
     pub id: String,
     pub arn: String,
     pub created_us: i64,
-    pub figures: Figures,
+    pub totals: ItemTotals,
     pub ttl_attribute: Option<String>,
-    /// Whether SourceTableFeatureDetails tells the features: those of SYSTEM backups were always empty
-    /// (SYSTEM-BACKUP-011). Restores have the indexes all the same.
+    /// Whether SourceTableFeatureDetails is filled in. It was always empty for SYSTEM backups (SYSTEM-BACKUP-011),
+    /// although restoring one brings the indexes back.
     pub features_recorded: bool,
-    /// Shared with the table: freezing costs nothing.
+    /// Shared with the table to avoid a copy.
     pub definition: Arc<Definition>,
 }
 
 impl SourceTable {
-    /// Freezes a table's description, with these settings of it.
-    pub fn freeze(table: &Table, definition: Arc<Definition>, figures: Figures) -> Self {
+    /// Captures the table's description with the given settings.
+    pub fn freeze(table: &Table, definition: Arc<Definition>, totals: ItemTotals) -> Self {
         Self {
             name: table.name.clone(),
             id: table.id.clone(),
             arn: table.arn.clone(),
             created_us: table.created_us,
-            figures,
+            totals,
             ttl_attribute: table.ttl.attribute.clone(),
             features_recorded: true,
             definition,
@@ -72,12 +71,12 @@ impl SourceTable {
 }
 
 impl BackupKey {
-    /// Behind every backup created before this millisecond, and before all others: ids begin with it in 14 digits.
+    /// A key that sorts after all backups created before this millisecond, and before all others.
     pub fn first_of_ms(created_ms: i64) -> Self {
         let id = match created_ms {
             ..0 => String::new(),
             0..100_000_000_000_000 => format!("{created_ms:014}"),
-            // Later than ids can tell: behind every digit.
+            // The time exceeds 14 digits. A colon sorts after every digit.
             _ => ":".to_owned(),
         };
         let table = String::new();
@@ -85,39 +84,38 @@ impl BackupKey {
     }
 }
 
-/// A backup.
 #[derive(Debug)]
 pub(crate) struct Backup {
     pub id: String,
     pub name: String,
     pub kind: BackupKind,
-    /// The request, in whole milliseconds (BACKUP-CREATE-004).
+    /// The request time, truncated to milliseconds (BACKUP-CREATE-004).
     pub created_us: i64,
-    /// From then on known to callers: at once, but for SYSTEM backups.
+    /// When callers can first see it. Only SYSTEM backups appear with a delay.
     pub visible_us: i64,
-    /// From then on AVAILABLE.
+    /// When it becomes AVAILABLE.
     pub available_us: i64,
-    /// Gone from then on: SYSTEM backups only (LIFECYCLE-010, SYSTEM-BACKUP-006).
+    /// When it expires. Only SYSTEM backups do (LIFECYCLE-010, SYSTEM-BACKUP-006).
     pub expires_us: Option<i64>,
     pub source: SourceTable,
     pub store: StoreId,
     pub cut: Cut,
-    /// Feeds a restore until then (ERRORS-004).
+    /// When the restore that uses this backup ends (ERRORS-004).
     pub restoring_until_us: i64,
 }
 
 impl Backup {
-    /// The backup's name in full (VALIDATION-006).
+    /// The backup's ARN (VALIDATION-006).
     pub fn arn(&self) -> String {
         format!("{}/backup/{}", self.source.arn, self.id)
     }
 
-    /// Whether callers know this backup now.
+    /// Whether the backup is visible and has not expired.
     pub fn is_known(&self, now_us: i64) -> bool {
         now_us >= self.visible_us && self.expires_us.is_none_or(|expires_us| now_us < expires_us)
     }
 
-    /// CREATING, then AVAILABLE; DELETED is only ever said by DeleteBackup (LIFECYCLE-001, -004).
+    /// CREATING, then AVAILABLE. Only the DeleteBackup response reports DELETED (LIFECYCLE-001, -004).
     pub fn status(&self, now_us: i64) -> &'static str {
         if now_us < self.available_us {
             "CREATING"
@@ -131,7 +129,7 @@ impl Backup {
         BackupDetails {
             backup_arn: arn,
             backup_name: self.name.clone(),
-            backup_size_bytes: Some(self.source.figures.bytes as i64),
+            backup_size_bytes: Some(self.source.totals.bytes as i64),
             backup_status: status.to_owned(),
             backup_type: self.kind.name().to_owned(),
             backup_creation_date_time: Timestamp(self.created_us),
@@ -148,7 +146,7 @@ impl Backup {
         }
     }
 
-    /// The backup in a list (LIST-BACKUPS-007).
+    /// The entry for ListBackups (LIST-BACKUPS-007).
     pub fn summary(&self, now_us: i64) -> BackupSummary {
         BackupSummary {
             table_name: Some(self.source.name.clone()),
@@ -160,7 +158,7 @@ impl Backup {
             backup_expiry_date_time: self.expires_us.map(Timestamp),
             backup_status: Some(self.status(now_us).to_owned()),
             backup_type: Some(self.kind.name().to_owned()),
-            backup_size_bytes: Some(self.source.figures.bytes as i64),
+            backup_size_bytes: Some(self.source.totals.bytes as i64),
         }
     }
 }
@@ -173,17 +171,17 @@ impl SourceTable {
             table_name: self.name.clone(),
             table_id: self.id.clone(),
             table_arn: Some(self.arn.clone()),
-            table_size_bytes: Some(self.figures.bytes as i64),
-            key_schema: key_schema_to_wire(definition.schema.roles()),
+            table_size_bytes: Some(self.totals.bytes as i64),
+            key_schema: key_schema_to_wire(definition.schema.as_attributes()),
             table_creation_date_time: Timestamp(self.created_us),
             provisioned_throughput: definition.throughput.to_wire(),
             on_demand_throughput: definition.on_demand.clone(),
-            item_count: Some(self.figures.items as i64),
+            item_count: Some(self.totals.items as i64),
             billing_mode: Some(definition.billing.name().to_owned()),
         }
     }
 
-    /// SourceTableFeatureDetails: only what was switched on (BACKUP-DESCRIBE-004..006).
+    /// SourceTableFeatureDetails, which lists only enabled features (BACKUP-DESCRIBE-004..006).
     fn features(&self) -> SourceTableFeatureDetails {
         if !self.features_recorded {
             return SourceTableFeatureDetails::default();
@@ -194,7 +192,7 @@ impl SourceTable {
             .iter()
             .map(|index| LocalSecondaryIndexInfo {
                 index_name: Some(index.name.clone()),
-                key_schema: Some(key_schema_to_wire(index.schema.roles())),
+                key_schema: Some(key_schema_to_wire(index.schema.as_attributes())),
                 projection: Some(index.projection.clone()),
             })
             .collect();
@@ -202,7 +200,7 @@ impl SourceTable {
             .kept_global_indexes()
             .map(|global| GlobalSecondaryIndexInfo {
                 index_name: Some(global.index.name.clone()),
-                key_schema: Some(key_schema_to_wire(global.index.schema.roles())),
+                key_schema: Some(key_schema_to_wire(global.index.schema.as_attributes())),
                 projection: Some(global.index.projection.clone()),
                 provisioned_throughput: Some(global.throughput.to_wire()),
                 on_demand_throughput: global.on_demand.clone(),

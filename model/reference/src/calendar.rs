@@ -1,8 +1,7 @@
-//! Instants as the wire has them, and calendar texts for the few places where the service prints a time in words.
+//! Truncates timestamps and formats them for messages.
 
 use jiff::Timestamp;
-
-use crate::choices::{MILLISECOND_US, SECOND_US};
+use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 
 /// `2026-09-18T15:07:28.123Z`.
 pub(crate) fn iso_8601_millis(instant_us: i64) -> String {
@@ -15,7 +14,7 @@ pub(crate) fn iso_8601_shortest(instant_us: i64) -> String {
     at(instant_us).to_string()
 }
 
-/// The same from nanoseconds: `2026-09-18T15:07:55.095044918Z`.
+/// Like [`iso_8601_shortest`], with nanoseconds: `2026-09-18T15:07:55.095044918Z`.
 pub(crate) fn iso_8601_shortest_ns(instant_ns: i128) -> String {
     let end = if instant_ns < 0 {
         Timestamp::MIN
@@ -27,17 +26,17 @@ pub(crate) fn iso_8601_shortest_ns(instant_ns: i128) -> String {
         .to_string()
 }
 
-/// The instant, cut to milliseconds: finer ones cannot be told on the wire.
+/// Truncates to milliseconds, the precision of timestamps in responses.
 pub(crate) fn whole_milliseconds(instant_us: i64) -> i64 {
     instant_us - instant_us.rem_euclid(MILLISECOND_US)
 }
 
-/// The instant, cut to seconds, as the start of a recovery window is told.
+/// Truncates to seconds, the precision of the start of a recovery window.
 pub(crate) fn whole_seconds(instant_us: i64) -> i64 {
     instant_us - instant_us.rem_euclid(SECOND_US)
 }
 
-/// The instant as a calendar type; beyond the calendar's ends, the end.
+/// Converts to a calendar timestamp, clamped to the supported range.
 fn at(instant_us: i64) -> Timestamp {
     let end = if instant_us < 0 {
         Timestamp::MIN

@@ -1,4 +1,4 @@
-//! Who calls, and where.
+//! The identity of a caller.
 
 /// The account and the region of a request: each pair sees tables and backups of its own.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

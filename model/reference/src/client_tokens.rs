@@ -1,64 +1,64 @@
-//! Client tokens: a request that is sent again under its token is not done again (ITEM-019, EXPORT-API-001, IMPORT-036).
+//! Idempotency tokens: a request that is repeated with the same token runs only once (ITEM-019, EXPORT-API-001,
+//! IMPORT-036).
 
 use std::collections::{BTreeMap, VecDeque};
 
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::transaction::TransactWriteItemsInput;
 
-use crate::choices::SECOND_US;
-
-/// ClientRequestToken of transactions: remembered for ten minutes, with whether the transaction was done (ITEM-019).
+/// Transaction tokens last ten minutes. The outcome is whether the transaction committed (ITEM-019).
 pub(crate) type TransactionTokens = ClientTokens<TransactWriteItemsInput, bool, 600>;
 
-/// What a token tells of a request.
+/// The result of looking up a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Replay<A> {
-    /// It was not seen for as long as tokens are remembered.
+    /// The token is unknown or has expired.
     New,
-    /// It came with this very request, and this came of it.
+    /// The token was used for an identical request, with this outcome.
     Same(A),
-    /// It came with another request.
+    /// The token was used for a different request.
     Different,
 }
 
-/// The tokens of one kind of request, in one account and one region: what was asked for, and what came of it.
+/// Maps the tokens of one operation, account and region to their requests and outcomes.
 #[derive(Debug, Default)]
 pub(crate) struct ClientTokens<R, A, const LIFETIME_S: i64> {
     seen: BTreeMap<String, Seen<R, A>>,
-    /// When each token is forgotten, in that order.
+    /// The tokens in order of expiry.
     expiries: VecDeque<(i64, String)>,
 }
 
 #[derive(Debug)]
 struct Seen<R, A> {
     request: R,
-    came: A,
+    outcome: A,
     expires_us: i64,
 }
 
 impl<R: PartialEq, A: Clone, const LIFETIME_S: i64> ClientTokens<R, A, LIFETIME_S> {
-    /// What this token tells of this request.
+    /// Compares a request with the one that is stored for its token.
     pub fn replay(&mut self, now_us: i64, token: &str, request: &R) -> Replay<A> {
         self.forget(now_us);
         match self.seen.get(token) {
             None => Replay::New,
-            Some(seen) if seen.request == *request => Replay::Same(seen.came.clone()),
+            Some(seen) if seen.request == *request => Replay::Same(seen.outcome.clone()),
             Some(_) => Replay::Different,
         }
     }
 
-    /// This came of a request under this token, which no other request has.
-    pub fn remember(&mut self, now_us: i64, token: String, request: R, came: A) {
+    /// Stores a request and its outcome under a token.
+    pub fn remember(&mut self, now_us: i64, token: String, request: R, outcome: A) {
         let expires_us = now_us + LIFETIME_S * SECOND_US;
         self.expiries.push_back((expires_us, token.clone()));
         let seen = Seen {
             request,
-            came,
+            outcome,
             expires_us,
         };
         self.seen.insert(token, seen);
     }
 
-    /// Forgets the tokens of long ago: each costs as much as its request.
+    /// Removes expired tokens, which frees their stored requests.
     pub fn forget(&mut self, now_us: i64) {
         while let Some((expires_us, _)) = self.expiries.front()
             && *expires_us <= now_us
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_that_is_remembered_again_lasts_from_then() {
+    fn storing_a_token_again_restarts_its_lifetime() {
         let mut tokens = Tokens::default();
         tokens.remember(0, "t".to_owned(), "a", 7);
         tokens.remember(9, "t".to_owned(), "a", 8);

@@ -1,7 +1,7 @@
-//! Deterministic draws: numbers that look random and depend on nothing but a seed and a name.
+//! Deterministic pseudo-random numbers.
 //!
-//! The model has no source of randomness. Whoever needs "any" number hashes what it is for; the same seed
-//! and the same requests give the same numbers whatever the clock says.
+//! Each number is a hash of the seed and of its purpose. The same seed and requests therefore give the same numbers
+//! regardless of the clock.
 
 /// SplitMix64's finaliser: spreads every bit of the input over the output.
 fn mix(mut x: u64) -> u64 {

@@ -1,66 +1,65 @@
-//! An export: a frozen request, a part of the log, and how far it has come (EXPORT-FULL, EXPORT-INCR).
+//! The state and description of an export (EXPORT-FULL, EXPORT-INCR).
 
-mod book;
 mod content;
 mod filter;
-mod hand_out;
-mod key;
+mod kms_key;
+mod output;
+mod registry;
 
 use std::collections::BTreeMap;
 
 use lookback_protocol::export::ExportLayout;
 use lookback_protocol::key::KeySchema;
+use lookback_protocol::time::DAY_US;
 use lookback_protocol::value::AttributeValue;
 use lookback_protocol::wire::Timestamp;
 use lookback_protocol::wire::export::{
     ExportDescription, ExportSummary, ExportTableToPointInTimeInput, IncrementalExportSpecification,
 };
 
-pub(crate) use book::{Exports, export_arn};
+use crate::failure::Failure;
+use crate::storage::StoreId;
+
 pub(crate) use content::{Changes, Content};
 pub(crate) use filter::{Filter, refuse_empty};
-pub use hand_out::{BegunExport, DueExport, Gathered, GatheredExport};
-pub(crate) use key::missing_key;
-
-use crate::choices::DAY_US;
-use crate::failure::Failure;
-use crate::stores::StoreId;
+pub(crate) use kms_key::missing_key;
+pub use output::{BegunExport, DueExport, ExportProgress, PartialExport};
+pub(crate) use registry::{Exports, export_arn};
 
 /// How long the record of an export is kept after its end (EXPORT-API-015).
 const RECORD_LIFETIME_US: i64 = 90 * DAY_US;
 
-/// What a completed export tells of itself.
+/// The totals that a completed export reports.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
+pub(crate) struct ExportTotals {
     /// Items, or records of an incremental export (EXPORT-FULL-015, EXPORT-INCR-021).
     pub items: u64,
     pub billed_bytes: u64,
 }
 
-/// How far an export has come.
+/// The progress of an export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
-    /// Its content is held.
+    /// Its data is pinned in storage and has not been collected yet.
     Running,
-    /// Its content was taken by the caller, who writes it.
-    Writing(Tally),
+    /// The host has collected the records and is writing them.
+    Writing(ExportTotals),
     /// Everything is written.
-    Completed(Tally),
+    Completed(ExportTotals),
     /// Writing failed.
     Failed(Failure),
 }
 
-/// An export.
 #[derive(Debug)]
 pub(crate) struct Export {
     pub arn: String,
     pub id: String,
-    /// As it was sent, with a token.
+    /// The original request, with a generated token if it had none.
     pub request: ExportTableToPointInTimeInput,
-    /// The values of its filter, judged.
+    /// The validated ExpressionAttributeValues of its filter.
     pub filter_values: Option<BTreeMap<String, AttributeValue>>,
     pub table_arn: String,
-    /// Which incarnation of the table (EXPORT-API-016).
+    /// Distinguishes tables that had the same name (EXPORT-API-016).
     pub table_id: String,
     pub schema: KeySchema,
     /// StartTime: the request in whole milliseconds, or in whole seconds for an incremental export (VALIDATION-007).
@@ -69,32 +68,32 @@ pub(crate) struct Export {
     pub export_time_us: i64,
     /// What a full export is billed for: the table's statistics (EXPORT-FULL-016).
     pub table_bytes: u64,
-    /// EndTime; from then on it is over, or waits to be written.
+    /// EndTime. The export is due to be written at this time.
     pub ends_us: i64,
-    /// What was found to be in the way when it began: it is FAILED at its end (EXPORT-FULL-013).
-    pub obstacle: Option<Failure>,
+    /// A failure that was detected at the start and is reported at the end (EXPORT-FULL-013).
+    pub pending_failure: Option<Failure>,
     pub store: StoreId,
     pub content: Content,
     pub stage: Stage,
 }
 
 impl Export {
-    /// When the record is forgotten.
+    /// When the description expires.
     pub fn expires_us(&self) -> i64 {
         self.ends_us.saturating_add(RECORD_LIFETIME_US)
     }
 
-    /// Whether it counts as one of those that run at once.
+    /// Whether it counts towards the limit on concurrent exports.
     pub fn is_running(&self) -> bool {
         matches!(self.stage, Stage::Running | Stage::Writing(_))
     }
 
-    /// Whether its part of the log is still held for it.
+    /// Whether its data is still pinned in storage.
     pub fn holds_content(&self) -> bool {
         self.stage == Stage::Running
     }
 
-    /// ExportStatus: both ends are final (LIFECYCLE-007).
+    /// ExportStatus. COMPLETED and FAILED are final (LIFECYCLE-007).
     fn status(&self) -> &'static str {
         match self.stage {
             Stage::Running | Stage::Writing(_) => "IN_PROGRESS",
@@ -103,7 +102,7 @@ impl Export {
         }
     }
 
-    /// The export in a list: its type is told even where it was not sent (EXPORT-API-010).
+    /// The entry for ListExports. It has a type even if the request had none (EXPORT-API-010).
     pub fn summary(&self) -> ExportSummary {
         let kind = match self.content {
             Content::State(_) => "FULL_EXPORT",
@@ -121,7 +120,7 @@ impl Export {
     pub fn describe(&self) -> ExportDescription {
         match &self.stage {
             Stage::Running | Stage::Writing(_) => self.describe_start(),
-            Stage::Completed(tally) => self.describe_completed(*tally),
+            Stage::Completed(totals) => self.describe_completed(*totals),
             Stage::Failed(failure) => ExportDescription {
                 end_time: Some(Timestamp(self.ends_us)),
                 failure_code: Some(failure.code.clone()),
@@ -131,25 +130,25 @@ impl Export {
         }
     }
 
-    /// How its objects are called.
+    /// The keys of its S3 objects.
     fn layout(&self) -> ExportLayout {
         let incremental = matches!(self.content, Content::Changes(_));
         ExportLayout::new(self.request.s3_prefix.as_deref(), &self.id, incremental)
     }
 
-    /// What the description says once everything is written.
-    pub fn describe_completed(&self, tally: Tally) -> ExportDescription {
+    /// The description after successful completion.
+    pub fn describe_completed(&self, totals: ExportTotals) -> ExportDescription {
         ExportDescription {
             export_status: Some("COMPLETED".to_owned()),
             end_time: Some(Timestamp(self.ends_us)),
             export_manifest: Some(self.layout().manifest_summary()),
-            item_count: Some(i64::try_from(tally.items).unwrap_or(i64::MAX)),
-            billed_size_bytes: Some(i64::try_from(tally.billed_bytes).unwrap_or(i64::MAX)),
+            item_count: Some(i64::try_from(totals.items).unwrap_or(i64::MAX)),
+            billed_size_bytes: Some(i64::try_from(totals.billed_bytes).unwrap_or(i64::MAX)),
             ..self.describe_start()
         }
     }
 
-    /// What it says from the beginning: what was sent, and the defaults of what was not.
+    /// The initial description: the request's parameters with defaults filled in.
     fn describe_start(&self) -> ExportDescription {
         let sent = self.request.clone();
         let or = |sent: Option<String>, default: &str| sent.or_else(|| Some(default.to_owned()));
@@ -181,7 +180,7 @@ impl Export {
 }
 
 impl Changes {
-    /// The period as it is echoed, with what was defaulted (EXPORT-INCR-020).
+    /// The period with defaults filled in (EXPORT-INCR-020).
     fn specification(&self) -> IncrementalExportSpecification {
         let view = if self.old_images {
             "NEW_AND_OLD_IMAGES"

@@ -8,7 +8,7 @@ pub(crate) fn table_id(seed: u64, serial: u64) -> String {
 }
 
 /// The token of a request that came without one (EXPORT-API-007).
-pub(crate) fn invented_token(seed: u64, serial: u64) -> String {
+pub(crate) fn generated_token(seed: u64, serial: u64) -> String {
     uuid(seed, "token", serial)
 }
 
@@ -32,13 +32,13 @@ fn uuid(seed: u64, what: &str, serial: u64) -> String {
 /// Makes the ids of backups, exports and imports: 14 digits of creation time in milliseconds, a dash, 8 hex digits (VALIDATION-006).
 /// Ids of one millisecond grow, so that the order of ids is the order of creation (LIST-BACKUPS-015, -017).
 #[derive(Debug, Default)]
-pub(crate) struct ArtefactIds {
+pub(crate) struct ResourceIds {
     last_ms: i64,
     last_suffix: u32,
 }
 
-impl ArtefactIds {
-    /// The next id for an artefact created at this instant.
+impl ResourceIds {
+    /// The next id for a resource created at this instant.
     pub fn next(&mut self, seed: u64, serial: u64, created_us: i64) -> String {
         let created_ms = created_us / 1_000;
         let drawn = draw(
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn ids_of_one_millisecond_are_in_creation_order() {
-        let mut ids = ArtefactIds::default();
+        let mut ids = ResourceIds::default();
         let made: Vec<String> = (0..50)
             .map(|serial| ids.next(7, serial, 1_700_000_000_123_456))
             .collect();

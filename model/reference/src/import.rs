@@ -1,75 +1,74 @@
-//! An import: a request, the table that comes of it, and how far it has come (IMPORT).
+//! The state and description of an import (IMPORT).
 
-mod book;
-mod read_in;
+mod input;
+mod registry;
 
+use lookback_protocol::time::DAY_US;
 use lookback_protocol::wire::Timestamp;
 use lookback_protocol::wire::import::{ImportSummary, ImportTableDescription, ImportTableInput};
 use lookback_protocol::wire::table::CreateTableInput;
 
-pub(crate) use book::Imports;
-pub use read_in::DueImport;
-
 use crate::caller::Caller;
-use crate::choices::DAY_US;
 use crate::failure::Failure;
 use crate::table::Definition;
+
+pub use input::DueImport;
+pub(crate) use registry::Imports;
 
 /// How long the record of an import is kept after its end (IMPORT-048).
 const RECORD_LIFETIME_US: i64 = 90 * DAY_US;
 
-/// What an import has read. Told at its end only (IMPORT-011).
+/// The counters of an import. They are reported only once it has ended (IMPORT-011).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counts {
     /// Items written, duplicates counted too (IMPORT-013).
     pub imported: u64,
-    /// Lines and items that were refused.
+    /// Lines and items that were rejected.
     pub errors: u64,
     /// Uncompressed bytes (IMPORT-015).
     pub bytes: u64,
 }
 
-/// How far an import has come.
+/// The progress of an import.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     /// Nothing was read yet, and there is no table.
     Waiting,
-    /// The table is there, and is filled.
+    /// The table exists and is being loaded.
     Reading(Counts),
-    /// Everything was read that could be; a failure says what could not.
+    /// Reading has finished, possibly with a failure.
     Ended(Counts, Option<Failure>),
 }
 
-/// An import.
 #[derive(Debug)]
 pub(crate) struct Import {
     pub arn: String,
-    /// As it was sent, with a token.
+    /// The original request, with defaults filled in.
     pub request: ImportTableInput,
     pub caller: Caller,
     pub definition: Definition,
     pub table_arn: String,
     /// Allocated at the request (IMPORT-045).
     pub table_id: String,
-    /// What the table's id was drawn from.
+    /// The serial number from which the table id is derived.
     pub serial: u64,
     pub started_us: i64,
-    /// From then on there is a table, if the source can be read (IMPORT-007).
+    /// When the table appears, provided that the source is readable (IMPORT-007).
     pub appears_us: i64,
-    /// From then on the table is ACTIVE, unless reading takes longer.
+    /// When the table becomes ACTIVE, unless reading takes longer.
     pub active_us: i64,
-    /// From then on the import is over: a moment after its table is ACTIVE (IMPORT-009).
+    /// When the import ends, shortly after its table becomes ACTIVE (IMPORT-009).
     pub ends_us: i64,
     pub stage: Stage,
 }
 
 impl Import {
-    /// When the record is forgotten.
+    /// When the description expires.
     pub fn expires_us(&self) -> i64 {
         self.ends_us.saturating_add(RECORD_LIFETIME_US)
     }
 
-    /// How it ended, once it is over.
+    /// The result, or `None` while the import is running.
     fn outcome(&self, now_us: i64) -> Option<(Counts, Option<&Failure>)> {
         match &self.stage {
             Stage::Ended(counts, failure) if now_us >= self.ends_us => {
@@ -79,7 +78,6 @@ impl Import {
         }
     }
 
-    /// Whether it is not over yet.
     pub fn is_running(&self, now_us: i64) -> bool {
         self.outcome(now_us).is_none()
     }
@@ -98,7 +96,8 @@ impl Import {
         &self.request.table_creation_parameters.table_name
     }
 
-    /// CloudWatchLogGroupArn: there is no log here, and the live service tells it always (IMPORT-046, record 5.13).
+    /// CloudWatchLogGroupArn. The model writes no log, but the live service always reports the ARN (IMPORT-046, record
+    /// 5.13).
     fn log_group_arn(&self) -> String {
         let Caller { account, region } = &self.caller;
         let partition = crate::arn::partition(region);
@@ -110,7 +109,7 @@ impl Import {
         self.outcome(now_us).map(|_| Timestamp(self.ends_us))
     }
 
-    /// The import in a list (IMPORT-043).
+    /// The entry for ListImports (IMPORT-043).
     pub fn summary(&self, now_us: i64) -> ImportSummary {
         ImportSummary {
             import_arn: Some(self.arn.clone()),

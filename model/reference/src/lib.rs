@@ -1,68 +1,75 @@
-//! The reference: what DynamoDB promises about tables, items, backups and restores, as one pure value.
+//! A deterministic, in-memory model of DynamoDB's tables, items, backups and restores.
 //!
-//! [`Service::apply`] is the only way in: the present, the caller and a request go in, an answer or a refusal comes
-//! out. There is no clock, no randomness, no thread and no I/O; the same requests at the same instants give the same
-//! answers, to the byte, on any machine. [`Service::answer`] is the same with JSON on both sides.
+//! # Entry points
 //!
-//! How it works:
-//! - items live in a log of versions, key by key (`store`); a backup is a cut through that log, so that
-//!   making one costs the same for any table, later writes cannot change it, and it outlives its table;
-//! - statuses are derived from stored instants and the present (`table`, `backup`): nothing ticks;
-//! - where the documentation leaves a choice, [`Choices`] decides: *exact*, *typical* or *adversarial*;
-//! - exports come due in virtual time; what they hold is handed out record by record, to be written by the caller;
-//! - each operation is one file under `op`; what a restored table inherits is under `restore`.
+//! - [`Service::answer`] runs a JSON request, and [`Service::apply`] a typed one.
+//! - [`Settings`] and [`Choices`] decide the behaviour that the documentation leaves open.
+//! - [`Service::check_invariants`] verifies the internal state, for tests.
+//!
+//! The model has no clock, randomness, threads or I/O. Time is an argument, and statuses are computed from stored
+//! timestamps. The same requests at the same times give the same bytes on any machine.
+//!
+//! # Source layout
+//!
+//! - `promises`: the four main guarantees about backups.
+//! - `op`: the rules of each operation. `table` and `restore` have the rules for table settings.
+//! - `storage`: item versions, garbage collection and incremental work. A backup is a *cut*, which selects one version
+//!   of each item, so creating it takes constant time.
+//!
+//! Comments cite their evidence: ids such as TABLE-001 are in `corpus/clauses`, and records of the live service are in
+//! `corpus/records`.
 //!
 //! # Exports and imports
 //!
-//! There is no S3 here. With [`Buckets::Imaginary`] every bucket exists, is empty, and swallows what is written to it:
-//! statuses and counts are right, and that is all. With [`Buckets::Absent`] the service does not know these operations. A
-//! server that has real buckets says so ([`Service::with_buckets`]), and after each answer and whenever its clock moves:
+//! By default ([`Buckets::Imaginary`]) every bucket is empty and discards writes. A host with real buckets selects
+//! [`Buckets::Served`], and does the following after each request and whenever its clock advances. For exports:
 //!
-//! 1. takes the exports that have begun, one at a time: [`Service::next_begun_export`]; writes their `_started`, and tells
-//!    whether that went well: [`Service::export_begun`];
-//! 2. takes those that have come due: [`Service::next_due_export`];
-//! 3. writes their objects: data files from [`DueExport::records`], then the manifests from [`DueExport::description`],
-//!    which already says what a completed export says;
-//! 4. tells how it went: [`Service::export_written`]. Until then the export is IN_PROGRESS.
+//! 1. Call [`Service::next_begun_export`], write the `_started` marker, and call [`Service::export_begun`].
+//! 2. Call [`Service::next_due_export`], then write [`DueExport::records`] and the manifests. This needs no lock on the
+//!    service.
+//! 3. Report the result with [`Service::export_written`].
 //!
-//! What was taken is a copy (of references): the service need not be held while it is written. Imports likewise:
+//! For imports:
 //!
-//! 1. [`Service::next_due_import`] says which source is to be read;
-//! 2. when its bucket was found, [`Service::open_import`] brings up the table, and [`Service::import_items`] fills it, some
-//!    items at a time;
-//! 3. [`Service::import_ended`] says how it went. Until then table and import are on their way.
+//! 1. Call [`Service::next_due_import`] to learn which source to read.
+//! 2. If the bucket exists, call [`Service::open_import`], then [`Service::import_items`] for each batch.
+//! 3. Report the result with [`Service::import_ended`].
 
 mod arn;
 mod backup;
 mod calendar;
 mod caller;
+mod catch_up;
 mod choices;
 mod client_tokens;
+mod compat;
 mod draw;
 mod export;
 mod failure;
-mod front;
+mod http;
 mod ids;
 mod import;
+mod invariants;
 mod listing;
 mod op;
 mod pending;
+mod promises;
 mod quotas;
 mod restore;
 mod service;
-mod store;
-mod stores;
-mod system_backup;
+mod storage;
 mod table;
 mod tenant;
-mod throttle;
 
 pub use caller::Caller;
-pub use choices::{BAND_US, Choices, DAY_US, MILLISECOND_US, Mode, SECOND_US};
-pub use export::{BegunExport, DueExport, Gathered, GatheredExport};
+pub use choices::{Choices, Mode};
+pub use compat::*;
+pub use export::{BegunExport, DueExport, ExportProgress, PartialExport};
 pub use failure::Failure;
-pub use front::{Answer, BODY_BYTES_MAX, CONTENT_TYPE, END_US, answer_headers, request_id};
+pub use http::{Answer, BODY_BYTES_MAX, CONTENT_TYPE, END_US, answer_headers, request_id};
 pub use import::DueImport;
+pub use invariants::InvariantViolation;
 pub use pending::PendingTransfer;
+pub use promises::backup_band::BAND_US;
+pub use promises::rate_limits::Throttling;
 pub use service::{Buckets, Service, Settings};
-pub use throttle::Throttling;

@@ -1,30 +1,29 @@
-//! Which backups a list holds: by kind and table, in the order of their creation. A page of a list costs what is on it,
-//! however many backups there are beside it.
+//! The index for ListBackups, by kind and table in creation order. The cost of a page does not depend on the total
+//! number of backups.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use crate::backup::{BackupKey, BackupKind};
 
-/// Which of the backups are wanted.
+/// Selects the backups to list.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted<'a> {
-    /// The kinds, each for itself or all together; of none nothing.
+pub(crate) struct BackupFilter<'a> {
+    /// The kinds to include. An empty slice matches nothing.
     pub kinds: &'a [BackupKind],
-    /// The table's name, also of a table that is gone (LIST-BACKUPS-005); `None` for all.
+    /// The table name, which may be that of a deleted table (LIST-BACKUPS-005). `None` matches all tables.
     pub table: Option<&'a str>,
     pub from: Bound<BackupKey>,
     pub to: Bound<BackupKey>,
 }
 
-/// The keys of all backups: of each kind, and of each kind and table.
-#[derive(Debug, Default)]
+/// Backup keys, grouped by kind and by kind and table.
+#[derive(Debug, Default, PartialEq)]
 pub(crate) struct Listing {
     keys: BTreeMap<(BackupKind, Option<String>), BTreeSet<BackupKey>>,
 }
 
 impl Listing {
-    /// A backup came.
     pub fn insert(&mut self, kind: BackupKind, key: &BackupKey) {
         for table in [None, Some(key.table.clone())] {
             let keys = self.keys.entry((kind, table)).or_default();
@@ -32,7 +31,6 @@ impl Listing {
         }
     }
 
-    /// A backup went.
     pub fn remove(&mut self, kind: BackupKind, key: &BackupKey) {
         for table in [None, Some(key.table.clone())] {
             let list = (kind, table);
@@ -45,10 +43,10 @@ impl Listing {
         }
     }
 
-    /// The keys that are wanted, in the order of creation.
+    /// The matching keys in creation order.
     pub fn keys<'a>(
         &'a self,
-        wanted: &Wanted<'_>,
+        wanted: &BackupFilter<'_>,
     ) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
         let mut user = self.of_kind(BackupKind::User, wanted).peekable();
         let mut system = self.of_kind(BackupKind::System, wanted).peekable();
@@ -62,7 +60,7 @@ impl Listing {
     fn of_kind<'a>(
         &'a self,
         kind: BackupKind,
-        wanted: &Wanted<'_>,
+        wanted: &BackupFilter<'_>,
     ) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
         let list = (kind, wanted.table.map(str::to_owned));
         let keys = self.keys.get(&list);
@@ -99,7 +97,7 @@ mod tests {
     }
 
     fn ids(listing: &Listing, kinds: &[BackupKind], table: Option<&str>) -> Vec<String> {
-        let wanted = Wanted {
+        let wanted = BackupFilter {
             kinds,
             table,
             from: Bound::Unbounded,
@@ -117,13 +115,13 @@ mod tests {
     }
 
     #[test]
-    fn all_kinds_together_stand_in_the_order_of_creation() {
+    fn all_kinds_are_merged_in_creation_order() {
         assert_eq!(ids(&filled(), &ALL, None), ["1", "2", "3"]);
         assert_eq!(ids(&filled(), &ALL, Some("music")), ["2", "3"]);
     }
 
     #[test]
-    fn one_kind_or_one_table_stands_alone() {
+    fn filters_by_kind_and_table() {
         let listing = filled();
         assert_eq!(ids(&listing, &[BackupKind::User], None), ["1", "3"]);
         assert_eq!(ids(&listing, &[BackupKind::System], Some("books")), [""; 0]);
@@ -131,12 +129,12 @@ mod tests {
     }
 
     #[test]
-    fn of_no_kind_there_is_nothing() {
+    fn an_empty_kind_filter_matches_nothing() {
         assert_eq!(ids(&filled(), &[], None), [""; 0]);
     }
 
     #[test]
-    fn what_was_removed_is_in_no_list() {
+    fn removed_backups_are_not_listed() {
         let mut listing = filled();
         listing.remove(BackupKind::System, &key("2", "music"));
         assert_eq!(ids(&listing, &ALL, None), ["1", "3"]);
@@ -144,8 +142,8 @@ mod tests {
     }
 
     #[test]
-    fn bounds_that_leave_nothing_between_them_are_no_error() {
-        let wanted = Wanted {
+    fn reversed_bounds_give_an_empty_list() {
+        let wanted = BackupFilter {
             kinds: &ALL,
             table: None,
             from: Bound::Excluded(key("3", "music")),

@@ -1,7 +1,6 @@
-//! One file for each operation, or for a few that are two halves of one thing.
+//! Dispatches requests. Each operation, or pair of related operations, has its own module.
 
 mod account;
-mod artefact_by_arn;
 mod backup_by_arn;
 mod batch;
 mod capacity;
@@ -30,186 +29,179 @@ mod next_token;
 mod page;
 mod put_item;
 mod query;
+mod query_range;
+mod resource_by_arn;
 mod restore_table_from_backup;
 mod restore_table_to_point_in_time;
 mod scan;
 mod start_restore;
-mod stretch;
 mod tag;
 mod time_to_live;
 mod transact_get_items;
 mod transact_write_items;
+mod transaction_member;
 mod update_capacity;
+mod update_indexes;
 mod update_item;
 mod update_table;
 
-use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_protocol::wire::{NoMembers, Request, Response};
+use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
+use lookback_protocol::wire::{OperationInput, Request, Response};
 
 use crate::service::{Call, Service};
 
-/// Hands a request to its operation.
-pub(crate) fn dispatch(
-    service: &mut Service,
-    call: &Call<'_>,
-    request: Request,
-) -> Result<Response, ServiceError> {
-    /// Boxes an answer into its variant.
-    macro_rules! answer {
-        ($variant:ident, $result:expr) => {
-            $result.map(|output| Response::$variant(Box::new(output)))
-        };
-    }
-    match request {
-        Request::CreateBackup(input) => answer!(
-            CreateBackup,
-            create_backup::create_backup(service, call, &input)
-        ),
-        Request::DescribeBackup(input) => {
-            answer!(
-                DescribeBackup,
-                describe_backup::describe_backup(service, call, &input)
-            )
+/// Generates both dispatch functions from one table of handlers.
+macro_rules! handlers {
+    (
+        in_enums { $($name:ident => $handler:expr,)* }
+        by_name_only { $($added:ident => $added_handler:expr,)* }
+    ) => {
+        /// Runs a typed request.
+        pub(crate) fn dispatch(
+            service: &mut Service,
+            call: &Call<'_>,
+            request: Request,
+        ) -> Result<Response, ServiceError> {
+            Ok(match request {
+                $(Request::$name(input) => Response::$name(Box::new($handler(service, call, *input)?)),)*
+            })
         }
-        Request::ListBackups(input) => answer!(
-            ListBackups,
-            list_backups::list_backups(service, call, &input)
-        ),
-        Request::DeleteBackup(input) => answer!(
-            DeleteBackup,
-            delete_backup::delete_backup(service, call, &input)
-        ),
-        Request::RestoreTableFromBackup(input) => answer!(
-            RestoreTableFromBackup,
-            restore_table_from_backup::restore_table_from_backup(service, call, &input)
-        ),
-        Request::RestoreTableToPointInTime(input) => answer!(
-            RestoreTableToPointInTime,
-            restore_table_to_point_in_time::restore_table_to_point_in_time(service, call, &input)
-        ),
-        Request::DescribeContinuousBackups(input) => answer!(
-            DescribeContinuousBackups,
-            continuous_backups::describe_continuous_backups(service, call, &input)
-        ),
-        Request::UpdateContinuousBackups(input) => answer!(
-            UpdateContinuousBackups,
-            continuous_backups::update_continuous_backups(service, call, &input)
-        ),
-        Request::CreateTable(input) => answer!(
-            CreateTable,
-            create_table::create_table(service, call, &input)
-        ),
-        Request::DescribeTable(input) => {
-            answer!(
-                DescribeTable,
-                describe_table::describe_table(service, call, &input)
-            )
+
+        /// Runs a JSON request and returns the response body.
+        pub(crate) fn dispatch_json(
+            service: &mut Service,
+            call: &Call<'_>,
+            operation: &str,
+            body: &[u8],
+        ) -> Result<Vec<u8>, ApiError> {
+            match operation {
+                $(stringify!($name) => run_json(service, call, body, $handler),)*
+                $(stringify!($added) => run_json(service, call, body, $added_handler),)*
+                _ => Err(unknown_operation().into()),
+            }
         }
-        Request::UpdateTable(input) => answer!(
-            UpdateTable,
-            update_table::update_table(service, call, &input)
-        ),
-        Request::DeleteTable(input) => answer!(
-            DeleteTable,
-            delete_table::delete_table(service, call, &input)
-        ),
-        Request::ListTables(input) => {
-            answer!(ListTables, list_tables::list_tables(service, call, &input))
-        }
-        Request::PutItem(input) => answer!(PutItem, put_item::put_item(service, call, *input)),
-        Request::GetItem(input) => answer!(GetItem, get_item::get_item(service, call, *input)),
-        Request::UpdateItem(input) => {
-            answer!(UpdateItem, update_item::update_item(service, call, *input))
-        }
-        Request::DeleteItem(input) => {
-            answer!(DeleteItem, delete_item::delete_item(service, call, *input))
-        }
-        Request::BatchWriteItem(input) => answer!(
-            BatchWriteItem,
-            batch::batch_write_item(service, call, *input)
-        ),
-        Request::BatchGetItem(input) => {
-            answer!(BatchGetItem, batch::batch_get_item(service, call, *input))
-        }
-        Request::TransactWriteItems(input) => answer!(
-            TransactWriteItems,
-            transact_write_items::transact_write_items(service, call, *input)
-        ),
-        Request::TransactGetItems(input) => answer!(
-            TransactGetItems,
-            transact_get_items::transact_get_items(service, call, *input)
-        ),
-        Request::Query(input) => answer!(Query, query::query(service, call, *input)),
-        Request::Scan(input) => answer!(Scan, scan::scan(service, call, *input)),
-        Request::UpdateTimeToLive(input) => {
-            answer!(
-                UpdateTimeToLive,
-                time_to_live::update_time_to_live(service, call, &input)
-            )
-        }
-        Request::DescribeTimeToLive(input) => {
-            answer!(
-                DescribeTimeToLive,
-                time_to_live::describe_time_to_live(service, call, &input)
-            )
-        }
-        Request::TagResource(input) => {
-            answer!(
-                TagResource,
-                tag::tag_resource(service, call, &input).map(|()| NoMembers {})
-            )
-        }
-        Request::UntagResource(input) => {
-            answer!(
-                UntagResource,
-                tag::untag_resource(service, call, &input).map(|()| NoMembers {})
-            )
-        }
-        Request::ListTagsOfResource(input) => {
-            answer!(
-                ListTagsOfResource,
-                tag::list_tags_of_resource(service, call, &input)
-            )
-        }
-        Request::DescribeLimits(_) => Ok(Response::DescribeLimits(Box::new(
-            account::describe_limits(),
-        ))),
-        Request::DescribeEndpoints(_) => Ok(Response::DescribeEndpoints(Box::new(
-            account::describe_endpoints(call),
-        ))),
-        Request::ExportTableToPointInTime(input) => answer!(
-            ExportTableToPointInTime,
-            export_table_to_point_in_time::export_table_to_point_in_time(service, call, &input)
-        ),
-        Request::DescribeExport(input) => answer!(
-            DescribeExport,
-            describe_export::describe_export(service, call, &input)
-        ),
-        Request::ListExports(input) => answer!(
-            ListExports,
-            list_exports::list_exports(service, call, &input)
-        ),
-        Request::ImportTable(input) => answer!(
-            ImportTable,
-            import_table::import_table(service, call, &input)
-        ),
-        Request::DescribeImport(input) => answer!(
-            DescribeImport,
-            describe_import::describe_import(service, call, &input)
-        ),
-        Request::ListImports(input) => answer!(
-            ListImports,
-            list_imports::list_imports(service, call, &input)
-        ),
-    }
+    };
 }
 
-/// The service knows no such operation (WIRE-001).
+handlers! {
+    in_enums {
+        CreateBackup => by_ref(create_backup::create_backup),
+        DescribeBackup => by_ref(describe_backup::describe_backup),
+        ListBackups => by_ref(list_backups::list_backups),
+        DeleteBackup => by_ref(delete_backup::delete_backup),
+        RestoreTableFromBackup => by_ref(restore_table_from_backup::restore_table_from_backup),
+        RestoreTableToPointInTime => by_ref(restore_table_to_point_in_time::restore_table_to_point_in_time),
+        DescribeContinuousBackups => by_ref(continuous_backups::describe_continuous_backups),
+        UpdateContinuousBackups => by_ref(continuous_backups::update_continuous_backups),
+        CreateTable => by_ref(create_table::create_table),
+        DescribeTable => by_ref(describe_table::describe_table),
+        UpdateTable => by_ref(update_table::update_table),
+        DeleteTable => by_ref(delete_table::delete_table),
+        ListTables => by_ref(list_tables::list_tables),
+        PutItem => put_item::put_item,
+        GetItem => get_item::get_item,
+        UpdateItem => update_item::update_item,
+        DeleteItem => delete_item::delete_item,
+        BatchWriteItem => batch::batch_write_item,
+        BatchGetItem => batch::batch_get_item,
+        TransactWriteItems => transact_write_items::transact_write_items,
+        TransactGetItems => transact_get_items::transact_get_items,
+        Query => query::query,
+        Scan => scan::scan,
+        UpdateTimeToLive => by_ref(time_to_live::update_time_to_live),
+        DescribeTimeToLive => by_ref(time_to_live::describe_time_to_live),
+        TagResource => by_ref(tag::tag_resource),
+        UntagResource => by_ref(tag::untag_resource),
+        ListTagsOfResource => by_ref(tag::list_tags_of_resource),
+        ExportTableToPointInTime => by_ref(export_table_to_point_in_time::export_table_to_point_in_time),
+        DescribeExport => by_ref(describe_export::describe_export),
+        ListExports => by_ref(list_exports::list_exports),
+        ImportTable => by_ref(import_table::import_table),
+        DescribeImport => by_ref(describe_import::describe_import),
+        ListImports => by_ref(list_imports::list_imports),
+        DescribeLimits => account::describe_limits,
+        DescribeEndpoints => account::describe_endpoints,
+    }
+    // New operations go here. Their handlers may return `ServiceError` or `ApiError`.
+    by_name_only {}
+}
+
+/// The initial capacity of a response body. Most responses with one item fit.
+const RESPONSE_CAPACITY_BYTES: usize = 2 * 1024;
+
+fn run_json<I: OperationInput, E: Into<ApiError>>(
+    service: &mut Service,
+    call: &Call<'_>,
+    body: &[u8],
+    handler: impl Fn(&mut Service, &Call<'_>, I) -> Result<I::Output, E>,
+) -> Result<Vec<u8>, ApiError> {
+    let input = I::parse(body)?;
+    let call = service.begin_call(call.now_us, call.caller, I::OPERATION)?;
+    let output = handler(service, &call, input).map_err(Into::into)?;
+    let mut body = Vec::with_capacity(RESPONSE_CAPACITY_BYTES);
+    I::write_output(&output, &mut body);
+    Ok(body)
+}
+
+/// Adapts a handler that only borrows its input.
+fn by_ref<I, R>(
+    handler: fn(&mut Service, &Call<'_>, &I) -> R,
+) -> impl Fn(&mut Service, &Call<'_>, I) -> R {
+    move |service, call, input| handler(service, call, &input)
+}
+
+/// UnknownOperationException, which has no message (WIRE-001).
 pub(crate) fn unknown_operation() -> ServiceError {
     ServiceError {
         code: ErrorCode::UnknownOperationException,
         message: None,
         item: None,
         cancellation_reasons: Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Caller;
+
+    #[test]
+    fn every_operation_of_the_api_model_has_a_handler() {
+        let caller = &Caller::new("111122223333", "us-east-1");
+        let call = Call { now_us: 0, caller };
+        for name in lookback_protocol::shape::api().unwrap().operations.keys() {
+            let result = dispatch_json(&mut Service::default(), &call, name, b"{}");
+            assert_ne!(result, Err(unknown_operation().into()), "{name}");
+        }
+    }
+
+    struct GetPolicy;
+
+    impl OperationInput for GetPolicy {
+        const OPERATION: &'static str = "GetResourcePolicy";
+        type Output = &'static str;
+
+        fn parse(_: &[u8]) -> Result<Self, ServiceError> {
+            Ok(Self)
+        }
+
+        fn write_output(output: &Self::Output, out: &mut Vec<u8>) {
+            out.extend(output.bytes());
+        }
+    }
+
+    #[test]
+    fn an_operation_and_its_errors_need_no_enum_variant() {
+        let caller = &Caller::new("111122223333", "us-east-1");
+        let call = Call { now_us: 0, caller };
+        let run = |result: Result<&'static str, ApiError>| {
+            run_json(&mut Service::default(), &call, b"{}", |_, _, GetPolicy| {
+                result.clone()
+            })
+        };
+        assert_eq!(run(Ok("{}")).unwrap(), b"{}");
+        let error = run(Err(ApiError::named("PolicyNotFoundException", "None"))).unwrap_err();
+        assert_eq!(error.http_status(), 400);
+        assert_eq!(error.to_json(), br#"{"__type":"com.amazonaws.dynamodb.v20120810#PolicyNotFoundException","message":"None"}"#);
     }
 }

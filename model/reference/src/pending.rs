@@ -34,23 +34,18 @@ impl Service {
 
     /// Whether a restored table is ACTIVE at `now_us` but still lacks items.
     pub fn has_due_restores(&self, now_us: i64) -> bool {
-        self.stores.has_due_restores(now_us)
+        self.storage.has_due_restores(now_us)
     }
 
     /// Copies one batch of a due restore or of an index backfill for the named tables of an account, in any region.
     /// Returns false once those tables are complete. Unknown names are ignored.
     pub fn prepare_tables(&mut self, now_us: i64, account: &str, names: &[&str]) -> bool {
-        let stores = &mut self.stores;
+        let storage = &mut self.storage;
         self.tenants
             .range(Caller::new(account, "")..)
             .take_while(|(owner, _)| owner.account == account)
             .flat_map(|(_, tenant)| names.iter().filter_map(|name| tenant.tables.get(*name)))
-            .any(|table| {
-                stores.continue_due_restore(table.store, now_us)
-                    || stores
-                        .get_mut(table.store)
-                        .is_some_and(|store| store.fill_indexes())
-            })
+            .any(|table| storage.prepare_step(table.store, now_us))
     }
 
     /// The unfinished exports and imports of all accounts.

@@ -1,15 +1,16 @@
-//! Quotas that only sources of one kind know: enforced where they are asked for, see [`Throttling`].
+//! Account and table quotas. [`Throttling`] selects which of them are enforced.
 //!
-//! Six documented quotas are enforced nowhere, because nothing that fits a reference server reaches them: 50 TB of
-//! restores and 100 TB of exports at once (RATE-007, RATE-008), 15 TB and 5,000 objects of imports (RATE-009, RATE-010), item collections of 10 GB (TABLE-008), and pages of ListBackups of 1 MB, which a hundred
-//! entries never fill (LIST-BACKUPS-012). How many backups are kept has no limit at all (RATE-014).
+//! These documented quotas are never enforced, because a reference server does not reach them: 50 TB of concurrent
+//! restores and 100 TB of concurrent exports (RATE-007, RATE-008), 15 TB and 5,000 objects of imports (RATE-009,
+//! RATE-010), 10 GB per item collection (TABLE-008), and 1 MB per ListBackups page (LIST-BACKUPS-012). The number of
+//! backups is unlimited (RATE-014).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::time::{DAY_US, SECOND_US};
 
-use crate::choices::{DAY_US, SECOND_US};
+use crate::promises::rate_limits::Throttling;
 use crate::service::{Call, Service};
 use crate::table::{Status, Table};
-use crate::throttle::Throttling;
 
 /// Table operations in progress at once: creations, updates, deletions and restores (RATE-012).
 const TABLE_OPERATIONS_MAX: usize = 500;
@@ -23,21 +24,21 @@ const EXPORTS_MAX: usize = 300;
 const IMPORTS_MAX: usize = 50;
 /// Decreases of capacity on one UTC day (TABLE-022).
 const DECREASES_MAX: u64 = 27;
-/// Decreases on one UTC day that need no quiet hour before them (TABLE-022).
+/// Decreases per UTC day that need no waiting period (TABLE-022).
 const FREE_DECREASES: u64 = 4;
-/// The quiet time before every other decrease.
+/// The waiting period before each further decrease.
 const QUIET_US: i64 = 3_600 * SECOND_US;
 /// Changes of the table class within [`CLASS_CHANGES_SPAN_US`] (TABLE-020).
 pub(crate) const CLASS_CHANGES_MAX: usize = 2;
-/// The time that counts for changes of the table class.
+/// The period over which table class changes are counted.
 const CLASS_CHANGES_SPAN_US: i64 = 30 * DAY_US;
 /// From one change of the deletion protection to the next (TABLE-015).
 const PROTECTION_CHANGE_INTERVAL_US: i64 = 15 * SECOND_US;
 
-/// What is about to begin.
+/// An operation that counts towards the table quotas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TableOperation {
-    /// A table comes up, with or without secondary indexes.
+    /// A table is created, with or without secondary indexes.
     Create { indexed: bool },
     /// A table is filled by a restore.
     Restore,

@@ -1,5 +1,5 @@
-//! What a restored table becomes: the settings of its source, changed by overrides, less what a restore drops
-//! (RESTORE-017..027, RESTORED-SETTINGS).
+//! Derives the settings of a restored table from its source and the request's overrides (RESTORE-017..027,
+//! RESTORED-SETTINGS).
 
 mod indexes;
 mod settings;

@@ -1,4 +1,4 @@
-//! One incarnation of a table: its identity, its settings, and the instants from which its status follows.
+//! A table's identity and settings, and the timestamps that determine its status.
 
 mod capacity;
 mod create;
@@ -10,7 +10,7 @@ mod name_set;
 mod pitr;
 mod tags;
 mod ttl;
-mod unserved;
+mod unsupported;
 mod warm;
 
 use std::sync::Arc;
@@ -27,17 +27,17 @@ pub(crate) use key_schema::{global_key_schema, key_schema_to_wire};
 pub(crate) use pitr::{PointInTimeRecovery, Window};
 pub(crate) use tags::Tags;
 pub(crate) use ttl::Ttl;
-pub(crate) use unserved::{check_create, check_replicas, check_update};
-pub(crate) use warm::{Warm, WarmTimes};
+pub(crate) use unsupported::{check_create, check_replicas, check_update};
+pub(crate) use warm::{WarmState, WarmTimes};
 
 use lookback_protocol::wire::throughput::OnDemandThroughput;
 
-use crate::choices::{DAY_US, SECOND_US};
 use crate::quotas::CLASS_CHANGES_MAX;
-use crate::store::{Cut, Position};
-use crate::stores::StoreId;
+use crate::storage::StoreId;
+use crate::storage::{Cut, Position};
+use lookback_protocol::time::{DAY_US, SECOND_US};
 
-/// What TableStatus says. Derived from instants and the present: there is no background task.
+/// TableStatus, computed from stored timestamps and the current time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Status {
     Creating,
@@ -66,52 +66,52 @@ pub(crate) struct RestoreOrigin {
     pub restored_to_us: i64,
 }
 
-/// A deletion on its way.
+/// A deletion in progress.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Deletion {
     /// When DeleteTable was called.
     pub requested_us: i64,
-    /// Until then the backup calls still know the table (BACKUP-CREATE-013).
+    /// Backup operations still find the table until this time (BACKUP-CREATE-013).
     pub admits_until_us: i64,
-    /// From then on a SYSTEM backup is listed, if there is one (SYSTEM-BACKUP-001).
+    /// When the SYSTEM backup, if any, is listed (SYSTEM-BACKUP-001).
     pub system_backup_us: i64,
-    /// The first commit after it: writes go on until the table is gone, and the SYSTEM backup holds none of them.
-    pub first_out: Position,
-    /// Whether the SYSTEM backup has been taken.
-    pub backed_up: bool,
+    /// The first commit after DeleteTable. Writes succeed until the table is gone, but the SYSTEM backup excludes them.
+    pub first_excluded: Position,
+    /// Whether the SYSTEM backup has been created or found unnecessary.
+    pub system_backup_handled: bool,
 }
 
 impl Deletion {
-    /// What the SYSTEM backup holds. The store keeps it from DeleteTable on.
+    /// The contents of the SYSTEM backup, which DeleteTable pins.
     pub fn cut(&self) -> Cut {
         Cut::Before {
-            first_out: self.first_out,
+            first_excluded: self.first_excluded,
         }
     }
 }
 
-/// One incarnation of a table.
+/// A table. Reusing the name of a deleted table creates a new one with another id.
 #[derive(Debug)]
 pub(crate) struct Table {
     pub name: String,
     pub id: String,
     pub arn: String,
     pub created_us: i64,
-    /// From then on DescribeTable knows it (TABLE-002).
+    /// When DescribeTable first finds it (TABLE-002).
     pub visible_us: i64,
-    /// From then on ACTIVE.
+    /// When it becomes ACTIVE.
     pub active_us: i64,
-    /// From then on backups can be taken (BACKUP-CREATE-011).
+    /// When backups become possible (BACKUP-CREATE-011).
     pub backups_ready_us: i64,
     /// UPDATING until then.
     pub updated_us: i64,
     pub restored: Option<RestoreOrigin>,
-    /// Whether it came of an import: nothing tells it later (IMPORT-049).
+    /// Whether an import created it. No response reveals this (IMPORT-049).
     pub imported: bool,
     pub deletion: Option<Deletion>,
-    /// Shared with the backups that froze it.
+    /// Shared with the backups taken under these settings.
     pub definition: Arc<Definition>,
-    /// What the definition asks of every item.
+    /// The item validation rules, derived from the definition.
     pub rules: Arc<ItemRules>,
     pub store: StoreId,
     pub ttl: Ttl,
@@ -119,32 +119,31 @@ pub(crate) struct Table {
     /// The tags of its latest stream (TAG-001).
     pub stream_tags: Tags,
     pub pitr: PointInTimeRecovery,
-    /// When the stream was last switched on: its label.
+    /// When the stream was last enabled: its label.
     pub stream_since_us: i64,
     /// When the billing mode last became on-demand (BillingModeSummary).
     pub on_demand_since_us: Option<i64>,
     /// Whether the billing mode was ever on-demand: only then is a provisioned table's mode summarised (TABLE-006).
     pub billing_was_switched: bool,
-    /// When the table class was changed, the last time last, as often as a quota asks for: never for a table that was
-    /// always STANDARD (TABLE-020).
+    /// The times of the latest table class changes, oldest first, as many as the quota needs (TABLE-020).
     pub class_changes_us: Vec<i64>,
     /// Whether CreateTable named the class: then it is described, even if it is STANDARD (TABLE-020).
     pub class_was_named: bool,
     /// When UpdateTable last changed the deletion protection (TABLE-015).
     pub protection_changed_us: Option<i64>,
-    /// The capacity before the change that is being applied: described until it is (record 16.52).
+    /// The previous capacity, which is reported until the update finishes (record 16.52).
     pub throughput_before: Option<Throughput>,
     /// When throughput was last raised and lowered, and how often it was lowered today.
     pub throughput_changes: ThroughputChanges,
-    pub warm: Warm,
-    /// What the on-demand maxima were before each change of the last minutes, for backups that lag behind.
+    pub warm: WarmState,
+    /// Recent OnDemandThroughput changes with their previous values, for backups that record a stale value.
     on_demand_before: Vec<(i64, Option<OnDemandThroughput>)>,
 }
 
-/// How long changes of the on-demand maxima are remembered: as long as a backup may lag behind them.
+/// How long changes of the on-demand throughput limits are remembered: as long as a backup may lag behind them.
 const ON_DEMAND_MEMORY_US: i64 = 300 * SECOND_US;
 
-/// When throughput was changed, as DescribeTable tells it.
+/// The throughput change history that DescribeTable reports.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ThroughputChanges {
     pub increased_us: Option<i64>,
@@ -154,13 +153,13 @@ pub(crate) struct ThroughputChanges {
 }
 
 impl ThroughputChanges {
-    /// Throughput is lowered at this instant: now, or once a restore is over.
+    /// Records a decrease. `at_us` is in the future for the decrease at the end of a restore.
     pub fn decrease(&mut self, at_us: i64) {
         self.decreases = self.decreases_today(at_us) + 1;
         self.decreased_us = Some(at_us);
     }
 
-    /// LastDecreaseDateTime, once it has come.
+    /// LastDecreaseDateTime, unless it is still in the future.
     pub fn last_decrease_us(&self, now_us: i64) -> Option<i64> {
         self.decreased_us.filter(|at_us| *at_us <= now_us)
     }
@@ -173,8 +172,8 @@ impl ThroughputChanges {
     }
 }
 
-/// What a new table is made of; everything else about it begins empty.
-pub(crate) struct Birth {
+/// The initial values of a table.
+pub(crate) struct TableInit {
     pub name: String,
     pub id: String,
     pub arn: String,
@@ -190,30 +189,30 @@ pub(crate) struct Birth {
 
 impl Table {
     /// A table that is CREATING until `active_us`.
-    pub fn new(birth: Birth) -> Self {
-        let on_demand = birth.definition.billing == Billing::PayPerRequest;
+    pub fn new(init: TableInit) -> Self {
+        let on_demand = init.definition.billing == Billing::PayPerRequest;
         Self {
-            name: birth.name,
-            id: birth.id,
-            arn: birth.arn,
-            created_us: birth.created_us,
-            visible_us: birth.visible_us,
-            active_us: birth.active_us,
-            backups_ready_us: birth.backups_ready_us,
-            updated_us: birth.active_us,
-            restored: birth.restored,
+            name: init.name,
+            id: init.id,
+            arn: init.arn,
+            created_us: init.created_us,
+            visible_us: init.visible_us,
+            active_us: init.active_us,
+            backups_ready_us: init.backups_ready_us,
+            updated_us: init.active_us,
+            restored: init.restored,
             imported: false,
             deletion: None,
-            warm: Warm::of(&birth.definition),
-            rules: Arc::new(birth.definition.item_rules()),
-            definition: Arc::new(birth.definition),
-            store: birth.store,
+            warm: WarmState::of(&init.definition),
+            rules: Arc::new(init.definition.item_rules()),
+            definition: Arc::new(init.definition),
+            store: init.store,
             ttl: Ttl::default(),
-            tags: birth.tags,
+            tags: init.tags,
             stream_tags: Tags::default(),
             pitr: PointInTimeRecovery::default(),
-            stream_since_us: birth.created_us,
-            on_demand_since_us: on_demand.then_some(birth.created_us),
+            stream_since_us: init.created_us,
+            on_demand_since_us: on_demand.then_some(init.created_us),
             billing_was_switched: false,
             class_changes_us: Vec::new(),
             class_was_named: false,
@@ -237,7 +236,7 @@ impl Table {
         }
     }
 
-    /// An import fills this table: CREATING until it is over, however long it takes (IMPORT-009).
+    /// Keeps the table CREATING until its import has been read (IMPORT-009).
     pub fn hold_for_import(&mut self) {
         self.imported = true;
         self.active_us = i64::MAX;
@@ -245,14 +244,14 @@ impl Table {
         self.backups_ready_us = i64::MAX;
     }
 
-    /// The import has read everything.
+    /// Lets the table become ACTIVE after its import.
     pub fn release_after_import(&mut self, active_us: i64, backups_ready_us: i64) {
         self.active_us = active_us;
         self.updated_us = active_us;
         self.backups_ready_us = backups_ready_us;
     }
 
-    /// Whether this table is being filled by a restore: most calls do not know it yet (RESTORE-009).
+    /// Whether the table is being restored. Most operations report it as not found meanwhile (RESTORE-009).
     pub fn is_restoring(&self, now_us: i64) -> bool {
         self.restored.is_some() && now_us < self.active_us
     }
@@ -260,16 +259,19 @@ impl Table {
     /// The global index that UpdateTable is making or removing (TABLE-010).
     pub fn changing_index(&self, now_us: i64) -> Option<&GlobalIndex> {
         let mut indexes = self.definition.global_indexes.iter();
-        indexes.find(|global| match global.gone_us {
-            Some(gone_us) => now_us < gone_us,
+        indexes.find(|global| match global.removed_us {
+            Some(removed_us) => now_us < removed_us,
             None => now_us < global.active_us,
         })
     }
 
-    /// Forgets the global indexes whose removal is over.
-    pub fn settle_indexes(&mut self, now_us: i64) {
-        let is_gone =
-            |global: &GlobalIndex| global.gone_us.is_some_and(|gone_us| now_us >= gone_us);
+    /// Removes the global indexes whose deletion has finished.
+    pub fn remove_deleted_indexes(&mut self, now_us: i64) {
+        let is_gone = |global: &GlobalIndex| {
+            global
+                .removed_us
+                .is_some_and(|removed_us| now_us >= removed_us)
+        };
         if self.definition.global_indexes.iter().any(is_gone) {
             let mut definition = (*self.definition).clone();
             definition.global_indexes.retain(|global| !is_gone(global));
@@ -277,7 +279,7 @@ impl Table {
         }
     }
 
-    /// The table class changes now.
+    /// Records a table class change.
     pub fn remember_class_change(&mut self, now_us: i64) {
         if self.class_changes_us.len() >= CLASS_CHANGES_MAX {
             self.class_changes_us.remove(0);
@@ -285,7 +287,7 @@ impl Table {
         self.class_changes_us.push(now_us);
     }
 
-    /// The on-demand maxima are about to change.
+    /// Records the current OnDemandThroughput before it changes.
     pub fn remember_on_demand(&mut self, now_us: i64) {
         self.on_demand_before
             .retain(|(changed_us, _)| *changed_us > now_us - ON_DEMAND_MEMORY_US);
@@ -293,12 +295,12 @@ impl Table {
             .push((now_us, self.definition.on_demand.clone()));
     }
 
-    /// The on-demand maxima have another meaning from now on: those of the past are forgotten.
+    /// Clears the OnDemandThroughput history when the billing mode changes.
     pub fn forget_on_demand(&mut self) {
         self.on_demand_before.clear();
     }
 
-    /// The settings with the on-demand maxima as they were at an instant of the last minutes (BACKUP-CREATE-019).
+    /// The current settings, with OnDemandThroughput as of a recent instant (BACKUP-CREATE-019).
     pub fn definition_at(&self, instant_us: i64) -> Arc<Definition> {
         let mut later = self.on_demand_before.iter();
         match later.find(|(changed_us, _)| *changed_us > instant_us) {

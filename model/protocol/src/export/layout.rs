@@ -1,11 +1,11 @@
 //! The keys of the objects that one export writes (EXPORT-FORMAT-001..006).
 
-/// Where everything of one export lies inside its bucket.
+/// The object keys of one export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExportLayout {
     /// `<prefix>/AWSDynamoDB/<ExportId>/`.
     folder: String,
-    /// Where the data files lie: a folder of the export's own, or the one that all incremental exports share.
+    /// The folder of the data files. A full export has its own, and incremental exports share one.
     data_folder: String,
 }
 
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn incremental_exports_share_one() {
+    fn incremental_exports_share_a_data_folder() {
         let layout = ExportLayout::new(Some("nightly"), ID, true);
         let shared = "nightly/AWSDynamoDB/data/a.json.gz";
         assert_eq!(layout.data_file("a.json.gz"), shared);

@@ -10,11 +10,11 @@ use crate::value::Item;
 pub enum ExportRecord {
     /// A full export: an item (EXPORT-FORMAT-019).
     Item(Arc<Item>),
-    /// An incremental export: what became of one key (EXPORT-FORMAT-020).
+    /// An incremental export: the net change of one key (EXPORT-FORMAT-020).
     Change(Change),
 }
 
-/// What became of one key within the period of an incremental export, however often it was written (EXPORT-INCR-011).
+/// The net change of one key during the period of an incremental export (EXPORT-INCR-011).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// When the key was last written or deleted within the period, in microseconds since the Unix epoch
@@ -29,13 +29,13 @@ pub struct Change {
     pub new_image: Option<Arc<Item>>,
 }
 
-/// The records of one export, all of one hash value next to each other; asked for as often as one likes, always the same.
+/// Repeatable random access to the records of an export. Records with the same partition key are adjacent.
 pub trait ExportRecords {
-    /// How many there are.
+    /// The number of records.
     fn count(&self) -> usize;
 
-    /// Those at these places, from 0; places that there are not give none.
-    fn within(&self, places: Range<usize>) -> Box<dyn Iterator<Item = ExportRecord> + '_>;
+    /// The records in a range of zero-based indexes. Indexes past the end are ignored.
+    fn within(&self, range: Range<usize>) -> Box<dyn Iterator<Item = ExportRecord> + '_>;
 }
 
 impl ExportRecords for [ExportRecord] {
@@ -43,8 +43,8 @@ impl ExportRecords for [ExportRecord] {
         self.len()
     }
 
-    fn within(&self, places: Range<usize>) -> Box<dyn Iterator<Item = ExportRecord> + '_> {
-        let places = places.start..places.end.min(self.len());
-        Box::new(self.get(places).unwrap_or_default().iter().cloned())
+    fn within(&self, range: Range<usize>) -> Box<dyn Iterator<Item = ExportRecord> + '_> {
+        let range = range.start..range.end.min(self.len());
+        Box::new(self.get(range).unwrap_or_default().iter().cloned())
     }
 }

@@ -1,4 +1,4 @@
-//! What an update makes of an item (ITEM-015).
+//! Applies an update expression to an item (ITEM-015).
 
 use super::path::{Path, Step};
 use super::update::{Action, Change, Notation, SetOperand, SetValue, Update};
@@ -9,7 +9,7 @@ use crate::value::{AttributeValue, Attributes, Item};
 /// The outcome of an update.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
-    /// The item as it is now.
+    /// The updated item.
     pub item: Item,
 }
 
@@ -20,20 +20,20 @@ enum Write {
 }
 
 impl Update<'_> {
-    /// Carries out all actions. Every right side reads the item as it was before, and list indexes count
-    /// as they were before.
+    /// Applies all actions. Operands and list indexes refer to the item as it was before the update.
     ///
     /// # Errors
-    /// A path that does not fit the item, a missing attribute, an operand of the wrong type, a number out
-    /// of range. The item is lost then: the caller keeps the original.
+    /// An invalid path, a missing attribute, a wrong operand type or a number out of range. The item is consumed even
+    /// then.
     pub fn apply(&self, item: Item) -> Result<Applied, ServiceError> {
         let mut writes = Vec::with_capacity(self.actions.len());
         for action in &self.actions {
-            let write = outcome(action, &item).map_err(|unfit| unfit.refusal(self.notation))?;
+            let write =
+                outcome(action, &item).map_err(|error| error.into_service_error(self.notation))?;
             writes.push((&action.path, write));
         }
-        // Puts first, in the order of their indexes, so that values past the end of a list are appended in
-        // that order; then removals from behind, so that indexes still count as before.
+        // Apply puts in ascending order, so that values past the end of a list are appended in order. Then apply
+        // removals in descending order, so that the remaining indexes stay valid.
         writes.sort_by(|(left, left_write), (right, right_write)| {
             match (left_write, right_write) {
                 (Write::Put(_), Write::Remove) => std::cmp::Ordering::Less,
@@ -51,23 +51,23 @@ impl Update<'_> {
 }
 
 /// Why an action cannot be computed.
-enum Unfit {
-    /// An operand's type is not what the action takes.
+enum OperandError {
+    /// An operand has the wrong type.
     Type,
     /// An operand is absent.
     Absent,
-    /// The outcome is no number of DynamoDB's (ITEM-007).
+    /// The result is outside DynamoDB's number range (ITEM-007).
     Number(NumberError),
 }
 
-impl From<NumberError> for Unfit {
+impl From<NumberError> for OperandError {
     fn from(error: NumberError) -> Self {
         Self::Number(error)
     }
 }
 
-impl Unfit {
-    fn refusal(self, notation: Notation) -> ServiceError {
+impl OperandError {
+    fn into_service_error(self, notation: Notation) -> ServiceError {
         match (self, notation) {
             (Self::Type, Notation::Expression) => ServiceError::validation(
                 "An operand in the update expression has an incorrect data type",
@@ -84,7 +84,7 @@ impl Unfit {
 }
 
 /// What an action writes, computed from the item before the update.
-fn outcome(action: &Action<'_>, item: &Item) -> Result<Write, Unfit> {
+fn outcome(action: &Action<'_>, item: &Item) -> Result<Write, OperandError> {
     let current = action.path.resolve(item);
     Ok(match &action.change {
         Change::Set(value) => Write::Put(set_value(value, item)?),
@@ -101,7 +101,7 @@ fn outcome(action: &Action<'_>, item: &Item) -> Result<Write, Unfit> {
     })
 }
 
-fn set_value(value: &SetValue<'_>, item: &Item) -> Result<AttributeValue, Unfit> {
+fn set_value(value: &SetValue<'_>, item: &Item) -> Result<AttributeValue, OperandError> {
     let (first, second, sum) = match value {
         SetValue::Operand(operand) => return operand_value(operand, item),
         SetValue::Sum(first, second) => (first, second, true),
@@ -110,7 +110,7 @@ fn set_value(value: &SetValue<'_>, item: &Item) -> Result<AttributeValue, Unfit>
     let (AttributeValue::N(first), AttributeValue::N(second)) =
         (operand_value(first, item)?, operand_value(second, item)?)
     else {
-        return Err(Unfit::Type);
+        return Err(OperandError::Type);
     };
     let result = if sum {
         first.checked_add(&second)
@@ -120,10 +120,10 @@ fn set_value(value: &SetValue<'_>, item: &Item) -> Result<AttributeValue, Unfit>
     Ok(AttributeValue::N(result?))
 }
 
-fn operand_value(operand: &SetOperand<'_>, item: &Item) -> Result<AttributeValue, Unfit> {
+fn operand_value(operand: &SetOperand<'_>, item: &Item) -> Result<AttributeValue, OperandError> {
     match operand {
         SetOperand::Value(value) => Ok((*value).clone()),
-        SetOperand::Path(path) => path.resolve(item).cloned().ok_or(Unfit::Absent),
+        SetOperand::Path(path) => path.resolve(item).cloned().ok_or(OperandError::Absent),
         SetOperand::IfNotExists(path, otherwise) => match path.resolve(item) {
             Some(value) => Ok(value.clone()),
             None => operand_value(otherwise, item),
@@ -135,25 +135,28 @@ fn operand_value(operand: &SetOperand<'_>, item: &Item) -> Result<AttributeValue
                     list.extend(more);
                     Ok(AttributeValue::L(list))
                 }
-                _ => Err(Unfit::Type),
+                _ => Err(OperandError::Type),
             }
         }
     }
 }
 
-fn add(current: &AttributeValue, addend: &AttributeValue) -> Result<AttributeValue, Unfit> {
+fn add(current: &AttributeValue, addend: &AttributeValue) -> Result<AttributeValue, OperandError> {
     use AttributeValue::{Bs, N, Ns, Ss};
     Ok(match (current, addend) {
         (N(current), N(addend)) => N(current.checked_add(addend)?),
         (Ss(current), Ss(more)) => Ss(current | more),
         (Ns(current), Ns(more)) => Ns(current | more),
         (Bs(current), Bs(more)) => Bs(current | more),
-        _ => return Err(Unfit::Type),
+        _ => return Err(OperandError::Type),
     })
 }
 
-/// A set without the given members; an empty set cannot be stored, so the attribute goes (ITEM-008).
-fn remove_members(current: &AttributeValue, members: &AttributeValue) -> Result<Write, Unfit> {
+/// Removes members from a set. If none remain, the attribute is removed (ITEM-008).
+fn remove_members(
+    current: &AttributeValue,
+    members: &AttributeValue,
+) -> Result<Write, OperandError> {
     use AttributeValue::{Bs, Ns, Ss};
     let (rest, empty) = match (current, members) {
         (Ss(current), Ss(members)) => {
@@ -171,7 +174,7 @@ fn remove_members(current: &AttributeValue, members: &AttributeValue) -> Result<
             let empty = rest.is_empty();
             (Bs(rest), empty)
         }
-        _ => return Err(Unfit::Type),
+        _ => return Err(OperandError::Type),
     };
     Ok(if empty {
         Write::Remove
@@ -180,33 +183,33 @@ fn remove_members(current: &AttributeValue, members: &AttributeValue) -> Result<
     })
 }
 
-/// Where a path's last step lands.
-enum Place<'i, 'p> {
+/// The container and key that a path refers to.
+enum Target<'i, 'p> {
     Map(&'i mut Attributes, &'p str),
     List(&'i mut Vec<AttributeValue>, usize),
 }
 
 fn perform(item: &mut Item, path: &Path<'_>, write: Write) -> Result<(), ServiceError> {
-    let place = place(item, path).ok_or_else(|| {
+    let target = resolve_target(item, path).ok_or_else(|| {
         ServiceError::validation(
             "The document path provided in the update expression is invalid for update",
         )
     })?;
-    match (place, write) {
-        (Place::Map(map, name), Write::Put(value)) => match map.get_mut(name) {
+    match (target, write) {
+        (Target::Map(map, name), Write::Put(value)) => match map.get_mut(name) {
             Some(slot) => *slot = value,
             None => {
                 map.insert(name.to_owned(), value);
             }
         },
-        (Place::Map(map, name), Write::Remove) => {
+        (Target::Map(map, name), Write::Remove) => {
             map.remove(name);
         }
-        (Place::List(list, index), Write::Put(value)) => match list.get_mut(index) {
+        (Target::List(list, index), Write::Put(value)) => match list.get_mut(index) {
             Some(slot) => *slot = value,
             None => list.push(value),
         },
-        (Place::List(list, index), Write::Remove) => {
+        (Target::List(list, index), Write::Remove) => {
             if index < list.len() {
                 list.remove(index);
             }
@@ -215,22 +218,22 @@ fn perform(item: &mut Item, path: &Path<'_>, write: Write) -> Result<(), Service
     Ok(())
 }
 
-/// Walks to the value that holds the path's last step; `None`: the item has no such document.
-fn place<'i, 'p>(item: &'i mut Item, path: &'p Path<'_>) -> Option<Place<'i, 'p>> {
+/// Finds the parent of the path's last step, or `None` if the item lacks it.
+fn resolve_target<'i, 'p>(item: &'i mut Item, path: &'p Path<'_>) -> Option<Target<'i, 'p>> {
     let Some((last, between)) = path.steps.split_last() else {
-        return Some(Place::Map(item, path.root));
+        return Some(Target::Map(item, path.root));
     };
-    let mut holder = item.get_mut(path.root)?;
+    let mut parent = item.get_mut(path.root)?;
     for step in between {
-        holder = match (step, holder) {
+        parent = match (step, parent) {
             (Step::Name(name), AttributeValue::M(map)) => map.get_mut(*name)?,
             (Step::Index(index), AttributeValue::L(list)) => list.get_mut(*index)?,
             _ => return None,
         };
     }
-    match (last, holder) {
-        (Step::Name(name), AttributeValue::M(map)) => Some(Place::Map(map, name)),
-        (Step::Index(index), AttributeValue::L(list)) => Some(Place::List(list, *index)),
+    match (last, parent) {
+        (Step::Name(name), AttributeValue::M(map)) => Some(Target::Map(map, name)),
+        (Step::Index(index), AttributeValue::L(list)) => Some(Target::List(list, *index)),
         _ => None,
     }
 }

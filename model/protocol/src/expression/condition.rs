@@ -9,18 +9,17 @@
 
 pub use super::lexer::Comparator;
 use super::lexer::TokenKind;
-use super::parser::{Class, Parser};
+use super::parser::{ErrorClass, Parser};
 use super::path::Path;
 use super::placeholders::Placeholders;
 use super::{ExpressionKind, IN_OPERANDS_MAX, functions};
 use crate::error::ServiceError;
 use crate::value::AttributeValue;
 
-/// Words of the grammar: no attribute names.
+/// Keywords, which cannot be used as attribute names.
 const KEYWORDS: &[&str] = &["AND", "OR", "NOT", "BETWEEN", "IN"];
 
-/// The deepest nesting of parentheses. Without redundant pairs an expression of 300 operators needs no
-/// more; the descent stays far from the end of the stack.
+/// The nesting limit, which prevents stack overflow. 300 operators need no more unless parentheses are redundant.
 const PARENTHESES_MAX: usize = 150;
 
 /// A condition on one item.
@@ -50,7 +49,7 @@ pub enum Condition<'a> {
     Contains(Operand<'a>, Operand<'a>),
 }
 
-/// What a condition compares.
+/// An operand of a condition.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Operand<'a> {
     /// The item's value at a path.
@@ -61,17 +60,17 @@ pub enum Operand<'a> {
     Size(Box<Operand<'a>>),
 }
 
-/// What a term turned out to be, before it is known what the grammar asks for.
+/// A parsed term that may later be used as a condition or as an operand.
 struct Term<'a> {
     node: Node<'a>,
-    /// The whole term stood in parentheses.
+    /// Whether the whole term was in parentheses.
     parenthesised: bool,
 }
 
 enum Node<'a> {
     Operand(Operand<'a>),
     Condition(Condition<'a>),
-    /// A function's result: a condition, and no operand.
+    /// A function call that is valid only as a condition.
     Function(&'a str, Condition<'a>),
 }
 
@@ -79,14 +78,14 @@ impl<'a> Condition<'a> {
     /// Reads a condition.
     ///
     /// # Errors
-    /// A ValidationException with the service's text that starts with the kind's name.
+    /// A ValidationException with DynamoDB's message that starts with the kind's name.
     pub fn parse(
         kind: ExpressionKind,
         text: &'a str,
         placeholders: &mut Placeholders<'a>,
     ) -> Result<Self, ServiceError> {
         let mut parser = Parser::new(kind, text, placeholders)?;
-        let term = parser.terms(Strength::Or)?;
+        let term = parser.terms(Precedence::Or)?;
         let condition = parser.as_condition(term)?;
         parser.finish()?;
         Ok(condition)
@@ -94,25 +93,25 @@ impl<'a> Condition<'a> {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Strength {
+enum Precedence {
     Or,
     And,
     Not,
 }
 
 impl<'a> Parser<'a, '_> {
-    /// Reads terms joined by AND and OR of at least this strength.
-    fn terms(&mut self, least: Strength) -> Result<Term<'a>, ServiceError> {
+    /// Parses terms joined by operators of at least this precedence.
+    fn terms(&mut self, least: Precedence) -> Result<Term<'a>, ServiceError> {
         let mut left = self.term()?;
         loop {
-            let (strength, above) = if self.at_keyword("AND") {
-                (Strength::And, Strength::Not)
+            let (precedence, above) = if self.at_keyword("AND") {
+                (Precedence::And, Precedence::Not)
             } else if self.at_keyword("OR") {
-                (Strength::Or, Strength::And)
+                (Precedence::Or, Precedence::And)
             } else {
                 return Ok(left);
             };
-            if strength < least {
+            if precedence < least {
                 return Ok(left);
             }
             let first = self.as_condition(left)?;
@@ -120,7 +119,7 @@ impl<'a> Parser<'a, '_> {
             self.advance();
             let second = self.terms(above)?;
             let both = Box::new([first, self.as_condition(second)?]);
-            let joined = if strength == Strength::And {
+            let joined = if precedence == Precedence::And {
                 Condition::And(both)
             } else {
                 Condition::Or(both)
@@ -158,19 +157,19 @@ impl<'a> Parser<'a, '_> {
         Ok(term)
     }
 
-    /// Reads a term in parentheses, with whatever stands inside.
+    /// Parses a parenthesised term.
     fn parentheses(&mut self) -> Result<Term<'a>, ServiceError> {
         self.depth += 1;
         if self.depth > PARENTHESES_MAX {
             return Err(self
                 .kind
-                .refusal("The expression has redundant parentheses;"));
+                .validation_error("The expression has redundant parentheses;"));
         }
         self.expect(b'(')?;
-        let inner = self.terms(Strength::Or)?;
+        let inner = self.terms(Precedence::Or)?;
         if inner.parenthesised {
             self.problem(
-                Class::Parentheses,
+                ErrorClass::Parentheses,
                 "The expression has redundant parentheses;",
             );
         }
@@ -223,7 +222,7 @@ impl<'a> Parser<'a, '_> {
         if operands.len() > IN_OPERANDS_MAX {
             let count = operands.len();
             self.problem(
-                Class::Operands,
+                ErrorClass::Operands,
                 format_args!("The IN operator is provided with too many operands; number of operands: {count}"),
             );
         }
@@ -248,7 +247,7 @@ impl<'a> Parser<'a, '_> {
         }
         if parentheses > 1 {
             self.problem(
-                Class::Parentheses,
+                ErrorClass::Parentheses,
                 "The expression has redundant parentheses;",
             );
         }
@@ -283,7 +282,7 @@ impl<'a> Parser<'a, '_> {
         if self.depth > PARENTHESES_MAX {
             return Err(self
                 .kind
-                .refusal("The expression has redundant parentheses;"));
+                .validation_error("The expression has redundant parentheses;"));
         }
         self.advance();
         let operands = self.arguments()?;
@@ -299,7 +298,7 @@ impl<'a> Parser<'a, '_> {
         match term.node {
             Node::Condition(condition) | Node::Function(_, condition) => Ok(condition),
             Node::Operand(Operand::Size(operand)) => {
-                self.problem(Class::MisusedFunction, functions::misused("size"));
+                self.problem(ErrorClass::MisusedFunction, functions::misused("size"));
                 Ok(Condition::Type(*operand, ""))
             }
             Node::Operand(_) => Err(self.syntax_error()),
@@ -311,10 +310,10 @@ impl<'a> Parser<'a, '_> {
         match node {
             Node::Operand(operand) => operand,
             Node::Function(name, _) => {
-                self.problem(Class::MisusedFunction, functions::misused(name));
+                self.problem(ErrorClass::MisusedFunction, functions::misused(name));
                 Operand::Path(Path::attribute(name))
             }
-            // Excluded by the callers: a comparison is never read where an operand is due.
+            // Unreachable: callers never pass a condition here.
             Node::Condition(_) => Operand::Path(Path::attribute("")),
         }
     }

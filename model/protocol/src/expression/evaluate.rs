@@ -1,8 +1,7 @@
-//! Whether a condition holds for an item (ITEM-014).
+//! Evaluates a condition against an item (ITEM-014).
 //!
-//! A missing attribute equals nothing and has no order; values of different types are different and have
-//! no order. The evaluation never fails: what the types forbid was refused when the text was read, and a
-//! stored value of another type makes a condition false.
+//! Missing attributes and values of different types are unequal and unordered. Evaluation cannot fail: invalid literals
+//! were rejected during parsing, and a stored value of the wrong type makes a comparison false.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;

@@ -1,10 +1,10 @@
-//! The functions and operators of conditions: operand counts and types, as far as the text shows them.
+//! Static checks of the operand counts and types in conditions.
 
 use super::condition::{Comparator, Condition, Operand};
-use super::parser::{Class, Parser};
+use super::parser::{ErrorClass, Parser};
 use crate::value::AttributeValue;
 
-/// What a call is.
+/// A parsed function call.
 pub(super) enum Call<'a> {
     Condition(Condition<'a>),
     Operand(Operand<'a>),
@@ -23,7 +23,7 @@ pub(super) fn operand_count(name: &str) -> Option<usize> {
     }
 }
 
-/// The call of a function that was read, with all problems noted.
+/// Builds a function call and records its errors in the parser.
 pub(super) fn call<'a>(
     parser: &mut Parser<'a, '_>,
     name: &'a str,
@@ -37,14 +37,14 @@ pub(super) fn call<'a>(
             _ => "Invalid function name",
         };
         parser.problem(
-            Class::UnknownFunction,
+            ErrorClass::UnknownFunction,
             format_args!("{problem}; function: {name}"),
         );
-        return unusable(operands);
+        return error_placeholder(operands);
     };
     if operands.len() != wanted {
         parser.problem(
-            Class::Operands,
+            ErrorClass::Operands,
             format_args!(
                 "Incorrect number of operands for operator or function; operator or function: {name}, \
                  number of operands: {}",
@@ -53,7 +53,7 @@ pub(super) fn call<'a>(
         );
         // `size` stays an operand, or its position would be reported instead of the count.
         if name != "size" {
-            return unusable(operands);
+            return error_placeholder(operands);
         }
     }
     let mut operands = operands.into_iter();
@@ -72,12 +72,12 @@ pub(super) fn call<'a>(
         }
         ("attribute_exists" | "attribute_not_exists", Some(operand), _) => {
             parser.problem(
-                Class::Operands,
+                ErrorClass::Operands,
                 format_args!(
                     "Operator or function requires a document path; operator or function: {name}"
                 ),
             );
-            unusable(vec![operand])
+            error_placeholder(vec![operand])
         }
         ("begins_with", Some(value), Some(prefix)) => {
             check_distinct(parser, name, &value, &prefix);
@@ -94,7 +94,7 @@ pub(super) fn call<'a>(
             Call::Condition(Condition::Contains(value, element))
         }
         ("attribute_type", Some(operand), Some(kind)) => attribute_type(parser, operand, kind),
-        (_, first, second) => unusable(first.into_iter().chain(second).collect()),
+        (_, first, second) => error_placeholder(first.into_iter().chain(second).collect()),
     }
 }
 
@@ -107,7 +107,7 @@ fn attribute_type<'a>(
         Operand::Value(AttributeValue::S(descriptor)) => {
             if !AttributeValue::DESCRIPTORS.contains(&descriptor.as_str()) {
                 parser.problem(
-                    Class::Operands,
+                    ErrorClass::Operands,
                     format_args!(
                         "Invalid attribute type name found; type: {descriptor}, valid types: {{{}}}",
                         AttributeValue::DESCRIPTORS.join(",")
@@ -122,12 +122,12 @@ fn attribute_type<'a>(
                 "attribute_type",
                 literal_type(&other).unwrap_or("{NS,SS,L,BS,N,M,B,BOOL,NULL,S}"),
             );
-            unusable(vec![operand])
+            error_placeholder(vec![operand])
         }
     }
 }
 
-/// A comparator's operands: two different ones, and ordered types for an ordering.
+/// Checks that the operands differ, and that an ordering comparison uses ordered types.
 pub(super) fn check_comparison<'a>(
     parser: &mut Parser<'a, '_>,
     comparator: Comparator,
@@ -140,7 +140,7 @@ pub(super) fn check_comparison<'a>(
     }
 }
 
-/// The operands of BETWEEN: ordered types, and bounds that belong together and are not backwards.
+/// Checks that the bounds of BETWEEN have the same ordered type and are in ascending order.
 pub(super) fn check_between<'a>(parser: &mut Parser<'a, '_>, operands: &[Operand<'a>; 3]) {
     check_ordered(parser, "BETWEEN", operands.iter());
     let [_, Operand::Value(lower), Operand::Value(upper)] = operands else {
@@ -156,7 +156,7 @@ pub(super) fn check_between<'a>(parser: &mut Parser<'a, '_>, operands: &[Operand
         _ => "upper bound to be greater than or equal to lower bound",
     };
     parser.problem(
-        Class::Operands,
+        ErrorClass::Operands,
         format_args!(
             "The BETWEEN operator requires {problem}; lower bound operand: AttributeValue: {}, \
              upper bound operand: AttributeValue: {}",
@@ -188,7 +188,7 @@ fn check_distinct<'a>(
         && left == right
     {
         parser.problem(
-            Class::Operands,
+            ErrorClass::Operands,
             format_args!(
                 "The first operand must be distinct from the remaining operands for this operator or function; \
                  operator: {operator}, first operand: {left}"
@@ -199,7 +199,7 @@ fn check_distinct<'a>(
 
 fn wrong_type(parser: &mut Parser<'_, '_>, operator: &str, kind: &str) {
     parser.problem(
-        Class::Operands,
+        ErrorClass::Operands,
         format_args!(
             "Incorrect operand type for operator or function; operator or function: {operator}, operand type: {kind}"
         ),
@@ -215,7 +215,7 @@ fn literal_type(operand: &Operand<'_>) -> Option<&'static str> {
     }
 }
 
-/// A bound of BETWEEN as refusals print it.
+/// Formats a bound of BETWEEN for error messages.
 fn shown(value: &AttributeValue) -> String {
     use base64::Engine as _;
     let text = match value {
@@ -229,8 +229,8 @@ fn shown(value: &AttributeValue) -> String {
     format!("{{{}:{text}}}", value.descriptor())
 }
 
-/// Stands in for a call that is refused, while the rest of the text is read.
-fn unusable(operands: Vec<Operand<'_>>) -> Call<'_> {
+/// Replaces an invalid call so that parsing can continue.
+fn error_placeholder(operands: Vec<Operand<'_>>) -> Call<'_> {
     match operands.into_iter().next() {
         Some(operand) => Call::Condition(Condition::Type(operand, "")),
         None => Call::Condition(Condition::Exists(super::path::Path::attribute(""))),

@@ -1,7 +1,6 @@
-//! Key conditions of Query: which stretch of which item collection (ITEM-020).
+//! The key conditions of Query, which select a range within one partition (ITEM-020).
 //!
-//! They are conditions of a narrow form. The form is checked without a table ([`KeyTerms`]); which
-//! attributes are the key is known only after the table was found ([`KeyTerms::for_key`]).
+//! [`KeyTerms`] checks their form without a table. [`KeyTerms::for_key`] then matches them to the key schema.
 
 mod for_key;
 
@@ -15,7 +14,7 @@ use crate::value::AttributeValue;
 /// One condition per attribute, in the form that key conditions may have.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyTerms<'a> {
-    /// `None`: an operator of the legacy notation that no key can be looked up by.
+    /// `None` marks a legacy operator that cannot be used on a key.
     terms: Vec<(&'a str, Option<RangeCondition>)>,
 }
 
@@ -41,7 +40,7 @@ impl KeyCondition {
     /// Reads a key condition for a key: [`KeyTerms::parse`], then [`KeyTerms::for_schema`].
     ///
     /// # Errors
-    /// A ValidationException with the service's text.
+    /// A ValidationException with DynamoDB's message.
     pub fn parse<'a>(
         text: &'a str,
         placeholders: &mut Placeholders<'a>,
@@ -61,17 +60,17 @@ impl<'a> KeyTerms<'a> {
         Self::of_condition(&condition)
     }
 
-    /// Takes a condition apart.
+    /// Splits a condition into one term per attribute.
     ///
     /// # Errors
-    /// A condition of a form that keys cannot have.
+    /// The condition is not a valid key condition.
     pub fn of_condition(condition: &Condition<'a>) -> Result<Self, ServiceError> {
         let mut terms = Self { terms: Vec::new() };
         terms.collect(condition)?;
         Ok(terms)
     }
 
-    /// Terms that stand by themselves, each about another attribute (the legacy KeyConditions).
+    /// Builds the terms from legacy KeyConditions, whose attributes are already distinct.
     pub(super) fn of_terms(terms: impl Iterator<Item = (&'a str, Option<RangeCondition>)>) -> Self {
         let terms = terms.collect();
         Self { terms }
@@ -106,7 +105,7 @@ impl<'a> KeyTerms<'a> {
             | Condition::Contains(..) => return Err(invalid_operator()),
         };
         if self.terms.iter().any(|(known, _)| *known == name) {
-            return Err(refusal(
+            return Err(validation_error(
                 "KeyConditionExpressions must only contain one condition per key",
             ));
         }
@@ -123,8 +122,8 @@ fn comparison<'a>(
     if comparator == Comparator::NotEqual {
         return Err(invalid_operator());
     }
-    // The attribute may stand on either side.
-    let (name, value, turned) = match (left, right) {
+    // The attribute may be on either side.
+    let (name, value, swapped) = match (left, right) {
         (Operand::Value(_), Operand::Path(_)) => (
             key_operand(comparator.text(), right, &[left])?,
             literal(left)?,
@@ -139,7 +138,7 @@ fn comparison<'a>(
             false,
         ),
     };
-    let term = match (comparator, turned) {
+    let term = match (comparator, swapped) {
         (Comparator::Equal | Comparator::NotEqual, _) => RangeCondition::Equal(value),
         (Comparator::Less, false) | (Comparator::Greater, true) => RangeCondition::Less(value),
         (Comparator::LessOrEqual, false) | (Comparator::GreaterOrEqual, true) => {
@@ -153,7 +152,7 @@ fn comparison<'a>(
     Ok((name, term))
 }
 
-/// The attribute that a term is about: its first operand, and no other one.
+/// Returns the term's attribute. Only the first operand may be one.
 fn key_operand<'a>(
     operator: &str,
     first: &Operand<'a>,
@@ -161,7 +160,7 @@ fn key_operand<'a>(
 ) -> Result<&'a str, ServiceError> {
     let operands = || std::iter::once(first).chain(others.iter().copied());
     if operands().any(|operand| matches!(operand, Operand::Size(_))) {
-        return Err(refusal(
+        return Err(validation_error(
             "KeyConditionExpressions cannot contain nested operations",
         ));
     }
@@ -178,7 +177,7 @@ fn key_operand<'a>(
         return Err(invalid("Multiple attribute names used in one condition"));
     }
     if !path.steps.is_empty() {
-        return Err(refusal(
+        return Err(validation_error(
             "KeyConditionExpressions cannot have conditions on nested attributes",
         ));
     }
@@ -193,15 +192,15 @@ fn literal(operand: &Operand<'_>) -> Result<AttributeValue, ServiceError> {
 }
 
 fn invalid_operator() -> ServiceError {
-    refusal("Invalid operator used in KeyConditionExpression")
+    validation_error("Invalid operator used in KeyConditionExpression")
 }
 
 fn invalid(text: impl std::fmt::Display) -> ServiceError {
-    refusal(&format!(
+    validation_error(&format!(
         "Invalid condition in KeyConditionExpression: {text}"
     ))
 }
 
-fn refusal(text: &str) -> ServiceError {
-    ExpressionKind::KeyCondition.refusal(text)
+fn validation_error(text: &str) -> ServiceError {
+    ExpressionKind::KeyCondition.validation_error(text)
 }

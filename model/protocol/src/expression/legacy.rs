@@ -1,16 +1,15 @@
-//! The parameters of the time before expressions, as the same trees (ITEM-014, ITEM-015, ITEM-020).
+//! Converts the legacy parameters to expression trees (ITEM-014, ITEM-015, ITEM-020).
 //!
-//! `Expected`, `ScanFilter` and `QueryFilter` are a [`Conditions`], `KeyConditions` a [`KeyConditions`],
-//! `AttributeUpdates` an [`AttributeUpdates`], `AttributesToGet` a projection. Each owns the judged values of its
-//! request and lends them to a tree, so that whatever evaluates expressions evaluates these too. A request has the one
-//! notation or the other ([`check_not_mixed`]).
+//! `Expected`, `ScanFilter` and `QueryFilter` become [`Conditions`], and `AttributesToGet` a projection.
+//! [`KeyConditions`] and [`AttributeUpdates`] keep their names. Each type owns its validated values, and the tree
+//! borrows them. A request cannot mix them with expressions ([`check_not_mixed`]).
 
 mod attribute_updates;
 mod attributes_to_get;
+mod comparison;
 mod conditions;
 mod key_conditions;
 mod mixing;
-mod test;
 mod write;
 
 pub use attribute_updates::AttributeUpdates;

@@ -1,6 +1,6 @@
 //! Tokens of an expression.
 
-/// What a token is.
+/// The type of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TokenKind {
     /// A letter, then letters, digits and underscores: an attribute, a function or a keyword.
@@ -52,7 +52,7 @@ impl Comparator {
     }
 }
 
-/// A stretch of the text.
+/// A token and its byte range in the text.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Token {
     pub(super) kind: TokenKind,

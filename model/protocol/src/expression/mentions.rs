@@ -1,10 +1,10 @@
-//! Which attributes a condition speaks about.
+//! Finds the attributes that a condition refers to.
 
 use super::condition::{Condition, Operand};
 use super::path::Path;
 
 impl Condition<'_> {
-    /// Whether the condition looks at this top-level attribute anywhere.
+    /// Whether the condition refers to this top-level attribute.
     pub fn mentions(&self, attribute: &str) -> bool {
         let mut found = false;
         self.each_attribute(&mut |name| found |= name == attribute);
@@ -18,40 +18,40 @@ impl Condition<'_> {
         found
     }
 
-    /// Tells every top-level attribute that the condition looks at, in the order of the text and as often as it does.
-    pub fn each_attribute(&self, tell: &mut dyn FnMut(&str)) {
-        self.each_path(&mut |path| tell(path.root));
+    /// Calls `visit` with the top-level attribute of every path, in text order and including repeats.
+    pub fn each_attribute(&self, visit: &mut dyn FnMut(&str)) {
+        self.each_path(&mut |path| visit(path.root));
     }
 
-    fn each_path(&self, tell: &mut dyn FnMut(&Path<'_>)) {
+    fn each_path(&self, visit: &mut dyn FnMut(&Path<'_>)) {
         match self {
             Self::And(both) | Self::Or(both) => {
-                both.iter().for_each(|part| part.each_path(tell));
+                both.iter().for_each(|part| part.each_path(visit));
             }
-            Self::Not(inner) => inner.each_path(tell),
+            Self::Not(inner) => inner.each_path(visit),
             Self::Compare(_, left, right)
             | Self::BeginsWith(left, right)
             | Self::Contains(left, right) => {
-                left.each_path(tell);
-                right.each_path(tell);
+                left.each_path(visit);
+                right.each_path(visit);
             }
-            Self::Between(operands) => operands.iter().for_each(|one| one.each_path(tell)),
+            Self::Between(operands) => operands.iter().for_each(|one| one.each_path(visit)),
             Self::In(operand, list) => {
-                operand.each_path(tell);
-                list.iter().for_each(|one| one.each_path(tell));
+                operand.each_path(visit);
+                list.iter().for_each(|one| one.each_path(visit));
             }
-            Self::Exists(path) | Self::NotExists(path) => tell(path),
-            Self::Type(operand, _) => operand.each_path(tell),
+            Self::Exists(path) | Self::NotExists(path) => visit(path),
+            Self::Type(operand, _) => operand.each_path(visit),
         }
     }
 }
 
 impl Operand<'_> {
-    fn each_path(&self, tell: &mut dyn FnMut(&Path<'_>)) {
+    fn each_path(&self, visit: &mut dyn FnMut(&Path<'_>)) {
         match self {
-            Self::Path(path) => tell(path),
+            Self::Path(path) => visit(path),
             Self::Value(_) => {}
-            Self::Size(operand) => operand.each_path(tell),
+            Self::Size(operand) => operand.each_path(visit),
         }
     }
 }

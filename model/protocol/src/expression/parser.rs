@@ -1,4 +1,4 @@
-//! What all expression parsers share: the current token, paths and values, refusals.
+//! The parser state shared by all kinds of expression: tokens, paths, values and errors.
 
 use super::lexer::{Token, TokenKind, token_at};
 use super::path::{Path, Step};
@@ -8,10 +8,9 @@ use super::{EXPRESSION_BYTES_MAX, ExpressionKind, OPERATORS_MAX};
 use crate::error::ServiceError;
 use crate::value::{AttributeValue, NESTING_LEVELS_MAX};
 
-/// Classes of problems that are not syntax errors, the most severe first: of several problems in one
-/// expression the service tells one of the most severe class.
+/// Classes of non-syntax errors, most severe first. DynamoDB reports an error of the most severe class present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Class {
+pub(super) enum ErrorClass {
     Parentheses,
     UnknownFunction,
     MisusedFunction,
@@ -32,25 +31,27 @@ pub(super) struct Parser<'a, 'p> {
     current: Token,
     previous_start: usize,
     placeholders: &'p mut Placeholders<'a>,
-    problem: Option<(Class, ServiceError)>,
+    problem: Option<(ErrorClass, ServiceError)>,
     operators: usize,
     /// Parentheses and calls around the current token.
     pub(super) depth: usize,
 }
 
 impl<'a, 'p> Parser<'a, 'p> {
-    /// At the beginning of a text of acceptable size.
+    /// Starts parsing. Rejects an empty or oversized expression.
     pub(super) fn new(
         kind: ExpressionKind,
         text: &'a str,
         placeholders: &'p mut Placeholders<'a>,
     ) -> Result<Self, ServiceError> {
         if text.len() > EXPRESSION_BYTES_MAX {
-            return Err(kind.refusal("Expression size has exceeded the maximum allowed size;"));
+            return Err(
+                kind.validation_error("Expression size has exceeded the maximum allowed size;")
+            );
         }
         let current = token_at(text, 0);
         if current.kind == TokenKind::End {
-            return Err(kind.refusal("The expression can not be empty;"));
+            return Err(kind.validation_error("The expression can not be empty;"));
         }
         let previous_start = current.start;
         Ok(Self {
@@ -65,7 +66,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         })
     }
 
-    /// At the end of the text: the problem found on the way, if any.
+    /// Requires the end of the text, then returns the recorded error, if any.
     pub(super) fn finish(self) -> Result<(), ServiceError> {
         if self.current.kind != TokenKind::End {
             return Err(self.syntax_error());
@@ -123,8 +124,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         self.current.kind == TokenKind::Word && self.word().eq_ignore_ascii_case(keyword)
     }
 
-    /// The refusal of the current token: it is quoted, and the text from the token before it to the token
-    /// after it.
+    /// A syntax error that quotes the current token and its two neighbours.
     pub(super) fn syntax_error(&self) -> ServiceError {
         let next = token_at(self.text, self.current.end);
         let token = if self.current.kind == TokenKind::End {
@@ -142,18 +142,18 @@ impl<'a, 'p> Parser<'a, 'p> {
             .get(self.previous_start..end)
             .unwrap_or_default()
             .trim_end();
-        self.kind.refusal(format_args!(
+        self.kind.validation_error(format_args!(
             "Syntax error; token: \"{token}\", near: \"{near}\""
         ))
     }
 
-    /// Notes a problem that is no syntax error, unless one of the same or a more severe class is known.
-    pub(super) fn problem(&mut self, class: Class, text: impl std::fmt::Display) {
-        let error = self.kind.refusal(text);
+    /// Records a non-syntax error, unless an equally or more severe one is already recorded.
+    pub(super) fn problem(&mut self, class: ErrorClass, text: impl std::fmt::Display) {
+        let error = self.kind.validation_error(text);
         self.service_problem(class, error);
     }
 
-    pub(super) fn service_problem(&mut self, class: Class, error: ServiceError) {
+    pub(super) fn service_problem(&mut self, class: ErrorClass, error: ServiceError) {
         if self
             .problem
             .as_ref()
@@ -163,11 +163,11 @@ impl<'a, 'p> Parser<'a, 'p> {
         }
     }
 
-    /// Counts an operator or a function; also what keeps the descent from exhausting the stack.
+    /// Counts an operator or function against the limit, which also bounds recursion.
     pub(super) fn count_operator(&mut self) -> Result<(), ServiceError> {
         self.operators += 1;
         if self.operators > OPERATORS_MAX {
-            return Err(self.kind.refusal(format_args!(
+            return Err(self.kind.validation_error(format_args!(
                 "The expression contains too many operators; operator count: {}",
                 self.operators
             )));
@@ -183,10 +183,11 @@ impl<'a, 'p> Parser<'a, 'p> {
         let reference = self.word();
         let value = self.placeholders.value(reference);
         if value.is_none() {
-            // Key conditions tell the first of undefined values and unfit operands (record 14.12).
+            // In key conditions, undefined values and invalid operands rank equally, so the first is reported (record
+            // 14.12).
             let class = match self.kind {
-                ExpressionKind::KeyCondition => Class::Operands,
-                _ => Class::Undefined,
+                ExpressionKind::KeyCondition => ErrorClass::Operands,
+                _ => ErrorClass::Undefined,
             };
             self.problem(
                 class,
@@ -199,7 +200,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         Ok(value.unwrap_or(&UNDEFINED))
     }
 
-    /// Reads a document path. Keywords of the grammar (`keywords`) are no attribute names.
+    /// Parses a document path. `keywords` are not allowed as attribute names.
     pub(super) fn path(&mut self, keywords: &[&str]) -> Result<Path<'a>, ServiceError> {
         let mut path = Path::attribute(self.path_name(keywords)?);
         loop {
@@ -212,7 +213,7 @@ impl<'a, 'p> Parser<'a, 'p> {
                 let levels = path.steps.len() + 1;
                 if levels > NESTING_LEVELS_MAX {
                     self.problem(
-                        Class::Paths,
+                        ErrorClass::Paths,
                         format_args!("The document path has too many nesting levels; nesting levels: {levels}"),
                     );
                 }
@@ -233,7 +234,7 @@ impl<'a, 'p> Parser<'a, 'p> {
                 }
                 if is_reserved(word) {
                     self.problem(
-                        Class::Reserved,
+                        ErrorClass::Reserved,
                         format_args!(
                             "Attribute name is a reserved keyword; reserved keyword: {word}"
                         ),
@@ -245,7 +246,7 @@ impl<'a, 'p> Parser<'a, 'p> {
                 let name = self.placeholders.name(word);
                 if name.is_none() {
                     self.problem(
-                        Class::Undefined,
+                        ErrorClass::Undefined,
                         format_args!(
                             "An expression attribute name used in the document path is not defined; \
                              attribute name: {word}"
@@ -271,7 +272,7 @@ impl<'a, 'p> Parser<'a, 'p> {
             .and_then(|index| usize::try_from(index).ok());
         if index.is_none() {
             self.problem(
-                Class::Operands,
+                ErrorClass::Operands,
                 format_args!("List index is not within the allowable range; index: [{digits}]"),
             );
         }

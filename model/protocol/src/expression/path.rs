@@ -1,4 +1,4 @@
-//! Document paths: which value inside an item is meant.
+//! Document paths, which address a value inside an item.
 
 use std::fmt;
 
@@ -27,9 +27,9 @@ pub struct Path<'a> {
 /// How two paths of one expression can exclude each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Clash {
-    /// One is the other one, or lies above it.
+    /// One path equals the other or is a prefix of it.
     Overlap,
-    /// They take one value for a map and for a list.
+    /// One path treats a value as a map, and the other as a list.
     Conflict,
 }
 
@@ -73,7 +73,7 @@ impl<'a> Path<'a> {
     }
 }
 
-/// As refusals print it: `[a, b, [0]]`.
+/// Formats as in error messages: `[a, b, [0]]`.
 impl fmt::Display for Path<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "[{}", self.root)?;
@@ -87,7 +87,7 @@ impl fmt::Display for Path<'_> {
     }
 }
 
-/// Refuses paths of one expression that exclude each other: the first pair, in the order of the text.
+/// Rejects the first pair of overlapping or conflicting paths.
 pub(super) fn check_disjoint(
     kind: ExpressionKind,
     paths: &[&Path<'_>],
@@ -99,7 +99,7 @@ pub(super) fn check_disjoint(
                 Some(Clash::Conflict) => "conflict",
                 None => continue,
             };
-            return Err(kind.refusal(format_args!(
+            return Err(kind.validation_error(format_args!(
                 "Two document paths {verb} with each other; must remove or rewrite one of these paths; \
                  path one: {first}, path two: {second}"
             )));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::error::ServiceError;
 use crate::value::AttributeValue;
 
-/// The most bytes that a placeholder has, its mark included (record 10.17).
+/// The maximum length of a placeholder, including `#` or `:` (record 10.17).
 const PLACEHOLDER_BYTES_MAX: usize = 255;
 
 /// The names and values that the expressions of one request refer to, and which of them were used.
@@ -19,10 +19,10 @@ pub struct Placeholders<'a> {
 }
 
 impl<'a> Placeholders<'a> {
-    /// The placeholders of a request that has an expression.
+    /// Validates the placeholders of a request that has an expression.
     ///
     /// # Errors
-    /// An empty map, a placeholder that no expression could refer to, or one of a name without characters.
+    /// An empty map, a malformed placeholder or an empty attribute name.
     pub fn new(
         names: Option<&'a BTreeMap<String, String>>,
         values: Option<&'a BTreeMap<String, AttributeValue>>,
@@ -50,26 +50,14 @@ impl<'a> Placeholders<'a> {
         }
     }
 
-    /// Refusals of unused placeholders start with "1 validation error detected: ", as those of PutItem,
-    /// UpdateItem and DeleteItem do.
+    /// Errors about unused placeholders start with "1 validation error detected: ", as those of PutItem, UpdateItem and
+    /// DeleteItem do.
     pub fn counted(mut self) -> Self {
         self.counted = true;
         self
     }
 
-    /// [`Self::refuse_unused`]. The refusal no longer says what is `_absent`.
-    ///
-    /// # Errors
-    /// There are names or values.
-    pub fn refuse_without_expression(
-        names: Option<&BTreeMap<String, String>>,
-        values: Option<&BTreeMap<String, AttributeValue>>,
-        _absent: &str,
-    ) -> Result<(), ServiceError> {
-        Self::refuse_unused(names, values)
-    }
-
-    /// What a request without any expression answers when it has placeholders all the same.
+    /// Rejects placeholders in a request that has no expression.
     ///
     /// # Errors
     /// There are names or values.
@@ -90,7 +78,7 @@ impl<'a> Placeholders<'a> {
         Ok(())
     }
 
-    /// Refuses names and values that no expression used.
+    /// Rejects names and values that no expression used.
     ///
     /// # Errors
     /// Some placeholder is unused.
@@ -114,14 +102,14 @@ impl<'a> Placeholders<'a> {
         )
     }
 
-    /// The attribute that `#name` (with its mark) stands for.
+    /// Resolves `#name` and marks it as used.
     pub(super) fn name(&mut self, reference: &str) -> Option<&'a str> {
         let (key, name) = self.names?.get_key_value(reference)?;
         self.used_names.push(key);
         Some(name)
     }
 
-    /// The value that `:value` (with its mark) stands for.
+    /// Resolves `:value` and marks it as used.
     pub(super) fn value(&mut self, reference: &str) -> Option<&'a AttributeValue> {
         let (key, value) = self.values?.get_key_value(reference)?;
         self.used_values.push(key);

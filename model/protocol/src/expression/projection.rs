@@ -1,7 +1,7 @@
 //! Projections: the part of an item that a caller asked for.
 
 use super::ExpressionKind;
-use super::parser::{Class, Parser};
+use super::parser::{ErrorClass, Parser};
 use super::path::{Path, Step, check_disjoint};
 use super::placeholders::Placeholders;
 use crate::error::ServiceError;
@@ -13,7 +13,7 @@ pub struct Projection<'a> {
     root: Tree<'a>,
 }
 
-/// Paths by their common beginnings; no children: everything below is kept.
+/// A prefix tree of paths. A leaf keeps the whole value below it.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Tree<'a> {
     /// Sorted by step.
@@ -24,7 +24,7 @@ impl<'a> Projection<'a> {
     /// Reads a projection expression: paths with commas between.
     ///
     /// # Errors
-    /// A ValidationException with the service's text.
+    /// A ValidationException with DynamoDB's message.
     pub fn parse(text: &'a str, placeholders: &mut Placeholders<'a>) -> Result<Self, ServiceError> {
         let mut parser = Parser::new(ExpressionKind::Projection, text, placeholders)?;
         let mut paths = vec![parser.path(&[])?];
@@ -33,7 +33,7 @@ impl<'a> Projection<'a> {
         }
         let all: Vec<_> = paths.iter().collect();
         if let Err(error) = check_disjoint(ExpressionKind::Projection, &all) {
-            parser.service_problem(Class::Paths, error);
+            parser.service_problem(ErrorClass::Paths, error);
         }
         parser.finish()?;
         Ok(Self::of_paths(&paths))
@@ -71,8 +71,8 @@ impl<'a> Projection<'a> {
             })
     }
 
-    /// The kept part of an item: documents keep their structure, lists keep the order of what is kept and
-    /// close the gaps. A path that leads nowhere leaves nothing.
+    /// Applies the projection. Documents keep their structure, lists are compacted in order, and missing paths are
+    /// omitted.
     pub fn project(&self, item: &Item) -> Item {
         self.root
             .children

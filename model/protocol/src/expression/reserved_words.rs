@@ -37,7 +37,7 @@ const FIRST_OF_LETTER: [usize; 27] = {
     first
 };
 
-/// In order: the search depends on it.
+/// Must stay sorted for the lookup.
 #[rustfmt::skip]
 const RESERVED_WORDS: [&str; 573] = [
     "ABORT", "ABSOLUTE", "ACTION", "ADD", "AFTER", "AGENT", "AGGREGATE", "ALL", "ALLOCATE",

@@ -11,13 +11,13 @@
 use super::ExpressionKind;
 use super::functions::misused;
 use super::lexer::TokenKind;
-use super::parser::{Class, Parser};
+use super::parser::{ErrorClass, Parser};
 use super::path::{Path, check_disjoint};
 use super::placeholders::Placeholders;
 use crate::error::ServiceError;
 use crate::value::AttributeValue;
 
-/// Words of the grammar: no attribute names.
+/// Keywords, which cannot be used as attribute names.
 const KEYWORDS: &[&str] = &["SET", "REMOVE", "ADD", "DELETE"];
 
 /// The deepest nesting of function calls and parentheses.
@@ -26,13 +26,13 @@ const NESTING_MAX: usize = 150;
 /// The actions of one update, in the order of the text.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Update<'a> {
-    /// The actions; no path is above or equal to another one.
+    /// The actions, whose paths do not overlap.
     pub actions: Vec<Action<'a>>,
-    /// How the request wrote them down.
+    /// The parameter that they came from.
     pub notation: Notation,
 }
 
-/// How a request writes an update down: refusals differ.
+/// The parameter that an update came from. Error messages depend on it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Notation {
     /// UpdateExpression
@@ -42,25 +42,25 @@ pub enum Notation {
     Legacy,
 }
 
-/// What happens at one path.
+/// A change at one path.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Action<'a> {
-    /// Where.
+    /// The path to change.
     pub path: Path<'a>,
-    /// What.
+    /// The change to apply.
     pub change: Change<'a>,
 }
 
 /// A change of one value.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Change<'a> {
-    /// The value becomes this one.
+    /// SET assigns a value.
     Set(SetValue<'a>),
-    /// The value goes.
+    /// REMOVE deletes the value.
     Remove,
-    /// A number grows by a number, a set by a set.
+    /// ADD increments a number or extends a set.
     Add(&'a AttributeValue),
-    /// A set loses the members of a set.
+    /// DELETE removes members from a set.
     Delete(&'a AttributeValue),
 }
 
@@ -75,7 +75,7 @@ pub enum SetValue<'a> {
     Difference(SetOperand<'a>, SetOperand<'a>),
 }
 
-/// What a SET action computes with; everything reads the item as it was before the update.
+/// An operand of SET. Paths refer to the item before the update.
 #[derive(Clone, Debug, PartialEq)]
 pub enum SetOperand<'a> {
     /// The item's value at a path, which must exist.
@@ -106,7 +106,7 @@ impl<'a> Update<'a> {
     /// Reads an update expression.
     ///
     /// # Errors
-    /// A ValidationException with the service's text.
+    /// A ValidationException with DynamoDB's message.
     pub fn parse(text: &'a str, placeholders: &mut Placeholders<'a>) -> Result<Self, ServiceError> {
         let mut parser = Parser::new(ExpressionKind::Update, text, placeholders)?;
         let mut update = Self::default();
@@ -116,7 +116,7 @@ impl<'a> Update<'a> {
         }
         let paths: Vec<_> = update.paths().collect();
         if let Err(error) = check_disjoint(ExpressionKind::Update, &paths) {
-            parser.service_problem(Class::Paths, error);
+            parser.service_problem(ErrorClass::Paths, error);
         }
         parser.finish()?;
         Ok(update)
@@ -127,12 +127,11 @@ impl<'a> Update<'a> {
         self.actions.iter().map(|action| &action.path)
     }
 
-    /// Whether the update takes attributes or members of sets away and does nothing else: it does not create an item
-    /// that is absent (ITEM-015).
-    pub fn only_takes_away(&self) -> bool {
-        let takes_away =
+    /// Whether all actions are REMOVE or DELETE. Such an update does not create a missing item (ITEM-015).
+    pub fn only_removes(&self) -> bool {
+        let removes =
             |action: &Action<'_>| matches!(action.change, Change::Remove | Change::Delete(_));
-        !self.actions.is_empty() && self.actions.iter().all(takes_away)
+        !self.actions.is_empty() && self.actions.iter().all(removes)
     }
 
     /// Whether the update writes to this top-level attribute or into it.
@@ -156,7 +155,7 @@ impl<'a> Parser<'a, '_> {
         };
         if std::mem::replace(seen, true) {
             self.problem(
-                Class::Section,
+                ErrorClass::Section,
                 format_args!(
                     "The \"{keyword}\" section can only be used once in an update expression;"
                 ),
@@ -187,8 +186,8 @@ impl<'a> Parser<'a, '_> {
         Ok(self.set_value()?.0)
     }
 
-    /// Reads a right side, and tells whether parentheses stand around the whole of it: one pair may, or one around
-    /// its first operand.
+    /// Parses the right side of SET, and returns whether all of it is parenthesised. One pair is allowed, around the
+    /// whole or around the first operand.
     fn set_value(&mut self) -> Result<(SetValue<'a>, bool), ServiceError> {
         if !self.at(b'(') {
             return Ok((self.sum()?, false));
@@ -277,7 +276,7 @@ impl<'a> Parser<'a, '_> {
                 None => "Invalid function name",
             };
             self.problem(
-                Class::UnknownFunction,
+                ErrorClass::UnknownFunction,
                 format_args!("{problem}; function: {name}"),
             );
         }
@@ -286,7 +285,7 @@ impl<'a> Parser<'a, '_> {
         let (Some(first), Some(second), None) = (operands.next(), operands.next(), operands.next())
         else {
             self.problem(
-                Class::Operands,
+                ErrorClass::Operands,
                 format_args!(
                     "Incorrect number of operands for operator or function; operator or function: {name}, \
                      number of operands: {count}"
@@ -301,7 +300,7 @@ impl<'a> Parser<'a, '_> {
             }
             ("if_not_exists", _) => {
                 self.problem(
-                    Class::Operands,
+                    ErrorClass::Operands,
                     format_args!("Operator or function requires a document path; operator or function: {name}"),
                 );
                 Ok(second)
@@ -317,24 +316,23 @@ impl<'a> Parser<'a, '_> {
 
     fn redundant_parentheses(&mut self) {
         self.problem(
-            Class::Parentheses,
+            ErrorClass::Parentheses,
             "The expression has redundant parentheses;",
         );
     }
 
-    /// Notes an operand that the text shows to be wrong: by its type, where one type is `wanted`, or because it is a
-    /// function that stands alone (record 13.5).
+    /// Records an error for a literal that lacks the `wanted` type, or for a nested `list_append` (record 13.5).
     fn check_operand(&mut self, operator: &str, operand: &SetOperand<'a>, wanted: Option<&str>) {
         let kind = match operand {
             SetOperand::Value(value) => value.descriptor(),
             SetOperand::ListAppend(_) => {
-                return self.problem(Class::MisusedFunction, misused("list_append"));
+                return self.problem(ErrorClass::MisusedFunction, misused("list_append"));
             }
             SetOperand::Path(_) | SetOperand::IfNotExists(..) => return,
         };
         if wanted.is_some_and(|wanted| kind != wanted) {
             self.problem(
-                Class::Operands,
+                ErrorClass::Operands,
                 format_args!(
                     "Incorrect operand type for operator or function; operator or function: {operator}, \
                      operand type: {kind}"
@@ -361,9 +359,9 @@ impl<'a> Parser<'a, '_> {
             AttributeValue::Null => "NULL",
         };
         self.problem(
-            Class::Operands,
+            ErrorClass::Operands,
             format_args!(
-                // The set of types is called so for both sections (record 13.5).
+                // DynamoDB uses this typeSet name for DELETE too (record 13.5).
                 "Incorrect operand type for operator or function; operator: {section}, operand type: {kind}, \
                  typeSet: ALLOWED_FOR_ADD_OPERAND"
             ),

@@ -1,11 +1,11 @@
-//! DeleteItem: deleting nothing succeeds too (ITEM-012).
+//! DeleteItem. Deleting a missing item succeeds (ITEM-012).
 
 use super::{Guard, ItemRules};
 use crate::error::ServiceError;
 use crate::key::Key;
 use crate::value::Item;
 
-/// Judges the Key argument, and gives the key.
+/// Validates the Key argument, and returns the key.
 ///
 /// # Errors
 /// A Key that does not match the schema (ITEM-005).
@@ -13,7 +13,7 @@ pub fn admit(rules: &ItemRules, key: &Item) -> Result<Key, ServiceError> {
     rules.key.key_of_argument(key)
 }
 
-/// Lets the deletion pass, if the condition holds; tells whether there is anything to delete.
+/// Checks the condition, and returns whether there is an item to delete.
 ///
 /// # Errors
 /// ConditionalCheckFailedException (ITEM-014).

@@ -1,4 +1,4 @@
-//! GetItem: an absent item is no error (ITEM-011).
+//! GetItem. A missing item is not an error (ITEM-011).
 
 use std::borrow::Cow;
 
@@ -8,7 +8,7 @@ use crate::expression::Projection;
 use crate::key::Key;
 use crate::value::Item;
 
-/// Judges the Key argument, and gives the key.
+/// Validates the Key argument, and returns the key.
 ///
 /// # Errors
 /// A Key that does not match the schema (ITEM-005).
@@ -16,7 +16,7 @@ pub fn admit(rules: &ItemRules, key: &Item) -> Result<Key, ServiceError> {
     rules.key.key_of_argument(key)
 }
 
-/// What the caller sees of the item that is there: all of it, or the projected part, which may be empty.
+/// Returns the item or its projection, which may be empty.
 pub fn apply<'i>(
     existing: Option<&'i Item>,
     projection: Option<&Projection<'_>>,

@@ -4,20 +4,20 @@ use crate::error::{ErrorCode, ServiceError};
 use crate::expression::Condition;
 use crate::value::Item;
 
-/// A condition, and what its failure tells.
+/// The condition of a write, with its error option.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Guard<'a> {
-    /// The condition; `None`: the write depends on nothing.
+    /// The condition, or `None` for an unconditional write.
     pub condition: Option<&'a Condition<'a>>,
     /// Whether a failure carries the item that failed (ReturnValuesOnConditionCheckFailure is ALL_OLD).
     pub item_on_failure: bool,
 }
 
 impl Guard<'_> {
-    /// Lets the write pass if its condition holds for what is there.
+    /// Evaluates the condition against the existing item.
     ///
     /// # Errors
-    /// ConditionalCheckFailedException, with the item when asked for.
+    /// ConditionalCheckFailedException, with the item if requested.
     pub fn check(&self, existing: Option<&Item>) -> Result<(), ServiceError> {
         if self
             .condition

@@ -5,7 +5,7 @@ use crate::error::ServiceError;
 use crate::key::Key;
 use crate::value::Item;
 
-/// Judges the item that is to be stored, and gives its key.
+/// Validates the item that is to be stored, and returns its key.
 ///
 /// # Errors
 /// A wrong key, a value that an index key cannot have, too deep or too large an item.
@@ -13,7 +13,7 @@ pub fn admit(rules: &ItemRules, item: &Item) -> Result<Key, ServiceError> {
     rules.admit(item)
 }
 
-/// Lets the item replace what is there, if the condition holds.
+/// Checks the condition, and returns the item to store.
 ///
 /// # Errors
 /// ConditionalCheckFailedException (ITEM-014).

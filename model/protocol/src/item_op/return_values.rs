@@ -1,4 +1,4 @@
-//! Which attributes a write gives back.
+//! Which attributes a write returns.
 
 use crate::error::ServiceError;
 use crate::expression::{Projection, Update};
@@ -33,10 +33,10 @@ impl ReturnValues {
         })
     }
 
-    /// Lets pass what PutItem and DeleteItem can give back.
+    /// Checks that PutItem and DeleteItem support this value.
     ///
     /// # Errors
-    /// Anything but NONE and ALL_OLD.
+    /// It is neither NONE nor ALL_OLD.
     pub fn check_put_or_delete(self) -> Result<(), ServiceError> {
         match self {
             Self::None | Self::AllOld => Ok(()),
@@ -46,7 +46,7 @@ impl ReturnValues {
         }
     }
 
-    /// What a put or a deletion gives back: the old item, when asked for and when there was one.
+    /// What a put or a deletion returns: the old item, when asked for and when there was one.
     pub fn of_replaced(self, old: Option<&Item>) -> Option<Item> {
         if self == Self::AllOld {
             old.cloned()
@@ -55,7 +55,7 @@ impl ReturnValues {
         }
     }
 
-    /// What an update gives back; `None`: no Attributes member.
+    /// What an update returns; `None`: no Attributes member.
     pub fn of_updated(
         self,
         old: Option<&Item>,

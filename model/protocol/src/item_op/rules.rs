@@ -1,4 +1,4 @@
-//! What a table asks of every item: keys of the table and of its indexes, size, nesting.
+//! Validates items against the table and index keys, and the size and nesting limits.
 
 use super::{TOO_LARGE, UPDATED_TOO_LARGE};
 use crate::error::ServiceError;
@@ -20,7 +20,7 @@ pub struct IndexKey {
     pub schema: KeySchema,
 }
 
-/// What a table asks of every item.
+/// The key schemas that every item of a table must satisfy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ItemRules {
     /// The primary key.
@@ -29,7 +29,7 @@ pub struct ItemRules {
     pub indexes: Vec<IndexKey>,
 }
 
-/// How a value cannot be an index key.
+/// Why a value is not a valid index key.
 enum IndexFault {
     Type,
     Empty(&'static str),
@@ -37,11 +37,11 @@ enum IndexFault {
 }
 
 impl ItemRules {
-    /// Judges a whole item that is to be stored, and gives its key.
+    /// Validates a whole item that is to be stored, and returns its key.
     ///
     /// # Errors
-    /// A wrong primary key (ITEM-002, ITEM-004), a value that an index key cannot have, too deep a nesting
-    /// (ITEM-009), too large an item (ITEM-006).
+    /// A wrong primary key (ITEM-002, ITEM-004), a value that an index key cannot have, too deep a nesting (ITEM-009),
+    /// too large an item (ITEM-006).
     pub(super) fn admit(&self, item: &Item) -> Result<Key, ServiceError> {
         let key = self.key.key_of_item(item)?;
         if let Some((index, attribute, value, fault)) = self.index_fault(item, |_| true) {
@@ -58,11 +58,11 @@ impl ItemRules {
         Ok(key)
     }
 
-    /// Refuses an empty value of a key of the table or of an index: a fault of the request, not of one member of it
-    /// (records 10.7, 15.6).
+    /// Rejects empty table and index keys. In a transaction this fails the whole request, not one action (records 10.7,
+    /// 15.6).
     ///
     /// # Errors
-    /// See above (ITEM-002).
+    /// A key value is empty (ITEM-002).
     pub fn refuse_empty(&self, item: &Item) -> Result<(), ServiceError> {
         self.key.refuse_empty(item)?;
         match self.index_fault(item, |_| true) {
@@ -73,10 +73,10 @@ impl ItemRules {
         }
     }
 
-    /// Refuses an update that writes an empty value of the request to an index key, as [`Self::refuse_empty`] does.
+    /// Rejects an update that writes an empty value of the request to an index key, as [`Self::refuse_empty`] does.
     ///
     /// # Errors
-    /// See above (ITEM-015).
+    /// An index key would become empty (ITEM-015).
     pub fn refuse_emptying(&self, update: &Update<'_>) -> Result<(), ServiceError> {
         let is_key = |name: &str| self.indexes.iter().any(|index| index.schema.contains(name));
         for action in &update.actions {
@@ -91,11 +91,10 @@ impl ItemRules {
         Ok(())
     }
 
-    /// Judges what an update expression alone shows: it leaves the primary key alone, and writes no value
-    /// of a wrong type to an index key.
+    /// Validates an update without the item.
     ///
     /// # Errors
-    /// See above (ITEM-015).
+    /// It changes the primary key, or writes a wrong type to an index key (ITEM-015).
     pub(super) fn admit_update(&self, update: &Update<'_>) -> Result<(), ServiceError> {
         for attribute in self.key.attributes() {
             if update.touches(&attribute.name) {
@@ -130,11 +129,10 @@ impl ItemRules {
         Ok(())
     }
 
-    /// Judges an item that an update made. `update` tells which attributes it wrote: others were judged
-    /// when they were stored.
+    /// Validates the result of an update. Only the index keys that `update` wrote are checked.
     ///
     /// # Errors
-    /// A value that an index key cannot have, too deep a nesting, too large an item.
+    /// An invalid index key, or an item that is too deep or too large.
     pub(super) fn admit_updated(
         &self,
         item: &Item,

@@ -7,27 +7,47 @@ use crate::expression::Update;
 use crate::key::Key;
 use crate::value::{ITEM_SIZE_BYTES_MAX, Item};
 
-/// Judges the Key argument and the expression, and gives the key.
+/// Validates the Key argument and the expression, and returns the key.
 ///
 /// # Errors
-/// A Key that does not match the schema (ITEM-005), an update of a key attribute (ITEM-015), a value of a
-/// wrong type for an index key, an expression with more bytes than an item may have (ITEM-006).
+/// A Key that does not match the schema (ITEM-005), an update of a key attribute (ITEM-015), a value of a wrong type
+/// for an index key, an expression with more bytes than an item may have (ITEM-006).
 pub fn admit(rules: &ItemRules, key: &Item, update: &Update<'_>) -> Result<Key, ServiceError> {
-    let encoded = rules.key.key_of_argument(key)?;
-    rules.admit_update(update)?;
-    if update_size_bytes(update) > ITEM_SIZE_BYTES_MAX {
-        return Err(ServiceError::validation(UPDATED_TOO_LARGE));
-    }
+    let encoded = validate_keys(rules, key, update)?;
+    check_expression_size(update)?;
     Ok(encoded)
 }
 
-/// The updated item, if the condition holds; `None` when there is nothing to store: an update that only takes away does not
-/// create an item that is absent. `key` is the Key argument: what an absent item starts from. An update without
-/// actions stores at least the key.
+/// The first step of [`admit`]. In a transaction, its errors become cancellation reasons.
 ///
 /// # Errors
-/// ConditionalCheckFailedException, or a ValidationException when the update does not fit the item or its
-/// outcome is no item of this table.
+/// The key does not match the schema, or the update changes it or writes a wrong type to an index key.
+pub fn validate_keys(
+    rules: &ItemRules,
+    key: &Item,
+    update: &Update<'_>,
+) -> Result<Key, ServiceError> {
+    let encoded = rules.key.key_of_argument(key)?;
+    rules.admit_update(update)?;
+    Ok(encoded)
+}
+
+/// The second step of [`admit`]. In a transaction, its error rejects the whole request (record 15.7).
+///
+/// # Errors
+/// The expression exceeds the item size limit (ITEM-006).
+pub fn check_expression_size(update: &Update<'_>) -> Result<(), ServiceError> {
+    if update_size_bytes(update) > ITEM_SIZE_BYTES_MAX {
+        return Err(ServiceError::validation(UPDATED_TOO_LARGE));
+    }
+    Ok(())
+}
+
+/// Checks the condition and returns the updated item. A missing item is created from `key`, even by an update without
+/// actions. The result is `None` if the item is missing and the update only removes.
+///
+/// # Errors
+/// ConditionalCheckFailedException, or a ValidationException if the update cannot be applied or gives an invalid item.
 pub fn apply(
     rules: &ItemRules,
     existing: Option<&Item>,
@@ -36,8 +56,8 @@ pub fn apply(
     guard: Guard<'_>,
 ) -> Result<Option<Item>, ServiceError> {
     guard.check(existing)?;
-    // There is nothing to take away from, and no document that a path could miss (record 13.6).
-    if existing.is_none() && update.only_takes_away() {
+    // There is nothing to remove, and nested paths are not checked (record 13.6).
+    if existing.is_none() && update.only_removes() {
         return Ok(None);
     }
     let updated = update.apply(existing.unwrap_or(key).clone())?.item;

@@ -1,7 +1,7 @@
-//! The bytes of an update expression as the service counts them, apart from the item that comes of it (ITEM-006).
+//! The size that DynamoDB attributes to an update expression, separately from the resulting item (ITEM-006).
 //!
-//! The figures were measured byte by byte at the limit of 409,600 (records 13.14 and 13.15). What a nested function
-//! costs, and a step into a list, is inferred from them.
+//! The constants were measured at the 409,600-byte limit (records 13.14 and 13.15). The costs of nested functions and
+//! list indexes are inferred.
 
 use crate::expression::Path;
 use crate::expression::path::Step;
@@ -14,7 +14,7 @@ const STEP_BYTES: usize = 4;
 const ARITHMETIC_BYTES: usize = 49;
 const FUNCTION_BYTES: usize = 54;
 
-/// What an update expression takes of the bytes that an item may have. AttributeUpdates take nothing.
+/// The size to compare with the item size limit. It is zero for AttributeUpdates.
 pub(super) fn update_size_bytes(update: &Update<'_>) -> usize {
     if update.notation == Notation::Legacy {
         return 0;

@@ -7,7 +7,7 @@ use super::{HASH_KEY_BYTES_MAX, Key, RANGE_KEY_BYTES_MAX};
 use crate::error::ServiceError;
 use crate::value::{AttributeValue, Item};
 
-/// The most hash attributes, and the most range attributes, of a global index.
+/// The maximum number of hash attributes, and of range attributes, in a global index.
 pub const INDEX_KEY_ATTRIBUTES_MAX: usize = 4;
 
 /// The key attributes of an index, in the order of its key schema.
@@ -15,22 +15,22 @@ pub const INDEX_KEY_ATTRIBUTES_MAX: usize = 4;
 pub struct IndexKeySchema {
     /// The attributes that together select a collection of entries: at least one.
     pub hash: Vec<KeyAttribute>,
-    /// The attributes that order a collection, the first one first.
+    /// The sort key attributes, most significant first.
     pub range: Vec<KeyAttribute>,
 }
 
 impl IndexKeySchema {
-    /// The same, borrowed.
-    pub fn roles(&self) -> KeyAttributes<'_> {
+    /// Borrows the hash and range attributes as slices.
+    pub fn as_attributes(&self) -> KeyAttributes<'_> {
         KeyAttributes {
             hash: &self.hash,
             range: &self.range,
         }
     }
 
-    /// The same attributes in the same order, as keys that have at most one of each role: enough where every attribute
-    /// is judged by itself.
-    pub fn narrowed(&self) -> Vec<KeySchema> {
+    /// Splits the key into schemas with one hash attribute and at most one range attribute, preserving order. This
+    /// suffices to validate each attribute separately.
+    pub fn to_simple_schemas(&self) -> Vec<KeySchema> {
         let Some((last, first)) = self.hash.split_last() else {
             return Vec::new();
         };
@@ -64,7 +64,7 @@ impl From<KeySchema> for IndexKeySchema {
 pub struct KeyAttributes<'a> {
     /// The attributes that together select an item collection.
     pub hash: &'a [KeyAttribute],
-    /// The attributes that order an item collection, the first one first.
+    /// The sort key attributes, most significant first.
     pub range: &'a [KeyAttribute],
 }
 
@@ -74,7 +74,7 @@ impl<'a> KeyAttributes<'a> {
         self.hash.iter().chain(self.range)
     }
 
-    /// Whether there is more than one attribute of a role: such a key has rules and refusals of its own.
+    /// Whether there are several hash or several range attributes. Such keys have their own rules and error messages.
     pub fn is_wide(self) -> bool {
         self.hash.len() > 1 || self.range.len() > 1
     }
@@ -93,7 +93,7 @@ impl<'a> KeyAttributes<'a> {
         }
     }
 
-    /// Refuses an empty value of one of the attributes.
+    /// Rejects an empty value of one of the attributes.
     ///
     /// # Errors
     /// The first empty string or binary (ITEM-002).
@@ -105,7 +105,7 @@ impl<'a> KeyAttributes<'a> {
         })
     }
 
-    /// What an item holds under these names, as LastEvaluatedKey shows them.
+    /// Extracts these attributes from an item, as for LastEvaluatedKey.
     pub fn of_item(self, item: &Item) -> Item {
         self.iter()
             .filter_map(|attribute| {
@@ -152,7 +152,7 @@ impl<'a> KeyAttributes<'a> {
     }
 }
 
-/// The refusal of an empty value as the key of an index.
+/// The error for an empty index key value.
 pub fn empty_index_key(kind: &str, index: &str, attribute: &str) -> ServiceError {
     ServiceError::validation(format!(
         "One or more parameter values are not valid. A value specified for a secondary index key is not supported. \
@@ -171,7 +171,7 @@ fn check_not_empty(name: &str, value: &AttributeValue) -> Result<(), ServiceErro
     }
 }
 
-/// What an empty value is called in a refusal: `string` or `binary`; `None` for a value that may be a key.
+/// Returns `string` or `binary` for an empty value of that type, for error messages, and otherwise `None`.
 pub fn empty_key_value(value: &AttributeValue) -> Option<&'static str> {
     match value {
         AttributeValue::S(text) if text.is_empty() => Some("string"),

@@ -28,7 +28,7 @@ pub(super) fn encode_hash(value: &AttributeValue, out: &mut Vec<u8>) -> Option<(
     Some(())
 }
 
-/// Appends a range value: the rest of the key, so its bytes need no end. `None`: not a key type.
+/// Appends a range value. It ends the key, so it needs no terminator. Returns `None` for a non-key type.
 pub(super) fn encode_range(value: &AttributeValue, out: &mut Vec<u8>) -> Option<()> {
     match value {
         AttributeValue::S(text) => out.extend_from_slice(text.as_bytes()),
@@ -39,7 +39,7 @@ pub(super) fn encode_range(value: &AttributeValue, out: &mut Vec<u8>) -> Option<
     Some(())
 }
 
-/// What every value that begins with this one starts with, where values delimit themselves. `None`: not a string or binary.
+/// Appends a string or binary like [`encode_hash`] but without the terminator, for prefix matching.
 pub(super) fn encode_hash_prefix(value: &AttributeValue, out: &mut Vec<u8>) -> Option<()> {
     encode_hash(value, out)?;
     out.truncate(out.len().saturating_sub(END.len()));

@@ -1,4 +1,4 @@
-//! Stretches of encoded keys: what a Query reads (ITEM-020).
+//! Ranges of encoded keys, as read by Query (ITEM-020).
 
 use std::ops::Bound;
 
@@ -8,7 +8,7 @@ use super::schema::KeySchema;
 use crate::error::ServiceError;
 use crate::value::AttributeValue;
 
-/// What a key condition asks of the range attribute.
+/// A condition on the range attribute.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RangeCondition {
     /// `=`
@@ -27,7 +27,7 @@ pub enum RangeCondition {
     BeginsWith(AttributeValue),
 }
 
-/// A half-open stretch of encoded keys.
+/// A half-open range of encoded keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyRange {
     start: Vec<u8>,
@@ -115,7 +115,8 @@ impl KeySchema {
         hash: &AttributeValue,
         range: Option<&RangeCondition>,
     ) -> Result<KeyRange, ServiceError> {
-        self.roles().key_range(std::slice::from_ref(hash), range)
+        self.as_attributes()
+            .key_range(std::slice::from_ref(hash), range)
     }
 }
 
@@ -154,7 +155,7 @@ impl KeyAttributes<'_> {
             (encode_hash, encode_hash_prefix)
         };
         let at = |value| point(value, whole);
-        // A value that delimits itself has all the keys that start with it, the last value of a key has one.
+        // A self-delimiting value is a prefix of many keys. The last attribute's value matches exactly one key.
         let past = |value| {
             let point = at(value)?;
             let past = if is_last { None } else { after_prefix(&point) };
@@ -177,7 +178,7 @@ impl KeyAttributes<'_> {
 /// Appends the bytes of a value; `None`: not a key type.
 type Encode = fn(&AttributeValue, &mut Vec<u8>) -> Option<()>;
 
-/// What a value of a key condition answers when its type is not the schema's.
+/// The error for a key condition value whose type differs from the schema.
 pub(crate) fn type_mismatch() -> ServiceError {
     ServiceError::invalid_parameter("Condition parameter type does not match schema type")
 }

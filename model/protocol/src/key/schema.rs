@@ -16,7 +16,7 @@ pub struct KeyAttribute {
     pub kind: KeyType,
 }
 
-/// The key attributes of a table, or of an index that has at most one of each role.
+/// A key with one hash attribute and at most one range attribute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeySchema {
     /// The attribute that selects an item collection.
@@ -31,8 +31,8 @@ impl KeySchema {
         std::iter::once(&self.hash).chain(&self.range)
     }
 
-    /// The same, as keys of any width are read.
-    pub fn roles(&self) -> KeyAttributes<'_> {
+    /// Borrows the hash and range attributes as slices.
+    pub fn as_attributes(&self) -> KeyAttributes<'_> {
         KeyAttributes {
             hash: std::slice::from_ref(&self.hash),
             range: self.range.as_slice(),
@@ -64,7 +64,7 @@ impl KeySchema {
                 )));
             }
         }
-        self.roles().encode(item)
+        self.as_attributes().encode(item)
     }
 
     /// The key that a Key argument names: exactly the key attributes (ITEM-005).
@@ -81,21 +81,21 @@ impl KeySchema {
                 "The provided key element does not match the schema",
             ));
         }
-        self.roles().encode(key)
+        self.as_attributes().encode(key)
     }
 
-    /// Refuses an empty value of a key attribute: a fault of the request, not of one member of it (record 10.7).
+    /// Rejects empty key values. In a transaction this fails the whole request, not one action (record 10.7).
     ///
     /// # Errors
-    /// The first key attribute with an empty string or binary (ITEM-002).
+    /// A key attribute is an empty string or binary (ITEM-002).
     pub fn refuse_empty(&self, item: &Item) -> Result<(), ServiceError> {
-        self.roles().refuse_empty(item)
+        self.as_attributes().refuse_empty(item)
     }
 
     /// The key of an item in an index: `None` when the item lacks a key attribute of the index, or holds it
     /// with another type, and so has no entry there.
     pub fn index_key_of_item(&self, item: &Item) -> Option<Key> {
-        self.roles().index_key_of_item(item)
+        self.as_attributes().index_key_of_item(item)
     }
 
     /// The bytes that every key with this hash value starts with, and no other key.
@@ -113,6 +113,6 @@ impl KeySchema {
 
     /// The key attributes of an item, as LastEvaluatedKey shows them.
     pub fn key_attributes(&self, item: &Item) -> Item {
-        self.roles().of_item(item)
+        self.as_attributes().of_item(item)
     }
 }

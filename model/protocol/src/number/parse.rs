@@ -69,7 +69,7 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
     if !any_digit {
         return Err(not_numeric());
     }
-    // Zero has an exponent too, and it is judged (record 13.12).
+    // The exponent is checked even for zero (record 13.12).
     let magnitude = exponent
         .saturating_sub(digits.fraction)
         .saturating_add(digits.significant.max(1) - 1);
@@ -92,7 +92,7 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
     )
 }
 
-/// The part after `e`: an optional sign and digits. An exponent beyond 64 bits is none (record 13.12).
+/// Parses the signed integer after `e`. An exponent beyond 64 bits is invalid (record 13.12).
 fn read_exponent(text: &[u8]) -> Option<i64> {
     std::str::from_utf8(text).ok()?.parse().ok()
 }

@@ -1,4 +1,4 @@
-//! Members, elements and entries on their way into a typed request.
+//! Validating wrappers for serde's `MapAccess` and `SeqAccess`.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -7,18 +7,17 @@ use serde::de::{
     DeserializeSeed, Deserializer, IgnoredAny, IntoDeserializer, MapAccess, SeqAccess, Visitor,
 };
 
-use super::check::{Seed, Site};
+use super::check::{Context, Seed};
 use super::constraint::{self, Constraint};
 use super::model::{Member, Shape};
 use super::report::Path;
 
-/// What a visitor reads as a map. One type for all of them: the compiler makes the code of each visitor anew for each type
-/// that it reads from, and the visitors of requests are large.
+/// All kinds of map in one type, so that the large request visitors are monomorphised only once.
 pub(super) enum Map<'c, A> {
     Structure(StructureMembers<'c, A>),
     Entries(Entries<'c, A>),
-    /// An item, or what is inside an attribute value: the names are free, and each value stands at this site.
-    Free(A, Site<'c>),
+    /// An item or the inside of an attribute value. Names are unconstrained, and all values share this context.
+    Free(A, Context<'c>),
 }
 
 impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, A> {
@@ -36,28 +35,28 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, A> {
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
-        let (inner, site) = match self {
+        let (inner, context) = match self {
             Self::Structure(members) => {
-                let (inner, site) = (&mut members.inner, members.site);
+                let (inner, context) = (&mut members.inner, members.context);
                 (
                     inner,
                     members
                         .current
-                        .map_or(*site, |member| member_site(site, member)),
+                        .map_or(*context, |member| member_context(context, member)),
                 )
             }
             Self::Entries(entries) => {
-                let site = Site {
+                let context = Context {
                     shape: entries.value,
-                    path: Path::Entry(&entries.site.path, &entries.name),
+                    path: Path::Entry(&entries.context.path, &entries.name),
                     required: true,
-                    log: entries.site.log,
+                    log: entries.context.log,
                 };
-                (&mut entries.inner, site)
+                (&mut entries.inner, context)
             }
-            Self::Free(inner, site) => (inner, *site),
+            Self::Free(inner, context) => (inner, *context),
         };
-        inner.next_value_seed(Seed { seed, site })
+        inner.next_value_seed(Seed { seed, context })
     }
 }
 
@@ -65,46 +64,46 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, A> {
 pub(super) struct StructureMembers<'c, A> {
     inner: A,
     members: &'static [Member],
-    site: &'c Site<'c>,
+    context: &'c Context<'c>,
     /// One bit for each member that was there. No structure of the API has more than 64 members.
     seen: u64,
     current: Option<&'static Member>,
 }
 
 impl<'c, A> StructureMembers<'c, A> {
-    pub(super) fn new(inner: A, members: &'static [Member], site: &'c Site<'c>) -> Self {
+    pub(super) fn new(inner: A, members: &'static [Member], context: &'c Context<'c>) -> Self {
         Self {
             inner,
             members,
-            site,
+            context,
             seen: 0,
             current: None,
         }
     }
 
     fn note_missing(&self) {
-        if let Path::Element(list, _) = &self.site.path
+        if let Path::Element(list, _) = &self.context.path
             && self.seen == 0
-            && self.site.shape.name == "TransactWriteItem"
+            && self.context.shape.name == "TransactWriteItem"
         {
-            self.site
+            self.context
                 .log
-                .note(list, self.site.shape, Constraint::Action);
+                .note(list, self.context.shape, Constraint::Action);
         }
         for (position, member) in self.members.iter().enumerate() {
             if member.required && self.seen & bit(position) == 0 {
-                member_site(self.site, member).note(Constraint::NotNull);
+                member_context(self.context, member).note(Constraint::NotNull);
             }
         }
     }
 }
 
-fn member_site<'c>(site: &'c Site<'c>, member: &'static Member) -> Site<'c> {
-    Site {
+fn member_context<'c>(context: &'c Context<'c>, member: &'static Member) -> Context<'c> {
+    Context {
         shape: &member.shape,
-        path: Path::Member(&site.path, member),
+        path: Path::Member(&context.path, member),
         required: member.required,
-        log: site.log,
+        log: context.log,
     }
 }
 
@@ -138,7 +137,7 @@ impl<'de, A: MapAccess<'de>> StructureMembers<'_, A> {
     }
 }
 
-/// Finds the member that a name on the wire means.
+/// Looks up a member by name.
 struct MemberNamed(&'static [Member]);
 
 impl<'de> DeserializeSeed<'de> for MemberNamed {
@@ -169,7 +168,7 @@ impl Visitor<'_> for MemberNamed {
 pub(super) struct Elements<'c, A> {
     pub(super) inner: A,
     pub(super) element: &'static Shape,
-    pub(super) site: &'c Site<'c>,
+    pub(super) context: &'c Context<'c>,
     /// How many were read.
     pub(super) count: &'c mut usize,
 }
@@ -181,13 +180,13 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
         &mut self,
         seed: T,
     ) -> Result<Option<T::Value>, A::Error> {
-        let site = Site {
+        let context = Context {
             shape: self.element,
-            path: Path::Element(&self.site.path, *self.count),
+            path: Path::Element(&self.context.path, *self.count),
             required: true,
-            log: self.site.log,
+            log: self.context.log,
         };
-        let element = self.inner.next_element_seed(Seed { seed, site })?;
+        let element = self.inner.next_element_seed(Seed { seed, context })?;
         *self.count += usize::from(element.is_some());
         Ok(element)
     }
@@ -198,7 +197,7 @@ pub(super) struct Entries<'c, A> {
     inner: A,
     key: &'static Shape,
     value: &'static Shape,
-    site: &'c Site<'c>,
+    context: &'c Context<'c>,
     /// How many were read.
     count: &'c mut usize,
     name: String,
@@ -210,27 +209,29 @@ impl<'c, A> Entries<'c, A> {
         inner: A,
         key: &'static Shape,
         value: &'static Shape,
-        site: &'c Site<'c>,
+        context: &'c Context<'c>,
         count: &'c mut usize,
     ) -> Self {
         Self {
             inner,
             key,
             value,
-            site,
+            context,
             count,
             name: String::new(),
             name_noted: false,
         }
     }
 
-    /// Names that break their shape are noted once, at the map.
+    /// Invalid names are reported once, at the path of the map.
     fn check_name(&mut self) {
         let shape = self.key.of_name(&self.name).unwrap_or(self.key);
-        let is_broken = constraint::of_text(shape, &self.name).next().is_some();
+        let is_broken = constraint::string_violations(shape, &self.name)
+            .next()
+            .is_some();
         if is_broken && !self.name_noted {
             self.name_noted = true;
-            self.site.note(Constraint::Keys(shape));
+            self.context.note(Constraint::Keys(shape));
         }
     }
 }
@@ -251,17 +252,16 @@ impl<'de, A: MapAccess<'de>> Entries<'_, A> {
     }
 }
 
-/// What stands for null: no members, no elements. It says so without a look at what is asked for, so that the compiler need
-/// not make that anew.
-pub(super) struct Nothing<E>(PhantomData<E>);
+/// The empty map or list that replaces null. It never calls the seed, which avoids monomorphising it again.
+pub(super) struct EmptyAccess<E>(PhantomData<E>);
 
-impl<E> Nothing<E> {
+impl<E> EmptyAccess<E> {
     pub(super) fn new() -> Self {
         Self(PhantomData)
     }
 }
 
-impl<'de, E: serde::de::Error> MapAccess<'de> for Nothing<E> {
+impl<'de, E: serde::de::Error> MapAccess<'de> for EmptyAccess<E> {
     type Error = E;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, _: K) -> Result<Option<K::Value>, E> {
@@ -273,7 +273,7 @@ impl<'de, E: serde::de::Error> MapAccess<'de> for Nothing<E> {
     }
 }
 
-impl<'de, E: serde::de::Error> SeqAccess<'de> for Nothing<E> {
+impl<'de, E: serde::de::Error> SeqAccess<'de> for EmptyAccess<E> {
     type Error = E;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, _: T) -> Result<Option<T::Value>, E> {

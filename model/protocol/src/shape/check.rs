@@ -1,30 +1,30 @@
-//! The deserializer that stands between the JSON text and a typed request.
+//! A deserializer that validates a request while it is parsed.
 
 use std::fmt;
 
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::forward_to_deserialize_any;
 
-use super::access::{Elements, Entries, Map, Nothing, StructureMembers};
+use super::access::{Elements, EmptyAccess, Entries, Map, StructureMembers};
 use super::constraint::{self, Constraint};
-use super::mismatch::{Expected, Found, boolean_text, mismatch};
+use super::mismatch::{Expected, JsonType, boolean_text, mismatch};
 use super::model::{Bounds, Kind, Shape};
-use super::report::{Log, Path};
+use super::report::{Path, ViolationLog};
 
-/// Where the reading stands, and what is expected there.
+/// The current path and the shape expected there.
 #[derive(Clone, Copy)]
-pub(super) struct Site<'c> {
+pub(super) struct Context<'c> {
     pub(super) shape: &'static Shape,
     pub(super) path: Path<'c>,
     /// Whether null is a violation here.
     pub(super) required: bool,
-    pub(super) log: &'c Log,
+    pub(super) log: &'c ViolationLog,
 }
 
-impl Site<'_> {
+impl Context<'_> {
     pub(super) fn note(&self, constraint: Constraint) {
         match (&self.path, &self.shape.kind) {
-            // What a list in a map breaks is noted at the map (record 15.2).
+            // A violation by a list inside a map is reported at the map (record 15.2).
             (Path::Entry(map @ Path::Member(_, member), _), Kind::List { .. }) => {
                 let constraint = Constraint::MapValue(self.shape);
                 self.log.note(map, &member.shape, constraint);
@@ -54,18 +54,18 @@ impl Site<'_> {
     }
 }
 
-/// A deserializer that reads from `inner` and checks what it reads against the shape of the site.
+/// Wraps `inner` and validates each value against the context's shape.
 pub(super) struct Checked<'c, D> {
     pub(super) inner: D,
-    pub(super) site: Site<'c>,
+    pub(super) context: Context<'c>,
 }
 
 impl<'c, D> Checked<'c, D> {
-    /// The check of a whole request.
-    pub(super) fn root(inner: D, shape: &'static Shape, log: &'c Log) -> Self {
+    /// Starts at the root of a request.
+    pub(super) fn root(inner: D, shape: &'static Shape, log: &'c ViolationLog) -> Self {
         Self {
             inner,
-            site: Site {
+            context: Context {
                 shape,
                 path: Path::Root,
                 required: false,
@@ -79,9 +79,9 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Checked<'_, D> {
     type Error = D::Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        self.inner.deserialize_any(Guard {
+        self.inner.deserialize_any(CheckingVisitor {
             visitor,
-            site: self.site,
+            context: self.context,
         })
     }
 
@@ -90,9 +90,9 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Checked<'_, D> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        self.inner.deserialize_option(GuardOption {
+        self.inner.deserialize_option(CheckingOptionVisitor {
             visitor,
-            site: self.site,
+            context: self.context,
         })
     }
 
@@ -102,10 +102,10 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Checked<'_, D> {
     }
 }
 
-/// Reads a value with the check of its site.
+/// Wraps a seed so that its value is validated.
 pub(super) struct Seed<'c, S> {
     pub(super) seed: S,
-    pub(super) site: Site<'c>,
+    pub(super) context: Context<'c>,
 }
 
 impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Seed<'_, S> {
@@ -114,34 +114,34 @@ impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Seed<'_, S> {
     fn deserialize<D: Deserializer<'de>>(self, inner: D) -> Result<S::Value, D::Error> {
         self.seed.deserialize(Checked {
             inner,
-            site: self.site,
+            context: self.context,
         })
     }
 }
 
-/// Sees each value first, checks it, and passes it to the visitor of the typed request. Attribute values check themselves (see
-/// `wire::value`): those it passes on as they are.
-struct Guard<'c, V> {
+/// Validates each value before passing it to the wrapped visitor. Attribute values pass unchanged; `wire::value` checks
+/// them.
+struct CheckingVisitor<'c, V> {
     visitor: V,
-    site: Site<'c>,
+    context: Context<'c>,
 }
 
-impl<V> Guard<'_, V> {
-    fn refuse<T, E: serde::de::Error>(&self, found: Found) -> Result<T, E> {
-        Err(E::custom(mismatch(found, self.site.expected())))
+impl<V> CheckingVisitor<'_, V> {
+    fn type_error<T, E: serde::de::Error>(&self, found: JsonType) -> Result<T, E> {
+        Err(E::custom(mismatch(found, self.context.expected())))
     }
 
     fn check_text(&self, text: &str) {
-        let site = &self.site;
-        site.note_all(constraint::of_text(site.shape, text));
-        if let Some(name) = site.shape.of_name(text) {
-            let broken = constraint::of_text(name, text);
-            broken.for_each(|constraint| site.log.note(&site.path, name, constraint));
+        let context = &self.context;
+        context.note_all(constraint::string_violations(context.shape, text));
+        if let Some(name) = context.shape.of_name(text) {
+            let broken = constraint::string_violations(name, text);
+            broken.for_each(|constraint| context.log.note(&context.path, name, constraint));
         }
     }
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Guard<'_, V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -149,30 +149,32 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Guard<'_, V> {
     }
 
     fn visit_bool<E: serde::de::Error>(self, value: bool) -> Result<V::Value, E> {
-        match self.site.shape.kind {
+        match self.context.shape.kind {
             Kind::Boolean | Kind::AttributeValue => self.visitor.visit_bool(value),
-            _ => self.refuse(value.into()),
+            _ => self.type_error(value.into()),
         }
     }
 
     fn visit_i64<E: serde::de::Error>(self, value: i64) -> Result<V::Value, E> {
-        match self.site.shape.kind {
+        match self.context.shape.kind {
             Kind::Integer(bounds) => {
-                self.site.note_all(constraint::of_value(bounds, value));
+                self.context
+                    .note_all(constraint::range_violations(bounds, value));
                 self.visitor
                     .visit_i64(value.clamp(i32::MIN.into(), i32::MAX.into()))
             }
             Kind::Long(bounds) => {
-                self.site.note_all(constraint::of_value(bounds, value));
+                self.context
+                    .note_all(constraint::range_violations(bounds, value));
                 self.visitor.visit_i64(value)
             }
             Kind::Double | Kind::Timestamp | Kind::AttributeValue => self.visitor.visit_i64(value),
-            _ => self.refuse(Found::Integral),
+            _ => self.type_error(JsonType::Integral),
         }
     }
 
     fn visit_u64<E: serde::de::Error>(self, value: u64) -> Result<V::Value, E> {
-        match self.site.shape.kind {
+        match self.context.shape.kind {
             Kind::Double | Kind::Timestamp | Kind::AttributeValue => self.visitor.visit_u64(value),
             _ => self.visit_i64(i64::try_from(value).unwrap_or(i64::MAX)),
         }
@@ -181,15 +183,15 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Guard<'_, V> {
     /// The service cuts the fraction off where a whole number is expected; the cast does the same and
     /// saturates.
     fn visit_f64<E: serde::de::Error>(self, value: f64) -> Result<V::Value, E> {
-        match self.site.shape.kind {
+        match self.context.shape.kind {
             Kind::Double | Kind::Timestamp | Kind::AttributeValue => self.visitor.visit_f64(value),
             Kind::Integer(_) | Kind::Long(_) => self.visit_i64(value as i64),
-            _ => self.refuse(Found::Decimal),
+            _ => self.type_error(JsonType::Decimal),
         }
     }
 
     fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<V::Value, E> {
-        match self.site.shape.kind {
+        match self.context.shape.kind {
             Kind::AttributeValue => self.visitor.visit_str(text),
             Kind::String { .. } => {
                 self.check_text(text);
@@ -197,9 +199,9 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Guard<'_, V> {
             }
             Kind::Boolean => match boolean_text(text) {
                 Some(value) => self.visitor.visit_bool(value),
-                None => self.refuse(Found::String),
+                None => self.type_error(JsonType::String),
             },
-            _ => self.refuse(Found::String),
+            _ => self.type_error(JsonType::String),
         }
     }
 
@@ -207,21 +209,21 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Guard<'_, V> {
         self.visit_str(text)
     }
 
-    /// Null counts as absent: the typed request gets an empty value, which nobody sees when the member is
-    /// required, because its absence is noted.
+    /// Null counts as absent and becomes an empty value. If the member is required, a violation is recorded and the
+    /// request is discarded.
     fn visit_unit<E: serde::de::Error>(self) -> Result<V::Value, E> {
-        if matches!(self.site.shape.kind, Kind::AttributeValue) {
+        if matches!(self.context.shape.kind, Kind::AttributeValue) {
             return self.visitor.visit_unit();
         }
-        if matches!(self.site.path, Path::Root) {
-            return self.refuse(Found::Null);
+        if matches!(self.context.path, Path::Root) {
+            return self.type_error(JsonType::Null);
         }
-        if self.site.required {
-            self.site.note(Constraint::NotNull);
+        if self.context.required {
+            self.context.note(Constraint::NotNull);
         }
-        match self.site.shape.kind {
-            Kind::Structure(_) | Kind::Map { .. } => self.visitor.visit_map(Nothing::new()),
-            Kind::List { .. } => self.visitor.visit_seq(Nothing::new()),
+        match self.context.shape.kind {
+            Kind::Structure(_) | Kind::Map { .. } => self.visitor.visit_map(EmptyAccess::new()),
+            Kind::List { .. } => self.visitor.visit_seq(EmptyAccess::new()),
             Kind::String { .. } => self.visitor.visit_str(""),
             Kind::Integer(_) | Kind::Long(_) | Kind::Timestamp => self.visitor.visit_i64(0),
             Kind::Double => self.visitor.visit_f64(0.0),
@@ -231,58 +233,60 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Guard<'_, V> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, inner: A) -> Result<V::Value, A::Error> {
-        let (element, length) = match &self.site.shape.kind {
+        let (element, length) = match &self.context.shape.kind {
             Kind::List { element, length } => (&**element, *length),
             // A set, or the elements of a list.
-            Kind::AttributeValue => (self.site.shape, Bounds::default()),
-            _ => return self.refuse(Found::List),
+            Kind::AttributeValue => (self.context.shape, Bounds::default()),
+            _ => return self.type_error(JsonType::List),
         };
         let mut count = 0;
         let elements = Elements {
             inner,
             element,
-            site: &self.site,
+            context: &self.context,
             count: &mut count,
         };
         let list = self.visitor.visit_seq(elements)?;
-        self.site.note_all(constraint::of_length(length, count));
+        self.context
+            .note_all(constraint::length_violations(length, count));
         Ok(list)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, inner: A) -> Result<V::Value, A::Error> {
-        match &self.site.shape.kind {
+        match &self.context.shape.kind {
             Kind::Structure(members) => {
-                let members = StructureMembers::new(inner, members, &self.site);
+                let members = StructureMembers::new(inner, members, &self.context);
                 self.visitor.visit_map(Map::Structure(members))
             }
-            // Items, keys and expression values: the names in them are free.
+            // Items, keys and expression values have unconstrained names.
             Kind::Map { value, .. } if matches!(value.kind, Kind::AttributeValue) => {
-                let site = Site {
+                let context = Context {
                     shape: value,
-                    ..self.site
+                    ..self.context
                 };
-                self.visitor.visit_map(Map::Free(inner, site))
+                self.visitor.visit_map(Map::Free(inner, context))
             }
-            Kind::AttributeValue => self.visitor.visit_map(Map::Free(inner, self.site)),
+            Kind::AttributeValue => self.visitor.visit_map(Map::Free(inner, self.context)),
             Kind::Map { key, value, length } => {
                 let mut count = 0;
-                let entries = Entries::new(inner, key, value, &self.site, &mut count);
+                let entries = Entries::new(inner, key, value, &self.context, &mut count);
                 let map = self.visitor.visit_map(Map::Entries(entries))?;
-                self.site.note_all(constraint::of_length(*length, count));
+                self.context
+                    .note_all(constraint::length_violations(*length, count));
                 Ok(map)
             }
-            _ => self.refuse(Found::Map),
+            _ => self.type_error(JsonType::Map),
         }
     }
 }
 
-/// A [`Guard`] for a member that may be absent.
-struct GuardOption<'c, V> {
+/// A [`CheckingVisitor`] for an optional member.
+struct CheckingOptionVisitor<'c, V> {
     visitor: V,
-    site: Site<'c>,
+    context: Context<'c>,
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for GuardOption<'_, V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingOptionVisitor<'_, V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -290,8 +294,8 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for GuardOption<'_, V> {
     }
 
     fn visit_none<E: serde::de::Error>(self) -> Result<V::Value, E> {
-        if self.site.required {
-            self.site.note(Constraint::NotNull);
+        if self.context.required {
+            self.context.note(Constraint::NotNull);
         }
         self.visitor.visit_none()
     }
@@ -303,7 +307,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for GuardOption<'_, V> {
     fn visit_some<D: Deserializer<'de>>(self, inner: D) -> Result<V::Value, D::Error> {
         self.visitor.visit_some(Checked {
             inner,
-            site: self.site,
+            context: self.context,
         })
     }
 }

@@ -1,10 +1,10 @@
-//! What a value breaks (VALIDATION-001).
+//! Finds the constraints that a value violates (VALIDATION-001).
 
 use std::fmt;
 
 use super::model::{Bounds, Kind, Shape};
 
-/// A demand that a value does not meet, with the service's text.
+/// A violated constraint. It displays as DynamoDB's message.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Constraint {
     NotNull,
@@ -14,17 +14,17 @@ pub(super) enum Constraint {
     ValueMax(i64),
     Pattern(&'static str),
     Values(&'static [String]),
-    /// The names in a map break this shape.
+    /// A map key violates this shape.
     Keys(&'static Shape),
-    /// A list in a map breaks this shape.
+    /// A list inside a map violates this shape.
     MapValue(&'static Shape),
-    /// A member of a transaction asks for nothing.
+    /// A transaction item has no action.
     Action,
 }
 
 impl Constraint {
-    /// Whether a request has it once, however often it is broken.
-    pub(super) fn is_told_once(self) -> bool {
+    /// Whether it is reported at most once per request.
+    pub(super) fn is_reported_once(self) -> bool {
         matches!(self, Self::MapValue(_) | Self::Action)
     }
 }
@@ -57,8 +57,9 @@ impl fmt::Display for Constraint {
                 )
             }
             Self::Keys(shape) | Self::MapValue(shape) => {
-                let demands: Vec<String> =
-                    of_shape(shape).map(|demand| demand.to_string()).collect();
+                let demands: Vec<String> = declared_constraints(shape)
+                    .map(|demand| demand.to_string())
+                    .collect();
                 let part = if matches!(self, Self::Keys(_)) {
                     "keys"
                 } else {
@@ -77,8 +78,8 @@ impl fmt::Display for Constraint {
     }
 }
 
-/// Everything that a shape demands of a text or of a list.
-fn of_shape(shape: &'static Shape) -> impl Iterator<Item = Constraint> {
+/// The length and pattern constraints of a string or list shape.
+fn declared_constraints(shape: &'static Shape) -> impl Iterator<Item = Constraint> {
     let (length, pattern) = match &shape.kind {
         Kind::String {
             length, pattern, ..
@@ -92,8 +93,8 @@ fn of_shape(shape: &'static Shape) -> impl Iterator<Item = Constraint> {
     max.into_iter().chain(min).chain(pattern)
 }
 
-/// What a number breaks.
-pub(super) fn of_value(bounds: Bounds, value: i64) -> impl Iterator<Item = Constraint> {
+/// The bounds that a number violates.
+pub(super) fn range_violations(bounds: Bounds, value: i64) -> impl Iterator<Item = Constraint> {
     let min = bounds
         .min
         .filter(|min| value < *min)
@@ -105,8 +106,8 @@ pub(super) fn of_value(bounds: Bounds, value: i64) -> impl Iterator<Item = Const
     min.into_iter().chain(max)
 }
 
-/// What the length of a list, a map or a text breaks.
-pub(super) fn of_length(bounds: Bounds, length: usize) -> impl Iterator<Item = Constraint> {
+/// The bounds that the length of a list, map or string violates.
+pub(super) fn length_violations(bounds: Bounds, length: usize) -> impl Iterator<Item = Constraint> {
     let length = i64::try_from(length).unwrap_or(i64::MAX);
     let min = bounds
         .min
@@ -119,8 +120,11 @@ pub(super) fn of_length(bounds: Bounds, length: usize) -> impl Iterator<Item = C
     min.into_iter().chain(max)
 }
 
-/// What a text breaks of a shape; nothing of one that is no string.
-pub(super) fn of_text(shape: &'static Shape, text: &str) -> impl Iterator<Item = Constraint> {
+/// The constraints that a string violates. Empty for shapes that are not strings.
+pub(super) fn string_violations(
+    shape: &'static Shape,
+    text: &str,
+) -> impl Iterator<Item = Constraint> {
     let (bounds, pattern, values) = match &shape.kind {
         Kind::String {
             length,
@@ -142,5 +146,7 @@ pub(super) fn of_text(shape: &'static Shape, text: &str) -> impl Iterator<Item =
         .map(|pattern| Constraint::Pattern(&pattern.text));
     let values = (!values.is_empty() && !values.iter().any(|value| value == text))
         .then_some(Constraint::Values(values));
-    of_length(bounds, length).chain(pattern).chain(values)
+    length_violations(bounds, length)
+        .chain(pattern)
+        .chain(values)
 }

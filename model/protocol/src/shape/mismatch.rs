@@ -1,12 +1,12 @@
-//! Texts of the SerializationException: what stands in the body and what should (WIRE-002..005).
+//! The SerializationException messages for type mismatches (WIRE-002..005).
 
 use std::borrow::Cow;
 
 use crate::error::ServiceError;
 
-/// What stands in the body.
+/// The JSON type found in the body.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Found {
+pub(crate) enum JsonType {
     String,
     Integral,
     Decimal,
@@ -17,8 +17,8 @@ pub(crate) enum Found {
     Map,
 }
 
-impl Found {
-    /// The name of the token in the service's texts.
+impl JsonType {
+    /// The name of the token in DynamoDB's messages.
     fn token(self) -> &'static str {
         match self {
             Self::String => "STRING_VALUE",
@@ -33,16 +33,16 @@ impl Found {
     }
 }
 
-impl From<bool> for Found {
+impl From<bool> for JsonType {
     fn from(value: bool) -> Self {
         if value { Self::True } else { Self::False }
     }
 }
 
-/// What should stand there.
+/// The type that the shape expects.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Expected {
-    /// A scalar, by its name in the service's texts: `String`, `Integer`, `Long`, `Double`, `Date`.
+    /// A scalar, by its name in DynamoDB's messages: `String`, `Integer`, `Long`, `Double`, `Date`.
     Scalar(&'static str),
     /// `true` or `false`.
     Boolean,
@@ -56,16 +56,16 @@ pub(crate) enum Expected {
     Entry,
 }
 
-/// The service's text for a value of the wrong type. A list gets none (records 16.15 and 16.64).
-pub(crate) fn mismatch(found: Found, expected: Expected) -> Cow<'static, str> {
+/// DynamoDB's message for a type mismatch. It is empty for an unexpected list (records 16.15 and 16.64).
+pub(crate) fn mismatch(found: JsonType, expected: Expected) -> Cow<'static, str> {
     match (expected, found) {
-        (_, Found::List) => "",
+        (_, JsonType::List) => "",
         (Expected::Field, _) => "Unexpected field type",
         (Expected::Entry, _) => "Unexpected value type in payload",
-        (_, Found::Map) => "Start of structure or map found where not expected",
+        (_, JsonType::Map) => "Start of structure or map found where not expected",
         (Expected::List, _) => "Unexpected field type",
         (Expected::Blob, _) => "only base-64-encoded strings are convertible to bytes",
-        (Expected::Boolean, Found::String) => "Unexpected token received from parser",
+        (Expected::Boolean, JsonType::String) => "Unexpected token received from parser",
         (Expected::Boolean, _) => {
             return format!("{} cannot be converted to Boolean", found.token()).into();
         }
@@ -76,15 +76,15 @@ pub(crate) fn mismatch(found: Found, expected: Expected) -> Cow<'static, str> {
     .into()
 }
 
-/// A null in a set of strings, in the live service's words. A set has members of one type (ITEM-008), so that it is refused,
-/// and by a ValidationException, though while the body is read.
+/// DynamoDB's message for a null in a string set (ITEM-008). It is a ValidationException, although it is raised during
+/// parsing.
 pub(crate) const NULL_STRING: &str = "An string set may not have a null string as a member";
-/// The same of a set of numbers. The live service's words are not known.
+/// The message for a null in a number set. DynamoDB's wording is unknown.
 pub(crate) const NULL_NUMBER: &str = "Numeric sets may not contain null";
-/// The same of a set of binaries, in words of ours, too.
+/// The message for a null in a binary set. DynamoDB's wording is unknown.
 pub(crate) const NULL_BINARY: &str = "Binary sets may not contain null or empty values";
 
-/// The texts that pass for a truth value.
+/// Parses the strings that DynamoDB accepts as booleans.
 pub(crate) fn boolean_text(text: &str) -> Option<bool> {
     if text.eq_ignore_ascii_case("true") {
         Some(true)
@@ -95,8 +95,8 @@ pub(crate) fn boolean_text(text: &str) -> Option<bool> {
     }
 }
 
-/// The SerializationException for what serde_json refused: our own text without the position that
-/// serde_json appends, or its text with the position when the body is not JSON. A null in a set is told otherwise.
+/// Converts a serde_json error to a SerializationException. The position is kept only for malformed JSON. A null in a
+/// set becomes a ValidationException.
 pub(crate) fn serialization_error(error: serde_json::Error) -> ServiceError {
     let text = error.to_string();
     if !error.is_data() {
@@ -107,7 +107,7 @@ pub(crate) fn serialization_error(error: serde_json::Error) -> ServiceError {
     if [NULL_STRING, NULL_NUMBER, NULL_BINARY].contains(&text) {
         return ServiceError::invalid_parameter(text);
     }
-    let mut refusal = ServiceError::serialization(text);
-    refusal.message = refusal.message.filter(|message| !message.is_empty());
-    refusal
+    let mut error = ServiceError::serialization(text);
+    error.message = error.message.filter(|message| !message.is_empty());
+    error
 }

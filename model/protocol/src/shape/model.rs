@@ -1,16 +1,14 @@
 //! The API model as data: operations, shapes, constraints.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
-use serde::Deserialize;
-use serde::de::{Deserializer, MapAccess, Visitor};
+use super::file::{ApiFile, OrderedMap};
 
 /// Operations and shapes of the API.
 #[derive(Debug)]
 pub struct Api {
-    /// The names of all operations of the API, also of those that have no shapes here.
+    /// The names of all operations of the API, including those that have no shapes here.
     pub operation_names: Vec<String>,
     /// The operations that are described, by name.
     pub operations: BTreeMap<String, ApiOperation>,
@@ -21,18 +19,18 @@ pub struct Api {
 pub struct ApiOperation {
     /// The shape of the request.
     pub input: Arc<Shape>,
-    /// The shape of the answer; `None`: the answer has no members and an empty body (WIRE-014).
+    /// The shape of the response; `None`: the response has no members and an empty body (WIRE-014).
     pub output: Option<Arc<Shape>>,
 }
 
-/// What a value must be.
+/// A type of the API model, with its constraints.
 #[derive(Debug)]
 pub struct Shape {
     /// The name in the API model.
     pub name: String,
     /// Type and constraints.
     pub kind: Kind,
-    /// What stands before a message about violations; usually nothing.
+    /// A prefix for validation messages, usually empty.
     pub(super) preface: String,
 }
 
@@ -45,19 +43,19 @@ pub enum Kind {
     List {
         /// The shape of an element.
         element: Arc<Shape>,
-        /// How many there may be.
+        /// The permitted length.
         length: Bounds,
     },
-    /// Entries of one shape under free names.
+    /// A map with arbitrary string keys.
     Map {
         /// The shape of a name.
         key: Arc<Shape>,
         /// The shape of a value.
         value: Arc<Shape>,
-        /// How many there may be.
+        /// The permitted length.
         length: Bounds,
     },
-    /// A text.
+    /// A string.
     String {
         /// Its length in UTF-16 units, as Java counts.
         length: Bounds,
@@ -65,7 +63,7 @@ pub enum Kind {
         pattern: Option<Pattern>,
         /// The values that are allowed; empty: any.
         values: Vec<String>,
-        /// The shape of a text that is no ARN, where ARNs and names are taken.
+        /// For a member that takes a name or an ARN, the shape of a plain name.
         bare: Option<Arc<Shape>>,
     },
     /// A number of 32 bits.
@@ -74,7 +72,7 @@ pub enum Kind {
     Long(Bounds),
     /// A floating-point number.
     Double,
-    /// A truth value.
+    /// A boolean.
     Boolean,
     /// Seconds since the Unix epoch (WIRE-003).
     Timestamp,
@@ -83,7 +81,7 @@ pub enum Kind {
 }
 
 impl Shape {
-    /// The shape that a text must have as a name; `None` where only this shape judges it.
+    /// The additional shape that applies if `text` is a plain name instead of an ARN.
     pub(super) fn of_name(&self, text: &str) -> Option<&Self> {
         match &self.kind {
             Kind::String { bare, .. } if !text.starts_with("arn:") => bare.as_deref(),
@@ -99,32 +97,32 @@ pub struct Member {
     pub name: String,
     /// The name in the path of a violation, `tableName`.
     pub path_name: String,
-    /// Whether it must be there.
+    /// Whether the member is required.
     pub required: bool,
-    /// What it must be.
+    /// The member's shape.
     pub shape: Arc<Shape>,
-    /// Its place among the members of its structure.
+    /// The member's index in its structure.
     pub(super) position: usize,
-    /// Whether its absence is reported alone, in a text of its own.
-    pub(super) named_alone: bool,
+    /// Whether its absence has a special message that replaces all other violations.
+    pub(super) reported_alone: bool,
 }
 
 /// Inclusive bounds of a value or of a length.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bounds {
-    /// The least that is allowed.
+    /// The minimum.
     pub min: Option<i64>,
-    /// The most that is allowed.
+    /// The maximum.
     pub max: Option<i64>,
 }
 
 /// A regular expression that must match a whole text.
 #[derive(Debug)]
 pub struct Pattern {
-    /// As the model writes it.
+    /// The pattern's source text.
     pub text: String,
     expression: regex_lite::Regex,
-    /// For a pattern that is one repeated class of characters, as names have: the ASCII characters in it.
+    /// A fast path for patterns of the form `[...]+`: whether each ASCII character matches.
     class: Option<Vec<bool>>,
 }
 
@@ -163,15 +161,16 @@ impl Pattern {
 }
 
 impl Api {
-    /// Reads the data of `corpus/api/shapes.json`.
+    /// Parses the contents of `corpus/api/shapes.json`.
     ///
     /// # Errors
-    /// What is wrong with it, in words.
+    /// A description of the problem.
     pub fn parse(text: &str) -> Result<Self, String> {
         let file: ApiFile = serde_json::from_str(text).map_err(|error| error.to_string())?;
         let mut shapes = BTreeMap::new();
         let operations = file
             .operations
+            .0
             .iter()
             .map(|(name, operation)| {
                 let input = file.resolve(&operation.input, &mut shapes)?;
@@ -186,63 +185,6 @@ impl Api {
             operation_names: file.operation_names,
             operations,
         })
-    }
-}
-
-#[derive(Deserialize)]
-struct ApiFile {
-    operation_names: Vec<String>,
-    operations: BTreeMap<String, OperationRow>,
-    shapes: BTreeMap<String, ShapeRow>,
-}
-
-#[derive(Deserialize)]
-struct OperationRow {
-    input: String,
-    output: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct ShapeRow {
-    r#type: String,
-    #[serde(default)]
-    members: Members,
-    member: Option<String>,
-    key: Option<String>,
-    value: Option<String>,
-    min: Option<i64>,
-    max: Option<i64>,
-    pattern: Option<String>,
-    #[serde(default, rename = "enum")]
-    values: Vec<String>,
-    bare: Option<String>,
-    #[serde(default)]
-    preface: String,
-}
-
-/// Member name -> shape name, in the order of the file.
-#[derive(Default)]
-struct Members(Vec<(String, String)>);
-
-impl<'de> Deserialize<'de> for Members {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct InOrder;
-        impl<'de> Visitor<'de> for InOrder {
-            type Value = Members;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("an object of shape names")
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Members, A::Error> {
-                let mut members = Vec::new();
-                while let Some(member) = map.next_entry()? {
-                    members.push(member);
-                }
-                Ok(Members(members))
-            }
-        }
-        deserializer.deserialize_map(InOrder)
     }
 }
 
@@ -309,7 +251,7 @@ impl ApiFile {
 
     fn members(
         &self,
-        members: &Members,
+        members: &OrderedMap<String>,
         done: &mut BTreeMap<String, Arc<Shape>>,
     ) -> Result<Vec<Member>, String> {
         let members = members.0.iter().enumerate();
@@ -321,7 +263,7 @@ impl ApiFile {
                 required: described.ends_with('!'),
                 shape: self.resolve(shape, done)?,
                 position,
-                named_alone: described.ends_with("!!"),
+                reported_alone: described.ends_with("!!"),
             })
         });
         members.collect()

@@ -1,4 +1,4 @@
-//! Violations and the counted message about them (VALIDATION-001).
+//! Collects violations and formats the "N validation errors detected" message (VALIDATION-001).
 
 use std::cell::RefCell;
 use std::fmt::{self, Write as _};
@@ -7,14 +7,15 @@ use serde_json::Value;
 
 use super::constraint::Constraint;
 use super::model::{Kind, Member, Shape};
+use super::wording::invalid_enum_message;
 
-/// The most violations that one message names.
+/// The maximum number of violations that one message names.
 const VIOLATIONS_MAX: usize = 10;
 
-/// The most bytes of an offending value that the message repeats. The service has no bound that was seen (record 15.2).
+/// The maximum size of a value quoted in a message. No limit was observed on DynamoDB (record 15.2).
 const VALUE_BYTES_MAX: usize = 1024 * 1024;
 
-/// Requests in which lengths and ranges are judged before everything else (records 14.26 and 15.1).
+/// Requests in which lengths and ranges are validated before everything else (records 14.26 and 15.1).
 const BOUNDS_FIRST: [&str; 4] = [
     "BatchGetItemInput",
     "QueryInput",
@@ -42,8 +43,7 @@ const VALUE_MEMBERS: [(&str, &str); 16] = [
     ("BOOL", "bOOL"),
 ];
 
-/// A way into a request, from its root. Built on the stack while the request is read, so that it costs
-/// nothing until something is wrong.
+/// A path from the root of a request. It lives on the stack, so valid requests allocate nothing for it.
 #[derive(Clone, Copy)]
 pub(super) enum Path<'p> {
     Root,
@@ -53,7 +53,7 @@ pub(super) enum Path<'p> {
     Entry(&'p Path<'p>, &'p str),
 }
 
-/// One step of a way that is kept.
+/// An owned step of a path.
 enum Step {
     Member(&'static Member),
     Element(usize),
@@ -80,25 +80,25 @@ struct Violation {
 }
 
 impl Violation {
-    /// Where it stands among others: the order of a request's members does not matter to the service.
-    fn place(&self) -> Vec<(usize, String)> {
-        let place = |step: &Step| match step {
+    /// Orders violations by the API model, independently of the member order in the request.
+    fn sort_key(&self) -> Vec<(usize, String)> {
+        let sort_key = |step: &Step| match step {
             Step::Member(member) => (member.position, String::new()),
             Step::Element(position) => (*position, String::new()),
             Step::Entry(name) => (0, name.clone()),
         };
-        self.steps.iter().map(place).collect()
+        self.steps.iter().map(sort_key).collect()
     }
 
-    /// The absent member that is reported alone.
-    fn absent_alone(&self) -> Option<&'static Member> {
+    /// The missing member, if its absence has a special message.
+    fn missing_parameter(&self) -> Option<&'static Member> {
         match (self.steps.as_slice(), self.constraint) {
-            ([Step::Member(member)], Constraint::NotNull) if member.named_alone => Some(member),
+            ([Step::Member(member)], Constraint::NotNull) if member.reported_alone => Some(member),
             _ => None,
         }
     }
 
-    /// Where it is, with these names for members.
+    /// Formats the path, using `name` to spell members.
     fn path(&self, name: impl Fn(&'static Member) -> &'static str) -> String {
         let mut path = String::new();
         for step in &self.steps {
@@ -116,8 +116,8 @@ impl Violation {
     }
 }
 
-/// The message about a bound that is reported alone, in other words than other violations.
-fn bound_alone(request: &Shape, violations: &[Violation]) -> Option<String> {
+/// The special message for a length or range violation that takes precedence over all others.
+fn bounds_message(request: &Shape, violations: &[Violation]) -> Option<String> {
     let is_bound = |violation: &&Violation| {
         let is_bound = matches!(
             violation.constraint,
@@ -126,11 +126,11 @@ fn bound_alone(request: &Shape, violations: &[Violation]) -> Option<String> {
                 | Constraint::ValueMin(_)
                 | Constraint::ValueMax(_)
         );
-        // The length of a name is judged with its letters, later.
+        // The length of a table name is reported later, together with its pattern.
         is_bound && violation.shape.name != "TableName"
     };
     let violation = violations.iter().find(is_bound)?;
-    // Of Scan only the number of segments (record 14.28).
+    // For Scan this applies only to TotalSegments (record 14.28).
     if BOUNDS_FIRST.contains(&request.name.as_str()) || violation.shape.name == "ScanTotalSegments"
     {
         return Some(format!(
@@ -146,16 +146,16 @@ fn bound_alone(request: &Shape, violations: &[Violation]) -> Option<String> {
 
 /// The violations found while a request is read.
 #[derive(Default)]
-pub(super) struct Log(RefCell<Vec<Violation>>);
+pub(super) struct ViolationLog(RefCell<Vec<Violation>>);
 
-impl Log {
-    /// Notes a violation; past the tenth they are not kept.
+impl ViolationLog {
+    /// Records a violation, up to the limit.
     pub(super) fn note(&self, path: &Path<'_>, shape: &'static Shape, constraint: Constraint) {
         let mut violations = self.0.borrow_mut();
-        let is_known = constraint.is_told_once()
+        let is_known = constraint.is_reported_once()
             && violations
                 .iter()
-                .any(|known| known.constraint.is_told_once());
+                .any(|known| known.constraint.is_reported_once());
         if violations.len() < VIOLATIONS_MAX && !is_known {
             violations.push(Violation {
                 steps: path.steps(),
@@ -166,26 +166,38 @@ impl Log {
     }
 }
 
-/// The message about everything in the log, or `None` if nothing is.
+/// Formats all violations, or returns `None` if there are none.
 ///
-/// Values are looked up in `body` again: the first reading does not keep them.
-pub(super) fn message(shape: &Shape, log: Log, body: &[u8]) -> Option<String> {
+/// `body` is parsed again to quote the values, which the first pass does not keep.
+pub(super) fn message(shape: &Shape, log: ViolationLog, body: &[u8]) -> Option<String> {
     let mut violations = log.0.into_inner();
     let count = violations.len();
     if count == 0 {
         return None;
     }
-    if let Some(member) = violations.iter().find_map(Violation::absent_alone) {
+    if let Some(member) = violations.iter().find_map(Violation::missing_parameter) {
         return Some(format!(
             "The parameter '{}' is required but was not present in the request",
             member.name
         ));
     }
-    violations.sort_by_cached_key(Violation::place);
-    if let Some(text) = bound_alone(shape, &violations) {
+    violations.sort_by_cached_key(Violation::sort_key);
+    if let Some(text) = bounds_message(shape, &violations) {
         return Some(text);
     }
     let request: Value = serde_json::from_slice(body).unwrap_or_default();
+    if let [violation] = violations.as_slice()
+        && let ([Step::Member(member)], Constraint::Values(_)) =
+            (violation.steps.as_slice(), violation.constraint)
+    {
+        let description = ViolationMessage {
+            violation,
+            request: &request,
+        };
+        if let Some(text) = invalid_enum_message(&shape.name, &member.path_name, description) {
+            return Some(text);
+        }
+    }
     let mut text = format!(
         "{}{count} validation error{} detected: ",
         shape.preface,
@@ -197,7 +209,7 @@ pub(super) fn message(shape: &Shape, log: Log, body: &[u8]) -> Option<String> {
         let _ = write!(
             text,
             "{separator}{}",
-            Told {
+            ViolationMessage {
                 violation,
                 request: &request
             }
@@ -206,12 +218,12 @@ pub(super) fn message(shape: &Shape, log: Log, body: &[u8]) -> Option<String> {
     Some(text)
 }
 
-struct Told<'r> {
+struct ViolationMessage<'r> {
     violation: &'r Violation,
     request: &'r Value,
 }
 
-impl fmt::Display for Told<'_> {
+impl fmt::Display for ViolationMessage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut steps = self.violation.steps.iter();
         let value = steps.try_fold(self.request, |value, step| match step {
@@ -228,7 +240,7 @@ impl fmt::Display for Told<'_> {
             Some(value) => {
                 let mut text = String::new();
                 if self.violation.shape.name == "BatchGetRequestMap" {
-                    // Of this request alone the map is repeated as it came (record 15.25).
+                    // Only this request quotes the map as JSON (record 15.25).
                     text = value.to_string();
                 } else {
                     print(&mut text, self.violation.shape, value)?;
@@ -262,7 +274,7 @@ fn print(text: &mut String, shape: &Shape, value: &Value) -> fmt::Result {
                     object.get(&member.name).unwrap_or(&Value::Null),
                 )?;
             }
-            // A member that no documentation has.
+            // DynamoDB prints this undocumented member.
             let rest = if shape.name == "PutRequest" {
                 ", workloadProfileName=null"
             } else {
@@ -294,8 +306,8 @@ fn print(text: &mut String, shape: &Shape, value: &Value) -> fmt::Result {
 
 fn print_attribute(text: &mut String, value: &Value) -> fmt::Result {
     text.push_str("AttributeValue(");
-    for (position, (name, told)) in VALUE_MEMBERS.iter().enumerate() {
-        write!(text, "{}{told}=", separator(position))?;
+    for (position, (name, java_name)) in VALUE_MEMBERS.iter().enumerate() {
+        write!(text, "{}{java_name}=", separator(position))?;
         match value.get(name) {
             None => text.push_str("null"),
             Some(Value::String(value)) => text.push_str(value),

@@ -1,6 +1,6 @@
-//! Calls on items word a single wrong enumeration in their own way (records 13.22 and 14.33).
+//! The special messages of item operations for one invalid enum value (records 13.22 and 14.33).
 
-/// What ReturnValues and ConditionalOperator are compared with, as their refusals print it.
+/// The value sets exactly as DynamoDB prints them, including its misspellings.
 const SETS: [(&str, &str); 2] = [
     (
         "returnValues",
@@ -10,30 +10,24 @@ const SETS: [(&str, &str); 2] = [
 ];
 
 const COUNT: &str = "1 validation error detected: ";
-const CONSTRAINT: &str = " failed to satisfy constraint: Member must satisfy enum value set: ";
 
-/// The message about violations of a request's shape, as the operation words it.
-pub(super) fn worded(shape: &str, message: String) -> String {
-    // Writes of one item count what they report, Query and Scan do not.
+/// The special message, if any, for a request whose only violation is an invalid enum value in `member`.
+/// `violation` is the usual description of that violation.
+pub(super) fn invalid_enum_message(
+    shape: &str,
+    member: &str,
+    violation: impl std::fmt::Display,
+) -> Option<String> {
     let count = match shape {
         "PutItemInput" | "UpdateItemInput" | "DeleteItemInput" => COUNT,
         "QueryInput" | "ScanInput" => "",
-        _ => return message,
+        _ => return None,
     };
-    let violation = message.strip_prefix(COUNT);
-    let Some((value, _)) = violation.and_then(|violation| violation.rsplit_once(CONSTRAINT)) else {
-        return message;
-    };
-    let is_about = |member: &str| value.ends_with(&format!(" at '{member}'"));
-    if let Some((_, set)) = SETS.iter().find(|(member, _)| is_about(member)) {
-        return format!(
+    if let Some((_, set)) = SETS.iter().find(|(name, _)| *name == member) {
+        return Some(format!(
             "{count}Failed to satisfy constraint: Member must satisfy enum value set: {set}"
-        );
+        ));
     }
-    match violation {
-        Some(bare) if shape == "UpdateItemInput" && is_about("returnConsumedCapacity") => {
-            bare.to_owned()
-        }
-        _ => message,
-    }
+    (shape == "UpdateItemInput" && member == "returnConsumedCapacity")
+        .then(|| violation.to_string())
 }

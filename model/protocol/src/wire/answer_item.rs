@@ -1,4 +1,4 @@
-//! Items in answers.
+//! Items in responses.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -6,12 +6,12 @@ use std::sync::Arc;
 use serde::de::{Deserialize, Deserializer, Error as _};
 use serde::ser::{Serialize, Serializer};
 
-use super::answer_value::Named;
+use super::answer_value::AttributeMap;
 use super::from_wire::item_from_wire;
 use super::value::WireItem;
 use crate::value::Item;
 
-/// An item of an answer: shares the item that is stored, and is written without a copy.
+/// An item of a response: shares the item that is stored, and is written without a copy.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AnswerItem(pub Arc<Item>);
 
@@ -37,7 +37,7 @@ impl Deref for AnswerItem {
 
 impl Serialize for AnswerItem {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Named(&self.0).serialize(serializer)
+        AttributeMap(&self.0).serialize(serializer)
     }
 }
 

@@ -12,17 +12,19 @@ impl Serialize for AttributeValue {
         let descriptor = self.descriptor();
         match self {
             Self::S(text) => map.serialize_entry(descriptor, text)?,
-            Self::N(number) => map.serialize_entry(descriptor, &InDigits(number))?,
+            Self::N(number) => map.serialize_entry(descriptor, &NumberText(number))?,
             Self::B(bytes) => map.serialize_entry(descriptor, &InBase64(bytes))?,
             Self::Ss(set) => map.serialize_entry(descriptor, set)?,
-            Self::Ns(set) => map.serialize_entry(descriptor, &Each(|| set.iter().map(InDigits)))?,
+            Self::Ns(set) => {
+                map.serialize_entry(descriptor, &IterArray(|| set.iter().map(NumberText)))?
+            }
             Self::Bs(set) => {
                 map.serialize_entry(
                     descriptor,
-                    &Each(|| set.iter().map(|bytes| InBase64(bytes))),
+                    &IterArray(|| set.iter().map(|bytes| InBase64(bytes))),
                 )?;
             }
-            Self::M(values) => map.serialize_entry(descriptor, &Named(values))?,
+            Self::M(values) => map.serialize_entry(descriptor, &AttributeMap(values))?,
             Self::L(values) => map.serialize_entry(descriptor, values)?,
             Self::Bool(value) => map.serialize_entry(descriptor, value)?,
             Self::Null => map.serialize_entry(descriptor, &true)?,
@@ -32,9 +34,9 @@ impl Serialize for AttributeValue {
 }
 
 /// Attributes as an object.
-pub(super) struct Named<'a>(pub(super) &'a Attributes);
+pub(super) struct AttributeMap<'a>(pub(super) &'a Attributes);
 
-impl Serialize for Named<'_> {
+impl Serialize for AttributeMap<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.0.len()))?;
         for (name, value) in self.0.iter() {
@@ -44,26 +46,26 @@ impl Serialize for Named<'_> {
     }
 }
 
-/// Appends an item as it stands in answers: attributes in order, sets in order, numbers in one spelling, so that equal
-/// items have equal texts.
+/// Appends an item as canonical JSON, with sorted attributes and sets and normalised numbers. Equal items give equal
+/// bytes.
 pub fn write_item(item: &Attributes, out: &mut Vec<u8>) {
     // Writing strings to memory does not fail.
-    let _ = serde_json::to_writer(out, &Named(item));
+    let _ = serde_json::to_writer(out, &AttributeMap(item));
 }
 
 /// A number as a string (WIRE-005).
-struct InDigits<'n>(&'n Number);
+struct NumberText<'n>(&'n Number);
 
-impl Serialize for InDigits<'_> {
+impl Serialize for NumberText<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self.0)
     }
 }
 
-/// What an iterator gives, as an array.
-struct Each<F>(F);
+/// Serializes an iterator as an array.
+struct IterArray<F>(F);
 
-impl<F: Fn() -> I, I: Iterator<Item: Serialize>> Serialize for Each<F> {
+impl<F: Fn() -> I, I: Iterator<Item: Serialize>> Serialize for IterArray<F> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(None)?;
         for element in (self.0)() {

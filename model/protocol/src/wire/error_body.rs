@@ -1,12 +1,11 @@
-//! The body of an answer that is not success (WIRE-006, WIRE-007).
+//! The body of an error response (WIRE-006, WIRE-007).
 
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
-use super::answer_value::Named;
+use super::answer_value::AttributeMap;
 use crate::error::{CancellationReason, ServiceError};
 
-/// The body of an error: the namespaced type, the message under the spelling of the error's shape, and what
-/// the condition and transaction errors carry besides.
+/// Serializes the error's type and message, and its item or cancellation reasons if it has any.
 pub fn error_body(error: &ServiceError) -> Vec<u8> {
     // Writing strings and items to memory does not fail.
     serde_json::to_vec(&Body(error)).unwrap_or_default()
@@ -23,7 +22,7 @@ impl Serialize for Body<'_> {
             map.serialize_entry(error.code.message_member(), message)?;
         }
         if let Some(item) = &error.item {
-            map.serialize_entry("Item", &Named(item))?;
+            map.serialize_entry("Item", &AttributeMap(item))?;
         }
         if !error.cancellation_reasons.is_empty() {
             let reasons: Vec<Reason<'_>> = error.cancellation_reasons.iter().map(Reason).collect();
@@ -43,7 +42,7 @@ impl Serialize for Reason<'_> {
             map.serialize_entry("Message", message)?;
         }
         if let Some(item) = &self.0.item {
-            map.serialize_entry("Item", &Named(item))?;
+            map.serialize_entry("Item", &AttributeMap(item))?;
         }
         map.end()
     }

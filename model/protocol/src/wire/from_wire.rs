@@ -1,4 +1,4 @@
-//! Judges attribute values of a request and turns them into values of the model (ITEM-001, -007..010).
+//! Validates attribute values of a request and turns them into values of the model (ITEM-001, -007..010).
 
 use std::collections::BTreeSet;
 
@@ -11,10 +11,10 @@ use crate::error::ServiceError;
 use crate::number::Number;
 use crate::value::{AttributeValue, Attributes, Item, NESTED_TOO_DEEP, NESTING_LEVELS_MAX};
 
-/// The longest name of an attribute that is no key.
+/// The maximum length of a non-key attribute name.
 const NAME_BYTES_MAX: usize = 65_535;
 
-/// Judges an item or a key of a request.
+/// Validates an item or a key of a request.
 ///
 /// # Errors
 /// ValidationException as for [`WireValue::into_value`], for the first bad attribute in the order of names.
@@ -23,11 +23,11 @@ pub fn item_from_wire(item: WireItem) -> Result<Item, ServiceError> {
 }
 
 impl WireValue {
-    /// Judges this value.
+    /// Validates this value.
     ///
     /// # Errors
-    /// ValidationException: no type or several (ITEM-001), no number (ITEM-007), an empty set or a duplicate in
-    /// it (ITEM-008), `NULL` that is false, or more than 32 levels of nesting (ITEM-009).
+    /// ValidationException: no type or several (ITEM-001), no number (ITEM-007), an empty set or a duplicate in it
+    /// (ITEM-008), `NULL` that is false, or more than 32 levels of nesting (ITEM-009).
     pub fn into_value(self) -> Result<AttributeValue, ServiceError> {
         value(self, 1)
     }
@@ -55,7 +55,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
     Ok(())
 }
 
-/// `level`: the level that this value stands on; an attribute stands on the first.
+/// `level` is the nesting depth, which is 1 for a top-level attribute.
 fn value(wire: WireValue, level: usize) -> Result<AttributeValue, ServiceError> {
     if level > NESTING_LEVELS_MAX {
         return Err(ServiceError::validation(NESTED_TOO_DEEP));
@@ -134,9 +134,9 @@ fn binaries(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
     let mut distinct = BTreeSet::new();
     for bytes in list {
         if distinct.contains(&bytes) {
-            // The members before the second one in order, then that one (record 13.35).
-            let told = distinct.iter().chain([&bytes]);
-            let texts: Vec<String> = told.map(|bytes| STANDARD.encode(bytes)).collect();
+            // The message lists the earlier members in sorted order, then the duplicate (record 13.35).
+            let reported = distinct.iter().chain([&bytes]);
+            let texts: Vec<String> = reported.map(|bytes| STANDARD.encode(bytes)).collect();
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Input collection [{}]of type BS contains duplicates.",
                 quoted(&texts, ",")

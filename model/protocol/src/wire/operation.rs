@@ -1,4 +1,4 @@
-//! The operations, their requests and their answers.
+//! The operations, their requests and their responses.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,48 @@ use super::types::*;
 use crate::error::{ErrorCode, ServiceError};
 use crate::shape::{self, Shape};
 
-/// Makes the type of an answer convert into [`Response`], unless it stands for several operations.
+/// The request type of an operation. It is implemented for every operation in the API model.
+///
+/// [`Operation`], [`Request`] and [`Response`] are exhaustive, so a new variant would break their users. Operations
+/// that are added later implement only this trait.
+pub trait OperationInput: Sized {
+    /// The operation's name, as in the X-Amz-Target header.
+    const OPERATION: &'static str;
+
+    /// The response type.
+    type Output;
+
+    /// Parses a request body and validates it against the API model.
+    ///
+    /// # Errors
+    /// As for [`Request::parse`].
+    fn parse(body: &[u8]) -> Result<Self, ServiceError>;
+
+    /// Appends the response body to `out`. A response without members has an empty body (WIRE-014).
+    fn write_output(output: &Self::Output, out: &mut Vec<u8>);
+}
+
+macro_rules! operation_input {
+    ($name:ident($input:ident) -> $output:ident) => {
+        impl OperationInput for $input {
+            const OPERATION: &'static str = stringify!($name);
+            type Output = $output;
+
+            fn parse(body: &[u8]) -> Result<Self, ServiceError> {
+                shape::parse(input_shape(Self::OPERATION)?, body)
+            }
+
+            fn write_output(output: &$output, out: &mut Vec<u8>) {
+                // Only a type without members is zero-sized.
+                if size_of::<$output>() > 0 {
+                    write_json(output, out);
+                }
+            }
+        }
+    };
+}
+
+/// Makes the type of a response convert into [`Response`], unless it stands for several operations.
 macro_rules! answer_from {
     ($name:ident, NoMembers) => {};
     ($name:ident, $output:ident) => {
@@ -18,16 +59,16 @@ macro_rules! answer_from {
     };
 }
 
-/// Declares the operations once: name, type of the request, type of the answer.
+/// Declares the operations once: name, type of the request, type of the response.
 macro_rules! operations {
     ($($name:ident($input:ident) -> $output:ident;)*) => {
-        /// An operation of the API.
+        /// An operation of the API. This enum is frozen; see [`OperationInput`].
         #[allow(missing_docs)]
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Operation { $($name,)* }
 
         impl Operation {
-            /// Every operation there is.
+            /// All variants.
             pub const ALL: &'static [Operation] = &[$(Operation::$name,)*];
 
             /// The name on the wire, as in the X-Amz-Target header.
@@ -41,7 +82,7 @@ macro_rules! operations {
             }
         }
 
-        /// A request, in the shape that the API model demands.
+        /// A typed request.
         #[allow(missing_docs)]
         #[derive(Clone, Debug, PartialEq)]
         pub enum Request { $($name(Box<$input>),)* }
@@ -59,13 +100,12 @@ macro_rules! operations {
             /// - SerializationException: not one JSON object, or a member of the wrong type (WIRE-002..005);
             /// - ValidationException: a constraint of the API model is violated (VALIDATION-001).
             pub fn parse(operation: Operation, body: &[u8]) -> Result<Self, ServiceError> {
-                let shape = input_shape(operation)?;
                 match operation {
-                    $(Operation::$name => shape::parse(shape, body).map(Self::$name),)*
+                    $(Operation::$name => $input::parse(body).map(Self::from),)*
                 }
             }
 
-            /// The operation that is asked for.
+            /// The operation that this belongs to.
             pub fn operation(&self) -> Operation {
                 match self { $(Self::$name(_) => Operation::$name,)* }
             }
@@ -76,7 +116,7 @@ macro_rules! operations {
             }
         }
 
-        /// An answer.
+        /// A response.
         #[allow(missing_docs)]
         #[derive(Clone, Debug, PartialEq)]
         pub enum Response { $($name(Box<$output>),)* }
@@ -84,8 +124,8 @@ macro_rules! operations {
         $(answer_from!($name, $output);)*
 
         impl Response {
-            /// Reads the body of an answer. Members that are unknown are ignored (WIRE-013), members that are
-            /// missing are empty.
+            /// Reads the body of a response. Members that are unknown are ignored (WIRE-013), members that are missing
+            /// are empty.
             ///
             /// # Errors
             /// SerializationException: not JSON, or a member of the wrong type.
@@ -97,27 +137,25 @@ macro_rules! operations {
                 .map_err(shape::mismatch::serialization_error)
             }
 
-            /// The operation that is answered.
+            /// The operation that this belongs to.
             pub fn operation(&self) -> Operation {
                 match self { $(Self::$name(_) => Operation::$name,)* }
             }
 
-            /// Appends the body of this answer to `out`: nothing for an answer without members (WIRE-014).
+            /// Appends the body of this response to `out`: nothing for a response without members (WIRE-014).
             pub fn to_json(&self, out: &mut Vec<u8>) {
                 match self {
-                    // Only a type without members takes no space.
-                    $(Self::$name(_) if size_of::<$output>() == 0 => {})*
-                    $(Self::$name(output) => write_json(output, out),)*
+                    $(Self::$name(output) => $input::write_output(output, out),)*
                 }
             }
         }
     };
 }
 
-// Called with all operations of the API model.
+// Invokes `operation_input!` and `operations!` with the operations of the API model.
 include!(concat!(env!("OUT_DIR"), "/operations.rs"));
 
-/// An answer without members: its body is empty (WIRE-014).
+/// A response without members: its body is empty (WIRE-014).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoMembers {}
 
@@ -126,8 +164,7 @@ pub fn is_known_operation_name(name: &str) -> bool {
     OPERATION_NAMES.contains(&name)
 }
 
-fn input_shape(operation: Operation) -> Result<&'static Shape, ServiceError> {
-    let operation = operation.name();
+fn input_shape(operation: &str) -> Result<&'static Shape, ServiceError> {
     match shape::api()?.operations.get(operation) {
         Some(shapes) => Ok(&shapes.input),
         None => Err(ServiceError::new(

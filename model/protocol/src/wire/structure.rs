@@ -1,21 +1,20 @@
-//! Reads the structures of the API model: one visitor for all of them. One for each, as serde derives them, takes much
-//! longer to build.
+//! One generic visitor for all generated structures. Deriving one per type takes much longer to compile.
 
 use std::fmt;
 use std::marker::PhantomData;
 
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Visitor};
 
-/// A type that is written from the API model.
+/// A type generated from the API model.
 pub(super) trait Structure: Default {
     /// Its name, and the names of its members.
     const NAMES: (&'static str, &'static [&'static str]);
 
-    /// Reads the member at this place in the names.
-    fn read<'de, A: MapAccess<'de>>(&mut self, place: usize, from: &mut A) -> Result<(), A::Error>;
+    /// Deserializes the member with this index in `NAMES`.
+    fn read<'de, A: MapAccess<'de>>(&mut self, index: usize, from: &mut A) -> Result<(), A::Error>;
 }
 
-/// Reads a structure: what is not there stays empty, what is unknown is ignored.
+/// Deserializes a structure. Missing members keep their defaults, and unknown ones are ignored.
 pub(super) fn read<'de, T: Structure, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     let (name, members) = T::NAMES;
     from.deserialize_struct(name, members, Members(PhantomData))
@@ -33,26 +32,26 @@ impl<'de, T: Structure> Visitor<'de> for Members<T> {
     fn visit_map<A: MapAccess<'de>>(self, mut from: A) -> Result<T, A::Error> {
         let (_, members) = T::NAMES;
         let (mut structure, mut seen) = (T::default(), 0_u64);
-        while let Some(found) = from.next_key_seed(Place(members))? {
-            let Some((place, name)) = found else {
+        while let Some(found) = from.next_key_seed(MemberLookup(members))? {
+            let Some((index, name)) = found else {
                 from.next_value::<IgnoredAny>()?;
                 continue;
             };
-            let bit = 1_u64.wrapping_shl(place as u32);
+            let bit = 1_u64.wrapping_shl(index as u32);
             if seen & bit != 0 {
                 return Err(A::Error::duplicate_field(name));
             }
             seen |= bit;
-            structure.read(place, &mut from)?;
+            structure.read(index, &mut from)?;
         }
         Ok(structure)
     }
 }
 
-/// Finds a name among those of the members.
-struct Place(&'static [&'static str]);
+/// Looks up a member by name.
+struct MemberLookup(&'static [&'static str]);
 
-impl<'de> DeserializeSeed<'de> for Place {
+impl<'de> DeserializeSeed<'de> for MemberLookup {
     type Value = Option<(usize, &'static str)>;
 
     fn deserialize<D: Deserializer<'de>>(self, name: D) -> Result<Self::Value, D::Error> {
@@ -60,7 +59,7 @@ impl<'de> DeserializeSeed<'de> for Place {
     }
 }
 
-impl Visitor<'_> for Place {
+impl Visitor<'_> for MemberLookup {
     type Value = Option<(usize, &'static str)>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

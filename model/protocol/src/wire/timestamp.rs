@@ -5,8 +5,7 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Visitor};
 use serde::ser::{Serialize, Serializer};
 
-const MICROS_PER_SECOND: i64 = 1_000_000;
-const MICROS_PER_MILLI: i64 = 1_000;
+use crate::time::{MILLISECOND_US, SECOND_US};
 
 /// An instant in microseconds since the Unix epoch.
 ///
@@ -17,7 +16,7 @@ pub struct Timestamp(pub i64);
 
 impl Serialize for Timestamp {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let millis = self.0.div_euclid(MICROS_PER_MILLI);
+        let millis = self.0.div_euclid(MILLISECOND_US);
         if millis % 1_000 == 0 {
             serializer.serialize_i64(millis / 1_000)
         } else {
@@ -43,7 +42,7 @@ impl Visitor<'_> for Seconds {
     }
 
     fn visit_i64<E>(self, seconds: i64) -> Result<Timestamp, E> {
-        Ok(Timestamp(seconds.saturating_mul(MICROS_PER_SECOND)))
+        Ok(Timestamp(seconds.saturating_mul(SECOND_US)))
     }
 
     fn visit_u64<E: serde::de::Error>(self, seconds: u64) -> Result<Timestamp, E> {
@@ -52,9 +51,7 @@ impl Visitor<'_> for Seconds {
 
     /// The cast saturates; until the year 2255 a double resolves microseconds.
     fn visit_f64<E>(self, seconds: f64) -> Result<Timestamp, E> {
-        Ok(Timestamp(
-            (seconds * MICROS_PER_SECOND as f64).round() as i64
-        ))
+        Ok(Timestamp((seconds * SECOND_US as f64).round() as i64))
     }
 }
 
@@ -115,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_text() {
+    fn rejects_text() {
         assert!(serde_json::from_str::<Timestamp>("\"2020-01-01\"").is_err());
     }
 }

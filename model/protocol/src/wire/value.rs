@@ -1,4 +1,4 @@
-//! Attribute values as they stand in a request, before they are judged.
+//! Attribute values of a request, before validation.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,16 +13,16 @@ use serde::de::{
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use crate::shape::mismatch::{
-    Expected, Found, NULL_BINARY, NULL_NUMBER, NULL_STRING, boolean_text, mismatch,
+    Expected, JsonType, NULL_BINARY, NULL_NUMBER, NULL_STRING, boolean_text, mismatch,
 };
 
-/// An item or a key as it stands in a request.
+/// An unvalidated item or key.
 pub type WireItem = BTreeMap<String, WireValue>;
 
-/// An attribute value as it stands in a request: one of the ten types, or what is wrong with it.
+/// An unvalidated attribute value.
 ///
-/// Reading refuses wrong JSON types, bad base64 (WIRE-004, -005) and a set with a null in it (ITEM-008).
-/// Everything else is told by [`WireValue::into_value`].
+/// Deserialization rejects wrong JSON types, invalid base64 (WIRE-004, -005) and nulls in sets (ITEM-008).
+/// [`WireValue::into_value`] reports all other errors.
 #[derive(Clone, Debug, PartialEq)]
 pub enum WireValue {
     /// A string.
@@ -41,7 +41,7 @@ pub enum WireValue {
     M(BTreeMap<String, WireValue>),
     /// A list.
     L(Vec<WireValue>),
-    /// A truth value.
+    /// A boolean.
     Bool(bool),
     /// The null value; `false` is wrong.
     Null(bool),
@@ -51,7 +51,7 @@ pub enum WireValue {
     Several,
 }
 
-/// The ten type descriptors, and whatever else stands in their place.
+/// One of the ten type descriptors, or an unknown name.
 enum Descriptor {
     S,
     N,
@@ -103,12 +103,12 @@ impl<'de> Deserialize<'de> for WireValue {
     }
 }
 
-/// What can stand behind a descriptor. Null counts as absent, so reading gives an Option.
+/// The value that follows a type descriptor. Null counts as absent.
 trait Content<'de>: Sized {
     const EXPECTED: Expected;
 
     fn from_str<E: Error>(_text: &str) -> Result<Self, E> {
-        Err(E::custom(mismatch(Found::String, Self::EXPECTED)))
+        Err(E::custom(mismatch(JsonType::String, Self::EXPECTED)))
     }
 
     fn from_bool<E: Error>(value: bool) -> Result<Self, E> {
@@ -116,11 +116,11 @@ trait Content<'de>: Sized {
     }
 
     fn from_seq<A: SeqAccess<'de>>(_list: A) -> Result<Self, A::Error> {
-        Err(A::Error::custom(mismatch(Found::List, Self::EXPECTED)))
+        Err(A::Error::custom(mismatch(JsonType::List, Self::EXPECTED)))
     }
 
     fn from_map<A: MapAccess<'de>>(_map: A) -> Result<Self, A::Error> {
-        Err(A::Error::custom(mismatch(Found::Map, Self::EXPECTED)))
+        Err(A::Error::custom(mismatch(JsonType::Map, Self::EXPECTED)))
     }
 }
 
@@ -150,15 +150,15 @@ impl<'de, T: Content<'de>> Visitor<'de> for Read<T> {
     }
 
     fn visit_i64<E: Error>(self, _: i64) -> Result<Option<T>, E> {
-        Err(E::custom(mismatch(Found::Integral, T::EXPECTED)))
+        Err(E::custom(mismatch(JsonType::Integral, T::EXPECTED)))
     }
 
     fn visit_u64<E: Error>(self, _: u64) -> Result<Option<T>, E> {
-        Err(E::custom(mismatch(Found::Integral, T::EXPECTED)))
+        Err(E::custom(mismatch(JsonType::Integral, T::EXPECTED)))
     }
 
     fn visit_f64<E: Error>(self, _: f64) -> Result<Option<T>, E> {
-        Err(E::custom(mismatch(Found::Decimal, T::EXPECTED)))
+        Err(E::custom(mismatch(JsonType::Decimal, T::EXPECTED)))
     }
 
     fn visit_unit<E>(self) -> Result<Option<T>, E> {
@@ -174,7 +174,7 @@ impl<'de, T: Content<'de>> Visitor<'de> for Read<T> {
     }
 }
 
-/// The members of a set. `null`: what the service says where one of them is null.
+/// Deserializes the members of a set. `null` is the error message for a null member.
 fn members<'de, T: Content<'de>, A: SeqAccess<'de>>(
     mut list: A,
     null: &str,
@@ -198,7 +198,7 @@ impl<'de> Content<'de> for bool {
     const EXPECTED: Expected = Expected::Boolean;
 
     fn from_str<E: Error>(text: &str) -> Result<Self, E> {
-        boolean_text(text).ok_or_else(|| E::custom(mismatch(Found::String, Self::EXPECTED)))
+        boolean_text(text).ok_or_else(|| E::custom(mismatch(JsonType::String, Self::EXPECTED)))
     }
 
     fn from_bool<E: Error>(value: bool) -> Result<Self, E> {

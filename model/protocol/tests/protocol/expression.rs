@@ -1,4 +1,4 @@
-//! Expressions: what they mean for an item, and what their refusals say.
+//! Evaluation and error messages of expressions.
 
 mod conditions;
 mod key_conditions;

@@ -1,4 +1,4 @@
-//! What one operation does to one item, and what it refuses.
+//! The effects and errors of single-item operations.
 
 mod guards;
 mod indexes;
@@ -58,7 +58,7 @@ pub fn update(existing: Option<&Item>, text: &str) -> Result<Item, ServiceError>
     Ok(stored(existing, text)?.expect("an item"))
 }
 
-/// The same, where nothing may come of it.
+/// Like `update`, but returns `None` if nothing is stored.
 pub fn stored(existing: Option<&Item>, text: &str) -> Result<Option<Item>, ServiceError> {
     let values = values();
     let update = Update::parse(text, &mut Placeholders::new(None, Some(&values)).unwrap())?;

@@ -1,4 +1,4 @@
-//! Keys: byte order is key order, one partition is one prefix, and refusals have the service's texts.
+//! Keys: byte order is key order, one partition is one prefix, and errors have DynamoDB's messages.
 
 use std::cmp::Ordering;
 
@@ -127,7 +127,7 @@ fn the_key_attributes_are_the_key_part() {
 }
 
 #[test]
-fn a_condition_of_another_type_is_refused() {
+fn a_condition_of_another_type_is_rejected() {
     let schema = schema(KeyType::S, Some(KeyType::N));
     let text = "ValidationException: One or more parameter values were invalid: Condition parameter type does not \
                 match schema type";
@@ -261,10 +261,10 @@ proptest! {
             cases.push((RangeCondition::BeginsWith(bound()), begins_with(&range[0], &range[1])));
         }
         for (condition, inside) in cases {
-            let stretch = schema.key_range(&hash[0], Some(&condition)).unwrap();
-            prop_assert_eq!(stretch.contains(key.as_bytes()), inside, "{:?}", condition);
+            let key_range = schema.key_range(&hash[0], Some(&condition)).unwrap();
+            prop_assert_eq!(key_range.contains(key.as_bytes()), inside, "{:?}", condition);
             let other = encode(&schema, &hash[1], &range[0]);
-            prop_assert_eq!(stretch.contains(other.as_bytes()), inside && compare(&hash[0], &hash[1]).is_eq());
+            prop_assert_eq!(key_range.contains(other.as_bytes()), inside && compare(&hash[0], &hash[1]).is_eq());
         }
     }
 }
@@ -294,8 +294,8 @@ fn wide_keys() -> impl Strategy<Value = (IndexKeySchema, [Item; 2])> {
 proptest! {
     #[test]
     fn wide_keys_are_ordered_by_one_attribute_after_the_other((schema, items) in wide_keys()) {
-        let keys = items.each_ref().map(|item| schema.roles().index_key_of_item(item).unwrap());
-        let attributes = schema.roles().iter();
+        let keys = items.each_ref().map(|item| schema.as_attributes().index_key_of_item(item).unwrap());
+        let attributes = schema.as_attributes().iter();
         let orders = attributes.map(|it| compare(&items[0][&it.name], &items[1][&it.name]));
         let oracle = orders.fold(Ordering::Equal, Ordering::then);
         prop_assert_eq!(keys[0].cmp(&keys[1]), oracle);
@@ -304,7 +304,7 @@ proptest! {
     #[test]
     fn wide_ranges_hold_what_their_condition_says((schema, items) in wide_keys(), last in any::<bool>()) {
         let [item, other] = &items;
-        let key = schema.roles().index_key_of_item(item).unwrap();
+        let key = schema.as_attributes().index_key_of_item(item).unwrap();
         // The first attributes are the item's own; the next one is compared with the other item's.
         let equal: Vec<_> = ["h1", "h2", "r1"].iter().take(if last { 3 } else { 2 }).map(|name| item.get(*name).unwrap().clone()).collect();
         let next = if last { "r2" } else { "r1" };
@@ -323,8 +323,8 @@ proptest! {
             cases.push((RangeCondition::BeginsWith(bound()), begins_with(mine, theirs)));
         }
         for (condition, inside) in cases {
-            let stretch = schema.roles().key_range(&equal, Some(&condition)).unwrap();
-            prop_assert_eq!(stretch.contains(key.as_bytes()), inside, "{:?}", condition);
+            let key_range = schema.as_attributes().key_range(&equal, Some(&condition)).unwrap();
+            prop_assert_eq!(key_range.contains(key.as_bytes()), inside, "{:?}", condition);
         }
     }
 }

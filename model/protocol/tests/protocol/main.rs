@@ -1,4 +1,4 @@
-//! The language of DynamoDB, one module for each part of it.
+//! Integration tests, with one module per part of the protocol.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -37,7 +37,7 @@ fn item(attributes: &[(&str, AttributeValue)]) -> Item {
         .collect()
 }
 
-/// The text of a refusal, which must be a ValidationException.
+/// The message of an error, which must be a ValidationException.
 fn refusal<T: std::fmt::Debug>(result: Result<T, ServiceError>) -> String {
     let text = result.unwrap_err().to_string();
     let text = text.strip_prefix("ValidationException: ");

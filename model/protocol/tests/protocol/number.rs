@@ -1,4 +1,4 @@
-//! Numbers against an independent decimal library, and the texts of their refusals (ITEM-007).
+//! Numbers against an independent decimal library, and the error messages (ITEM-007).
 
 use std::str::FromStr;
 
@@ -61,7 +61,7 @@ fn prints_the_extremes_without_exponent() {
 }
 
 #[test]
-fn refuses_what_is_no_number() {
+fn rejects_non_numeric_text() {
     for text in [
         "abc",
         " 1",
@@ -93,7 +93,7 @@ fn refuses_what_is_no_number() {
 }
 
 #[test]
-fn refuses_what_is_out_of_range() {
+fn rejects_what_is_out_of_range() {
     for text in [
         "1e126",
         "-1e126",
@@ -120,7 +120,7 @@ fn refuses_what_is_out_of_range() {
 }
 
 #[test]
-fn refusals_carry_the_texts_of_the_service() {
+fn errors_carry_the_messages_of_dynamodb() {
     let texts: Vec<_> = [
         "",
         "x",

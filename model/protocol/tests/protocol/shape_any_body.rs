@@ -1,4 +1,4 @@
-//! Whatever the body, a request is read or refused with one of two errors; nothing panics (WIRE-002).
+//! Whatever the body, a request is read or rejected with one of two errors; nothing panics (WIRE-002).
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::{Operation, Request};
@@ -18,7 +18,7 @@ fn read(operation: Operation, body: &[u8]) {
             ErrorCode::ValidationException,
         ];
         assert!(expected.contains(&error.code), "{error}");
-        // Some values of a wrong type are refused without a text.
+        // Some values of a wrong type are rejected without a message.
         assert!(error.message.is_none_or(|message| !message.is_empty()));
     }
 }

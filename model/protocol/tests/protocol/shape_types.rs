@@ -1,4 +1,4 @@
-//! What a body of the wrong form is told (WIRE-002..005).
+//! The errors for malformed bodies and wrong types (WIRE-002..005).
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::{Operation, Request};
@@ -10,7 +10,7 @@ fn refusal(operation: Operation, body: &str) -> String {
     error.message.unwrap_or_default()
 }
 
-/// One line for each body: what is told about it.
+/// One line per body, with its error.
 fn refusals(operation: Operation, bodies: &[&str]) -> String {
     let lines = bodies
         .iter()
@@ -37,7 +37,7 @@ fn scalars_of_the_wrong_type() {
 }
 
 #[test]
-fn truth_values_of_the_wrong_type() {
+fn booleans_of_the_wrong_type() {
     let body = |value: &str| {
         format!(
             r#"{{"PointInTimeRecoverySpecification":{{"PointInTimeRecoveryEnabled":{value}}}}}"#

@@ -1,4 +1,4 @@
-//! Each kind of constraint, and the counted message about several (VALIDATION-001).
+//! The message for each kind of constraint, and for several violations together (VALIDATION-001).
 
 use insta::assert_snapshot;
 use lookback_protocol::error::ErrorCode;
@@ -36,7 +36,7 @@ BatchWriteItem {"RequestItems":{}}
 BatchGetItem {"RequestItems":{"music":{"Keys":[],"AttributesToGet":[]}}}
 BatchGetItem {"RequestItems":{"":{"Keys":[{"pk":{"S":"a"}}]}}}
 TransactWriteItems {"TransactItems":[{},{}],"ReturnConsumedCapacity":"ALL"}
-# The table of a member or of a part is named by its place; an ARN is judged elsewhere
+# A nested table name is reported with its path; ARNs are validated elsewhere
 TransactWriteItems {"TransactItems":[{"Put":{"TableName":"bad!name","Item":{"pk":{"S":"a"}}}},{"Put":{"TableName":"arn:x/y","Item":{"pk":{"S":"a"}}}},{"Delete":{"TableName":"ab","Key":{"pk":{"S":"a"}}}}]}
 BatchGetItem {"RequestItems":{"bad!name":{"Keys":[{"pk":{"S":"a"}}]}}}
 BatchWriteItem {"RequestItems":{"bad!name":[{"DeleteRequest":{"Key":{}}}]}}
@@ -58,16 +58,16 @@ fn refusal(operation: Operation, body: &str) -> String {
 }
 
 #[test]
-fn every_constraint_is_told_in_the_services_text() {
-    let mut told = String::new();
+fn every_constraint_is_reported_with_dynamodbs_messages() {
+    let mut message = String::new();
     for line in REFUSED.trim().lines() {
-        told.push_str(&format!("{line}\n"));
+        message.push_str(&format!("{line}\n"));
         if let Some((name, body)) = line.split_once(' ').filter(|(name, _)| *name != "#") {
             let operation = Operation::from_name(name).unwrap();
-            told.push_str(&format!("  {}\n", refusal(operation, body)));
+            message.push_str(&format!("  {}\n", refusal(operation, body)));
         }
     }
-    assert_snapshot!(told);
+    assert_snapshot!(message);
 }
 
 #[test]
@@ -76,10 +76,10 @@ fn a_value_at_its_bound_is_accepted_and_the_next_is_not() {
     let limit = |limit: i32| json!({ "Limit": limit });
     let put = json!({ "Put": { "TableName": "music", "Item": { "pk": { "S": "a" } } } });
     let transaction = |members: usize| json!({ "TransactItems": vec![put.clone(); members] });
-    let check = |operation, inside: Value, outside: Value, told: &str| {
+    let check = |operation, inside: Value, outside: Value, message: &str| {
         Request::parse(operation, inside.to_string().as_bytes()).unwrap();
         let text = refusal(operation, &outside.to_string());
-        assert!(text.contains(told), "{text}");
+        assert!(text.contains(message), "{text}");
     };
     check(
         Operation::CreateBackup,
@@ -142,7 +142,7 @@ fn a_list_in_a_map_is_reported_at_the_map() {
 }
 
 #[test]
-fn at_most_ten_violations_are_told() {
+fn at_most_ten_violations_are_reported() {
     let tags = vec![json!({ "Key": "" }); 20];
     let text = refusal(
         Operation::TagResource,
@@ -162,7 +162,7 @@ fn what_is_inside_an_item_is_not_subject_to_constraints() {
 }
 
 #[test]
-fn a_wrong_type_is_told_before_any_violation() {
+fn a_wrong_type_is_reported_before_any_violation() {
     let body = br#"{"TableName":"","BackupName":5}"#;
     let error = Request::parse(Operation::CreateBackup, body).unwrap_err();
     assert_eq!(error.code, ErrorCode::SerializationException);

@@ -46,7 +46,7 @@ fn a_failed_condition_may_carry_the_item() {
 }
 
 #[test]
-fn a_cancelled_transaction_tells_a_reason_for_each_member() {
+fn a_cancelled_transaction_reports_a_reason_for_each_member() {
     let mut error = ServiceError::new(ErrorCode::TransactionCanceledException, "Cancelled");
     error.cancellation_reasons = vec![
         CancellationReason {
@@ -64,11 +64,11 @@ fn a_cancelled_transaction_tells_a_reason_for_each_member() {
 }
 
 #[test]
-fn a_refusal_is_counted_once_and_the_number_of_types_never() {
+fn the_error_count_is_added_once_and_never_to_datatype_errors() {
     let text = |text: &str| {
         ServiceError::validation(text)
-            .counted()
-            .counted()
+            .with_error_count()
+            .with_error_count()
             .message
             .unwrap()
     };

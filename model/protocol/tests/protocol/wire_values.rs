@@ -1,4 +1,4 @@
-//! Attribute values: written as read, and judged (ITEM-001, -007..010).
+//! Attribute values: written as read, and validated (ITEM-001, -007..010).
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::value::AttributeValue;
@@ -8,7 +8,7 @@ use lookback_protocol::wire::{
 use serde_json::{Value, json};
 
 #[allow(clippy::needless_pass_by_value)]
-fn judged(value: Value) -> Result<AttributeValue, String> {
+fn validated(value: Value) -> Result<AttributeValue, String> {
     let wire: WireValue = serde_json::from_value(value).unwrap();
     wire.into_value().map_err(|error| {
         assert_eq!(error.code, ErrorCode::ValidationException);
@@ -28,16 +28,16 @@ fn all_ten_types_are_written_as_they_were_read() {
     });
     let wire: WireItem = serde_json::from_value(item.clone()).unwrap();
     assert_eq!(serde_json::to_value(&wire).unwrap(), item);
-    let judged = item_from_wire(wire).unwrap();
+    let validated = item_from_wire(wire).unwrap();
     assert_eq!(
-        serde_json::to_value(AnswerItem::from(judged)).unwrap(),
+        serde_json::to_value(AnswerItem::from(validated)).unwrap(),
         item
     );
 }
 
 #[test]
 fn numbers_are_normalised_and_sets_sorted() {
-    let value = judged(json!({ "NS": ["10", "007.50", "-3"] })).unwrap();
+    let value = validated(json!({ "NS": ["10", "007.50", "-3"] })).unwrap();
     assert_eq!(
         serde_json::to_string(&value).unwrap(),
         r#"{"NS":["-3","7.5","10"]}"#
@@ -46,12 +46,12 @@ fn numbers_are_normalised_and_sets_sorted() {
 
 #[test]
 fn a_descriptor_that_is_null_or_unknown_counts_as_absent() {
-    let value = judged(json!({ "S": "a", "N": null, "Unknown": [1] })).unwrap();
+    let value = validated(json!({ "S": "a", "N": null, "Unknown": [1] })).unwrap();
     assert_eq!(value, AttributeValue::S("a".to_owned()));
 }
 
 #[test]
-fn wrong_values_are_told_in_the_services_texts() {
+fn wrong_values_are_reported_with_dynamodbs_messages() {
     let texts: Vec<String> = [
         json!({}),
         json!({ "S": null }),
@@ -71,14 +71,14 @@ fn wrong_values_are_told_in_the_services_texts() {
         json!({ "L": [null] }),
     ]
     .into_iter()
-    .map(|value| format!("{value} -> {}", judged(value.clone()).unwrap_err()))
+    .map(|value| format!("{value} -> {}", validated(value.clone()).unwrap_err()))
     .collect();
     insta::assert_snapshot!(texts.join("\n"));
 }
 
 #[test]
 fn a_set_has_no_null() {
-    // The live service's words are known for strings alone.
+    // DynamoDB's message is known only for string sets.
     for (set, known) in [
         (
             json!({ "SS": [null, "a"] }),
@@ -97,7 +97,7 @@ fn a_set_has_no_null() {
 
 #[test]
 fn names_have_1_to_65535_bytes_at_every_level() {
-    let named = |bytes: usize| judged(json!({ "M": { "n".repeat(bytes): { "S": "x" } } }));
+    let named = |bytes: usize| validated(json!({ "M": { "n".repeat(bytes): { "S": "x" } } }));
     assert!(named(1).is_ok() && named(65_535).is_ok());
     assert_eq!(named(0).unwrap_err(), "Empty attribute name");
     assert_eq!(
@@ -117,9 +117,9 @@ fn documents_nest_32_levels_and_not_33() {
         |value| json!({ "L": [value] }),
         |value| json!({ "M": { "a": value } }),
     ] {
-        judged(nested(32, document)).unwrap();
+        validated(nested(32, document)).unwrap();
         assert_eq!(
-            judged(nested(33, document)).unwrap_err(),
+            validated(nested(33, document)).unwrap_err(),
             "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit"
         );
     }

@@ -1,4 +1,4 @@
-//! Which part of the log an export holds, and the records that come of it.
+//! Selects the data of an export and turns it into records.
 
 use std::sync::Arc;
 
@@ -7,16 +7,26 @@ use lookback_protocol::key::Key;
 use lookback_protocol::value::{Item, item_size_bytes};
 
 use super::filter::Filter;
-use super::{Export, Tally};
-use crate::store::{Cut, Store};
+use super::{Export, ExportTotals};
+use crate::storage::{Cut, Pin, Store};
 
-/// Which part of the log an export holds.
+/// The data that an export covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Content {
     /// A full export: the items at a cut.
     State(Cut),
     /// An incremental export: what was written from one cut up to another.
     Changes(Changes),
+}
+
+impl Content {
+    /// The history that must stay readable until the records are collected.
+    pub fn pin(&self) -> Pin {
+        match *self {
+            Self::State(cut) => Pin::Cut(cut),
+            Self::Changes(Changes { from_us, to_us, .. }) => Pin::Period { from_us, to_us },
+        }
+    }
 }
 
 /// The period of an incremental export.
@@ -47,21 +57,21 @@ pub(super) enum Records {
 #[derive(Debug)]
 pub(super) struct Changed {
     pub last_us: i64,
-    /// The whole latest image: a projection may leave the key out of the other two.
+    /// The unprojected latest image. It supplies the key, which a projection may remove from the other images.
     pub latest: Arc<Item>,
     pub before: Option<Arc<Item>>,
     pub after: Option<Arc<Item>>,
 }
 
 impl Records {
-    /// What an export holds, out of its store.
+    /// Reads all records of an export from its store.
     pub fn collect(export: &Export, store: &Store) -> Self {
         let mut records = Self::none(export);
         records.gather(export, store, None, usize::MAX);
         records
     }
 
-    /// None yet of those that an export holds.
+    /// An empty collection of the right kind for the export.
     pub fn none(export: &Export) -> Self {
         match export.content {
             Content::State(_) => Self::Items(Vec::new()),
@@ -69,7 +79,8 @@ impl Records {
         }
     }
 
-    /// Adds those behind the key `after`, of so many keys at most; gives the last of them where there are more.
+    /// Appends the records of about `keys_max` keys after `after`. Returns the key to continue from, or `None` at the
+    /// end.
     pub fn gather(
         &mut self,
         export: &Export,
@@ -80,14 +91,14 @@ impl Records {
         let filter = Filter::of(export);
         match (self, &export.content) {
             (Self::Items(all), Content::State(cut)) => {
-                let (items, last) = store.at_next(cut, after, keys_max);
+                let (items, last) = store.page_at(cut, after, keys_max);
                 let selected = items.filter(|(key, item)| filter.selects(key, item));
                 all.extend(selected.map(|(_, item)| filter.project(item)));
                 last.cloned()
             }
             (Self::Changes(all), Content::Changes(changes)) => {
                 let period = (&changes.from, &changes.to);
-                let (written, last) = store.written_next(period, after, keys_max);
+                let (written, last) = store.changes_page(period, after, keys_max);
                 let is_record = |before: Option<&Arc<Item>>, after: Option<&Arc<Item>>| {
                     changes.rewrites || before != after
                 };
@@ -107,23 +118,22 @@ impl Records {
                 all.extend(changed);
                 last.cloned()
             }
-            // What an export holds does not change its kind.
-            _ => None,
+            _ => unreachable!("the records belong to another kind of export"),
         }
     }
 
-    /// How many there are, and what they cost: a full export what the table's statistics say, an incremental one its
-    /// images (EXPORT-FULL-016, EXPORT-INCR-022).
-    pub fn tally(&self, export: &Export) -> Tally {
+    /// Counts the records. A full export is billed by the table's statistics, and an incremental export by the size of
+    /// its images (EXPORT-FULL-016, EXPORT-INCR-022).
+    pub fn export_totals(&self, export: &Export) -> ExportTotals {
         match self {
-            Self::Items(items) => Tally {
+            Self::Items(items) => ExportTotals {
                 items: items.len() as u64,
                 billed_bytes: export.table_bytes,
             },
             Self::Changes(changed) => {
                 let images = changed.iter().flat_map(|one| [&one.before, &one.after]);
                 let bytes: usize = images.flatten().map(|item| item_size_bytes(item)).sum();
-                Tally {
+                ExportTotals {
                     items: changed.len() as u64,
                     billed_bytes: (bytes as u64).max(INCREMENTAL_BILLED_BYTES_MIN),
                 }

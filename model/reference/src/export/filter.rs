@@ -12,7 +12,7 @@ use lookback_protocol::wire::export::FilterSpecification;
 
 use super::Export;
 
-/// Refuses a FilterSpecification without expressions.
+/// Rejects a FilterSpecification without expressions.
 ///
 /// # Errors
 /// A ValidationException.
@@ -28,7 +28,7 @@ pub(crate) fn refuse_empty(specification: &FilterSpecification) -> Result<(), Se
     Ok(())
 }
 
-/// A FilterSpecification that was read.
+/// A parsed FilterSpecification.
 #[derive(Debug, Default)]
 pub(crate) struct Filter<'a> {
     keys: Option<KeyRange>,
@@ -40,8 +40,7 @@ impl<'a> Filter<'a> {
     /// Reads a specification; `values` are its ExpressionAttributeValues.
     ///
     /// # Errors
-    /// An expression that Query would refuse, a condition on key attributes beside a
-    /// key condition.
+    /// An expression that Query would reject, a condition on key attributes beside a key condition.
     pub fn read(
         specification: &'a FilterSpecification,
         values: Option<&'a BTreeMap<String, AttributeValue>>,
@@ -88,13 +87,15 @@ impl<'a> Filter<'a> {
         })
     }
 
-    /// The filter of an export, which was read once before.
+    /// Parses the filter of an accepted export again.
     pub fn of(export: &'a Export) -> Self {
         let specification = export.request.filter_specification.as_ref();
         let values = export.filter_values.as_ref();
-        specification
-            .and_then(|specification| Self::read(specification, values, &export.schema).ok())
-            .unwrap_or_default()
+        match specification.map(|specification| Self::read(specification, values, &export.schema)) {
+            None => Self::default(),
+            Some(Ok(filter)) => filter,
+            Some(Err(error)) => unreachable!("an accepted export filter no longer parses: {error}"),
+        }
     }
 
     /// Whether an item is exported.

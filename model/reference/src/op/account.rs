@@ -1,28 +1,39 @@
 //! DescribeLimits and DescribeEndpoints (TABLE-023, WIRE-016).
 
-use lookback_protocol::wire::endpoint::{DescribeEndpointsResponse, Endpoint};
-use lookback_protocol::wire::limits::DescribeLimitsOutput;
+use lookback_protocol::error::ServiceError;
+use lookback_protocol::wire::endpoint::{
+    DescribeEndpointsRequest, DescribeEndpointsResponse, Endpoint,
+};
+use lookback_protocol::wire::limits::{DescribeLimitsInput, DescribeLimitsOutput};
 
-use crate::service::Call;
+use crate::service::{Call, Service};
 use crate::table::TABLE_UNITS_MAX;
 
 /// The documented defaults of an account.
-pub(crate) fn describe_limits() -> DescribeLimitsOutput {
-    DescribeLimitsOutput {
+pub(crate) fn describe_limits(
+    _: &mut Service,
+    _: &Call<'_>,
+    _: DescribeLimitsInput,
+) -> Result<DescribeLimitsOutput, ServiceError> {
+    Ok(DescribeLimitsOutput {
         account_max_read_capacity_units: Some(80_000),
         account_max_write_capacity_units: Some(80_000),
         table_max_read_capacity_units: Some(TABLE_UNITS_MAX),
         table_max_write_capacity_units: Some(TABLE_UNITS_MAX),
-    }
+    })
 }
 
 /// The endpoint of the caller's region, good for a day.
-pub(crate) fn describe_endpoints(call: &Call<'_>) -> DescribeEndpointsResponse {
+pub(crate) fn describe_endpoints(
+    _: &mut Service,
+    call: &Call<'_>,
+    _: DescribeEndpointsRequest,
+) -> Result<DescribeEndpointsResponse, ServiceError> {
     let address = format!("dynamodb.{}.amazonaws.com", call.caller.region);
-    DescribeEndpointsResponse {
+    Ok(DescribeEndpointsResponse {
         endpoints: vec![Endpoint {
             address,
             cache_period_in_minutes: 1_440,
         }],
-    }
+    })
 }

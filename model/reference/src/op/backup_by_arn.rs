@@ -1,8 +1,8 @@
-//! Which backup an ARN means, or why it means none (VALIDATION-006, -009, -010; record 1.17).
+//! Validates backup ARNs (VALIDATION-006, -009, -010; record 1.17).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 
-use crate::arn::{Arn, is_artefact_id, is_resource_name};
+use crate::arn::{Arn, is_resource_id, is_resource_name};
 use crate::backup::BackupKey;
 use crate::caller::Caller;
 use crate::tenant::access_denied;
@@ -24,13 +24,13 @@ pub(crate) fn backup_address<'a>(
     let Some(("backup", id)) = arn.child else {
         return Err(invalid());
     };
-    if !is_resource_name(arn.table) || !is_artefact_id(id) {
+    if !is_resource_name(arn.table) || !is_resource_id(id) {
         return Err(invalid());
     }
     if arn.region.is_empty() || arn.account != caller.account {
         return Err(access_denied());
     }
-    if !arn.is_of_dynamodb(caller) {
+    if !arn.is_valid_for(caller) {
         return Err(ServiceError::validation("BackupArn is not valid"));
     }
     Ok(BackupAddress {

@@ -1,5 +1,5 @@
-//! BatchWriteItem and BatchGetItem (ITEM-016, ITEM-017): many calls in one, not atomic. What is left unprocessed is the
-//! end of the batch: reads beyond 16 MB, and what [`crate::choices::Choices`] leaves.
+//! BatchWriteItem and BatchGetItem (ITEM-016, ITEM-017). Batches are not atomic. The tail of a batch is returned as
+//! unprocessed when reads exceed 16 MB or when [`crate::choices::Choices`] decides so.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,9 +15,9 @@ use lookback_protocol::wire::batch::{
 };
 use lookback_protocol::wire::item_from_wire;
 
-use super::capacity::{Consumptions, Detail, Kind, Reading};
+use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
 use super::get_item::selected;
-use super::item_call::{Target, bare_name, lone_projection};
+use super::item_call::{Target, bare_name, parse_projection};
 use super::item_collection::Collections;
 use crate::service::{Call, Service};
 
@@ -25,10 +25,10 @@ use crate::service::{Call, Service};
 const WRITES_MAX: usize = 25;
 /// Keys of one BatchGetItem.
 const KEYS_MAX: usize = 100;
-/// The bytes of the items that one BatchGetItem answers. Those of a BatchWriteItem are bounded by its body.
+/// The maximum size of the items in a BatchGetItem response.
 const READ_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// One write of a batch, judged.
+/// One validated write of a batch.
 struct Write {
     table: String,
     target: Target,
@@ -57,13 +57,13 @@ pub(crate) fn batch_write_item(
     }
     let processed = processed(service, members);
     let unprocessed = after(processed, &input.request_items);
-    // What the request alone shows comes before any table is looked at (record 15.13).
+    // Errors in the request itself take precedence over table lookups (record 15.13).
     let mut tables = Vec::with_capacity(input.request_items.len());
     for (table, requests) in input.request_items {
         let requests = requests.into_iter().map(argument);
         tables.push((table, requests.collect::<Result<Vec<_>, _>>()?));
     }
-    // Everything is judged before anything is written: a refused call leaves no trace.
+    // Validate everything first, so that a rejected call writes nothing.
     let mut writes = Vec::with_capacity(members);
     for (table, arguments) in tables {
         let mut keys = BTreeSet::new();
@@ -88,9 +88,10 @@ pub(crate) fn batch_write_item(
             });
         }
     }
-    let detail = Detail::read(input.return_consumed_capacity.as_deref());
-    let mut consumed = Consumptions::default();
-    let mut collections = Collections::asked(input.return_item_collection_metrics.as_deref());
+    let detail = CapacityDetail::read(input.return_consumed_capacity.as_deref());
+    let mut consumed = ConsumptionByTable::default();
+    let mut collections =
+        Collections::from_request(input.return_item_collection_metrics.as_deref());
     for Write {
         table,
         target,
@@ -102,7 +103,7 @@ pub(crate) fn batch_write_item(
         let argument = Arc::new(argument);
         let item = is_put.then(|| Arc::clone(&argument));
         let existing = target.get(service, &key);
-        if detail.is_told() {
+        if detail.is_requested() {
             let of_table = consumed.of(bare_name(&table));
             of_table.write(
                 &target.definition,
@@ -112,13 +113,13 @@ pub(crate) fn batch_write_item(
             );
         }
         if item.is_some() || existing.is_some() {
-            target.commit(service, &key, item)?;
+            target.commit(service, &key, item);
         }
         collections.touch(service, bare_name(&table), &target, &argument)?;
     }
     Ok(BatchWriteItemOutput {
         unprocessed_items: Some(unprocessed),
-        consumed_capacity: consumed.to_wire(detail, Kind::Plain),
+        consumed_capacity: consumed.to_wire(detail, RequestKind::Plain),
         item_collection_metrics: collections.into_wire(),
     })
 }
@@ -133,7 +134,8 @@ pub(crate) fn batch_get_item(
     if members > KEYS_MAX {
         return Err(too_many("BatchGetItem"));
     }
-    // What the request alone shows comes before any table is looked at. One notation is for all tables (record 15.14).
+    // Errors in the request itself take precedence over table lookups. Legacy and expression parameters cannot be
+    // mixed, even across tables (record 15.14).
     let is_used = |used: fn(&KeysAndAttributes) -> bool| wanted.clone().any(used);
     check_not_mixed(
         &[(
@@ -145,39 +147,39 @@ pub(crate) fn batch_get_item(
             is_used(|wanted| wanted.projection_expression.is_some()),
         )],
     )?;
-    let mut asked = Vec::with_capacity(input.request_items.len());
+    let mut requested = Vec::with_capacity(input.request_items.len());
     for (table, wanted) in &input.request_items {
         let names = wanted.expression_attribute_names.as_ref();
-        let projection = lone_projection(
+        let projection = parse_projection(
             wanted.projection_expression.as_deref(),
             names,
             wanted.attributes_to_get.as_deref(),
         )?;
         let keys = wanted.keys.iter().cloned().map(item_from_wire);
-        asked.push((
+        requested.push((
             table,
             wanted,
             projection,
             keys.collect::<Result<Vec<_>, _>>()?,
         ));
     }
-    let targets = asked
+    let targets = requested
         .iter()
         .map(|(table, ..)| Target::find(service, call, table));
     let targets = targets.collect::<Result<Vec<_>, _>>().map_err(|missing| {
-        if asked.iter().any(|(_, _, _, keys)| has_one_twice(keys)) {
+        if requested.iter().any(|(_, _, _, keys)| has_duplicates(keys)) {
             duplicates()
         } else {
             missing
         }
     })?;
-    let mut places = 0..processed(service, members);
-    let detail = Detail::read(input.return_consumed_capacity.as_deref());
-    let mut consumed = Consumptions::default();
+    let mut remaining = 0..processed(service, members);
+    let detail = CapacityDetail::read(input.return_consumed_capacity.as_deref());
+    let mut consumed = ConsumptionByTable::default();
     let mut responses = BTreeMap::new();
     let mut unprocessed = BTreeMap::new();
     let mut bytes = 0;
-    for ((table, wanted, projection, items), target) in asked.into_iter().zip(targets) {
+    for ((table, wanted, projection, items), target) in requested.into_iter().zip(targets) {
         let mut keys = BTreeSet::new();
         let mut found = Vec::new();
         let mut left = Vec::new();
@@ -193,11 +195,11 @@ pub(crate) fn batch_get_item(
             let existing = target.get(service, &key);
             let size_bytes = existing.as_deref().map_or(0, item_size_bytes);
             bytes += size_bytes;
-            if bytes > READ_BYTES_MAX || places.next().is_none() {
+            if bytes > READ_BYTES_MAX || remaining.next().is_none() {
                 left.push(wire.clone());
             } else {
-                if detail.is_told() {
-                    let units = Reading::consistent(wanted.consistent_read).units(size_bytes);
+                if detail.is_requested() {
+                    let units = ReadMode::consistent(wanted.consistent_read).units(size_bytes);
                     consumed.of(bare_name(table)).read(units);
                 }
                 found.extend(existing.map(|item| selected(item, projection.as_ref())));
@@ -215,7 +217,7 @@ pub(crate) fn batch_get_item(
     Ok(BatchGetItemOutput {
         responses: Some(responses),
         unprocessed_keys: Some(unprocessed),
-        consumed_capacity: consumed.to_wire(detail, Kind::Plain),
+        consumed_capacity: consumed.to_wire(detail, RequestKind::Plain),
     })
 }
 
@@ -257,13 +259,13 @@ fn argument(request: WriteRequest) -> Result<(bool, Item), ServiceError> {
         }
         (None, Some(delete)) => Ok((false, item_from_wire(delete.key)?)),
         _ => Err(ServiceError::validation(
-            // The service has no better text for it (record 10.27).
+            // DynamoDB uses this misleading message here (record 10.27).
             "Supplied AttributeValue has more than one datatypes set, must contain exactly one of the supported datatypes",
         )),
     }
 }
 
-/// As [`put::admit`]; but the key of an item is judged in the words for the key of a deletion (record 15.12).
+/// Like [`put::admit`], but key errors use the messages of DeleteItem (record 15.12).
 fn admit_put(rules: &ItemRules, item: &Item) -> Result<Key, ServiceError> {
     put::admit(rules, item).map_err(|error| {
         let key = rules.key.key_attributes(item);
@@ -271,7 +273,7 @@ fn admit_put(rules: &ItemRules, item: &Item) -> Result<Key, ServiceError> {
     })
 }
 
-fn has_one_twice(keys: &[Item]) -> bool {
+fn has_duplicates(keys: &[Item]) -> bool {
     let mut rest = keys.iter();
     while let Some(key) = rest.next() {
         if rest.clone().any(|other| other == key) {

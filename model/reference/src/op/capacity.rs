@@ -1,8 +1,7 @@
-//! What a call consumed, as ReturnConsumedCapacity tells it.
+//! Computes ConsumedCapacity as documented.
 //!
-//! Counted as the documentation does: a read in blocks of 4 KB, a write in blocks of 1 KB, at least one; an eventually
-//! consistent read half, a transactional call double; a write once more for each index entry that it changes, twice
-//! where the entry moves.
+//! Reads are counted in 4 KB blocks and writes in 1 KB blocks, with a minimum of one. Eventually consistent reads cost
+//! half, and transactions double. Each changed index entry costs another write, or two if its key changes.
 
 use std::collections::BTreeMap;
 
@@ -14,16 +13,16 @@ use crate::table::{Definition, Index};
 const READ_BLOCK_BYTES: usize = 4 * 1024;
 const WRITE_BLOCK_BYTES: usize = 1024;
 
-/// How much of what was consumed an answer tells.
+/// The value of ReturnConsumedCapacity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Detail {
+pub(super) enum CapacityDetail {
     Nothing,
     Total,
     Indexes,
 }
 
-impl Detail {
-    /// Reads ReturnConsumedCapacity; the shape admits no other names.
+impl CapacityDetail {
+    /// Parses ReturnConsumedCapacity. Other values were already rejected by shape validation.
     pub fn read(name: Option<&str>) -> Self {
         match name {
             Some("TOTAL") => Self::Total,
@@ -32,22 +31,22 @@ impl Detail {
         }
     }
 
-    /// Whether anything is told.
-    pub fn is_told(self) -> bool {
+    /// Whether the response includes ConsumedCapacity.
+    pub fn is_requested(self) -> bool {
         self != Self::Nothing
     }
 }
 
-/// What a block costs that is read.
+/// The consistency of a read, which determines its cost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reading {
+pub(super) enum ReadMode {
     Eventual,
     Strong,
     Transactional,
 }
 
-impl Reading {
-    /// What ConsistentRead asks for.
+impl ReadMode {
+    /// Converts the ConsistentRead parameter.
     pub fn consistent(consistent: Option<bool>) -> Self {
         if consistent == Some(true) {
             Self::Strong
@@ -70,15 +69,15 @@ impl Reading {
     }
 }
 
-/// Whether the answer tells reads and writes apart: transactions do.
+/// Only transactions report read and write units separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum RequestKind {
     Plain,
     TransactionRead,
     TransactionWrite,
 }
 
-/// What calls on one table consumed.
+/// The capacity consumed on one table.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Consumption {
     table: f64,
@@ -87,17 +86,17 @@ pub(super) struct Consumption {
 }
 
 impl Consumption {
-    /// Something is read from the table itself.
+    /// Adds a read from the table.
     pub fn read(&mut self, units: f64) {
         self.table += units;
     }
 
-    /// Something is read from an index of this table.
+    /// Adds a read from an index.
     pub fn read_index(&mut self, definition: &Definition, index: &Index, units: f64) {
         self.add_index(definition, &index.name, units);
     }
 
-    /// An item is written that was there before, or is there after, or neither. `factor`: 2 in a transaction.
+    /// Adds a write that replaces `old` with `new`. `factor` is 2 in a transaction.
     pub fn write(
         &mut self,
         definition: &Definition,
@@ -110,7 +109,7 @@ impl Consumption {
         for index in definition.indexes() {
             let units = index_write_units(definition, index, old, new);
             if units > 0.0 {
-                // An index is written once, also by a transaction (record 15.10).
+                // Transactions do not double the cost of index writes (record 15.10).
                 self.add_index(definition, &index.name, units);
             }
         }
@@ -125,18 +124,23 @@ impl Consumption {
         *indexes.entry(name.to_owned()).or_default() += units;
     }
 
-    /// The same as an answer tells it.
-    pub fn to_wire(&self, table: &str, detail: Detail, kind: Kind) -> Option<ConsumedCapacity> {
-        if !detail.is_told() {
+    /// Converts to the response member, or `None` if it was not requested.
+    pub fn to_wire(
+        &self,
+        table: &str,
+        detail: CapacityDetail,
+        kind: RequestKind,
+    ) -> Option<ConsumedCapacity> {
+        if !detail.is_requested() {
             return None;
         }
         let of = |units: f64| Capacity {
             capacity_units: Some(units),
-            read_capacity_units: (kind == Kind::TransactionRead).then_some(units),
-            write_capacity_units: (kind == Kind::TransactionWrite).then_some(units),
+            read_capacity_units: (kind == RequestKind::TransactionRead).then_some(units),
+            write_capacity_units: (kind == RequestKind::TransactionWrite).then_some(units),
         };
         let of_indexes = |indexes: &BTreeMap<String, f64>| {
-            (detail == Detail::Indexes && !indexes.is_empty()).then(|| {
+            (detail == CapacityDetail::Indexes && !indexes.is_empty()).then(|| {
                 let indexes = indexes.iter();
                 indexes
                     .map(|(name, units)| (name.clone(), of(*units)))
@@ -150,7 +154,7 @@ impl Consumption {
             capacity_units: total.capacity_units,
             read_capacity_units: total.read_capacity_units,
             write_capacity_units: total.write_capacity_units,
-            table: (detail == Detail::Indexes).then(|| of(self.table)),
+            table: (detail == CapacityDetail::Indexes).then(|| of(self.table)),
             local_secondary_indexes: of_indexes(&self.local),
             global_secondary_indexes: of_indexes(&self.global),
             vector_indexes: None,
@@ -158,19 +162,23 @@ impl Consumption {
     }
 }
 
-/// What several tables' calls consumed, by table.
+/// The consumed capacity by table name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Consumptions(BTreeMap<String, Consumption>);
+pub(super) struct ConsumptionByTable(BTreeMap<String, Consumption>);
 
-impl Consumptions {
-    /// What calls on this table consumed.
+impl ConsumptionByTable {
+    /// The capacity consumed on one table.
     pub fn of(&mut self, table: &str) -> &mut Consumption {
         self.0.entry(table.to_owned()).or_default()
     }
 
-    /// The same as an answer tells it, table by table.
-    pub fn to_wire(&self, detail: Detail, kind: Kind) -> Option<Vec<ConsumedCapacity>> {
-        detail.is_told().then(|| {
+    /// Converts to the response member, or `None` if it was not requested.
+    pub fn to_wire(
+        &self,
+        detail: CapacityDetail,
+        kind: RequestKind,
+    ) -> Option<Vec<ConsumedCapacity>> {
+        detail.is_requested().then(|| {
             let tables = self.0.iter();
             tables
                 .filter_map(|(table, consumption)| consumption.to_wire(table, detail, kind))
@@ -179,11 +187,11 @@ impl Consumptions {
     }
 }
 
-/// The bytes of what an index holds of an item.
-pub(super) fn entry_size_bytes(held: Option<&[&str]>, item: &Item) -> usize {
-    let is_held = |name: &str| held.is_none_or(|held| held.contains(&name));
+/// The size of an item's projected attributes.
+pub(super) fn entry_size_bytes(projected: Option<&[&str]>, item: &Item) -> usize {
+    let is_projected = |name: &str| projected.is_none_or(|projected| projected.contains(&name));
     item.iter()
-        .filter(|(name, _)| is_held(name))
+        .filter(|(name, _)| is_projected(name))
         .map(|(name, value)| name.len() + value.size_bytes())
         .sum()
 }
@@ -194,24 +202,26 @@ fn blocks(bytes: usize, block_bytes: usize) -> f64 {
     u32::try_from(blocks).map_or(f64::MAX, f64::from)
 }
 
-/// What a write costs in an index: nothing where its entry stays as it is, double where it moves.
+/// The cost of a write in one index: zero if the entry is unchanged, and two writes if its key changes.
 fn index_write_units(
     definition: &Definition,
     index: &Index,
     old: Option<&Item>,
     new: Option<&Item>,
 ) -> f64 {
-    let held = definition.held_names(index);
-    let held = held.as_deref();
+    let projected = definition.projected_names(index);
+    let projected = projected.as_deref();
     let entry = |item: Option<&Item>| {
         let item = item?;
-        let key = index.schema.roles().index_key_of_item(item)?;
-        let units = blocks(entry_size_bytes(held, item), WRITE_BLOCK_BYTES);
+        let key = index.schema.as_attributes().index_key_of_item(item)?;
+        let units = blocks(entry_size_bytes(projected, item), WRITE_BLOCK_BYTES);
         Some((key, item.clone(), units))
     };
-    let is_same = |old: &Item, new: &Item| match held {
+    let is_same = |old: &Item, new: &Item| match projected {
         None => old == new,
-        Some(held) => held.iter().all(|name| old.get(*name) == new.get(*name)),
+        Some(projected) => projected
+            .iter()
+            .all(|name| old.get(*name) == new.get(*name)),
     };
     match (entry(old), entry(new)) {
         (None, None) => 0.0,

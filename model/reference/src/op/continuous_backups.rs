@@ -18,12 +18,12 @@ pub(crate) fn describe_continuous_backups(
     input: &DescribeContinuousBackupsInput,
 ) -> Result<DescribeContinuousBackupsOutput, ServiceError> {
     let name = table_name(&input.table_name, "tableName", call.caller)?;
-    let tells_window_days = service.choices.tells_window_days();
+    let reports_window_days = service.choices.reports_window_days();
     let table = service
         .tenant(call.caller)
         .backup_table(name, call.now_us)?;
     Ok(DescribeContinuousBackupsOutput {
-        continuous_backups_description: Some(describe(table, call.now_us, tells_window_days)),
+        continuous_backups_description: Some(describe(table, call.now_us, reports_window_days)),
     })
 }
 
@@ -41,7 +41,7 @@ pub(crate) fn update_continuous_backups(
         ));
     }
     let serial = service.next_serial();
-    let tells_window_days = service.choices.tells_window_days();
+    let reports_window_days = service.choices.reports_window_days();
     let lag_us = service.choices.latest_restorable_lag_us(serial);
     let position = service.position();
     let history_us_max = service.history_us_max;
@@ -53,25 +53,23 @@ pub(crate) fn update_continuous_backups(
             return Err(backups_are_being_enabled(name));
         }
         table.pitr.enable(position, period_days, lag_us);
-        if let Some(most_us) = history_us_max {
-            table.pitr.keep_at_most(most_us);
+        if let Some(max_us) = history_us_max {
+            table.pitr.keep_at_most(max_us);
         }
     } else {
         table.pitr.disable();
     }
-    let description = describe(table, call.now_us, tells_window_days);
+    let description = describe(table, call.now_us, reports_window_days);
     let (store, window) = (table.store, table.pitr.window().copied());
-    if let Some(store) = service.stores.get_mut(store) {
-        store.retention_mut().set_window(window);
-    }
+    service.storage.store_mut(store).set_recovery_window(window);
     Ok(UpdateContinuousBackupsOutput {
         continuous_backups_description: Some(description),
     })
 }
 
-/// ContinuousBackupsStatus turns ENABLED by itself and is not the recovery switch (PITR-CFG-002); the window is
-/// only told while recovery is on (PITR-CFG-003, -004).
-fn describe(table: &Table, now_us: i64, tells_window_days: bool) -> ContinuousBackupsDescription {
+/// ContinuousBackupsStatus becomes ENABLED automatically, independently of point-in-time recovery (PITR-CFG-002). The
+/// window is reported only while recovery is enabled (PITR-CFG-003, -004).
+fn describe(table: &Table, now_us: i64, reports_window_days: bool) -> ContinuousBackupsDescription {
     let ready = now_us >= table.backups_ready_us || table.pitr.window().is_some();
     let recovery = match table.pitr.window() {
         Some(window) => PointInTimeRecoveryDescription {
@@ -79,7 +77,7 @@ fn describe(table: &Table, now_us: i64, tells_window_days: bool) -> ContinuousBa
             recovery_period_in_days: Some(window.period_days as i32),
             earliest_restorable_date_time: Some(Timestamp(window.earliest_us(now_us))),
             latest_restorable_date_time: Some(Timestamp(window.latest_us(now_us))),
-            point_in_time_recovery_window_days: tells_window_days
+            point_in_time_recovery_window_days: reports_window_days
                 .then_some(window.period_days as i32),
         },
         None => PointInTimeRecoveryDescription {

@@ -10,9 +10,9 @@ use crate::op::tag::checked_tags;
 use crate::op::update_table::in_use_error;
 use crate::quotas::{TableOperation, admit_table_operation};
 use crate::service::{Call, NewTable, Service};
-use crate::store::Store;
+use crate::storage::Store;
 use crate::table::{
-    Definition, Status, Table, Tags, Warm, admit_throughput, check_class, check_create,
+    Definition, Status, Table, Tags, WarmState, admit_throughput, check_class, check_create,
 };
 use crate::tenant::table_name;
 
@@ -26,7 +26,7 @@ pub(crate) fn create_table(
     check_create(input)?;
     let definition = Definition::from_create(input, call.caller)?;
     admit_throughput(definition.throughput, &call.caller.region)?;
-    let warm = Warm::from_create(input, &definition)?;
+    let warm = WarmState::from_create(input, &definition)?;
     let tags = checked_tags(&BTreeMap::new(), input.tags.as_deref().unwrap_or_default())?;
     if let Some(existing) = service.tenant(call.caller).tables.get(&name) {
         return Err(name_in_use(existing, call.now_us));
@@ -52,7 +52,7 @@ pub(crate) fn create_table(
     })
 }
 
-/// Why the name of a table cannot be given to another one: the words depend on its state (TABLE-003, record 16.65).
+/// The error for a name that is taken. Its message depends on the existing table's state (TABLE-003, record 16.65).
 fn name_in_use(existing: &Table, now_us: i64) -> ServiceError {
     let name = &existing.name;
     let text = match existing.status(now_us) {

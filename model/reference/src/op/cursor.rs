@@ -1,4 +1,4 @@
-//! ExclusiveStartKey: where a page goes on (ITEM-022).
+//! Validates ExclusiveStartKey, the position at which a page resumes (ITEM-022).
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::key::{Key, KeyAttribute, empty_index_key, empty_key_value};
@@ -6,35 +6,35 @@ use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
 use super::page::Source;
-use crate::store::EntryKey;
+use crate::storage::EntryKey;
 use crate::table::Index;
 
 /// A position in a table or an index.
 pub(super) struct Cursor {
-    /// The key attributes of what is read.
+    /// The key attributes of the table, and of the index if one is read.
     item: Item,
-    place: Place,
+    position: CursorKey,
 }
 
-enum Place {
+enum CursorKey {
     Table(Key),
     Index(EntryKey),
 }
 
 impl Cursor {
-    /// Reads a cursor: exactly the key attributes of what is read. An empty value is told as one of the key, or of this
-    /// index, which may be another one than that which is read (record 14.10).
+    /// Parses a start key, which must have exactly the source's key attributes. The error for an empty value names
+    /// `index_for_errors` if given, even when another index is being read (record 14.10).
     pub fn read(
         start: Option<WireItem>,
         source: Source<'_>,
-        told_index: Option<&Index>,
+        index_for_errors: Option<&Index>,
     ) -> Result<Option<Self>, ServiceError> {
         let Some(start) = start else { return Ok(None) };
         let item = item_from_wire(start)?;
-        for keys in [source.definition.schema.roles(), source.schema()] {
+        for keys in [source.definition.schema.as_attributes(), source.schema()] {
             let empty = |it: &KeyAttribute| empty_key_value(item.get(&it.name)?);
             let mut empty = keys.iter().filter_map(|it| Some((it, empty(it)?)));
-            if let (Some(index), Some((key, kind))) = (told_index, empty.next()) {
+            if let (Some(index), Some((key, kind))) = (index_for_errors, empty.next()) {
                 return Err(empty_index_key(kind, &index.name, &key.name));
             }
             keys.refuse_empty(&item)?;
@@ -44,24 +44,24 @@ impl Cursor {
         let key = table
             .key_of_argument(&table.key_attributes(&item))
             .map_err(|_| invalid())?;
-        let place = if let Some(index) = source.index {
+        let position = if let Some(index) = source.index {
             let index_key = index
                 .schema
-                .roles()
+                .as_attributes()
                 .index_key_of_item(&item)
                 .ok_or_else(invalid)?;
-            Place::Index((index_key, key))
+            CursorKey::Index((index_key, key))
         } else {
-            Place::Table(key)
+            CursorKey::Table(key)
         };
-        let expected = match place {
-            Place::Table(_) => table.attributes().count(),
-            Place::Index(_) => source.cursor(&item).len(),
+        let expected = match position {
+            CursorKey::Table(_) => table.attributes().count(),
+            CursorKey::Index(_) => source.cursor(&item).len(),
         };
         if item.len() != expected {
             return Err(invalid());
         }
-        Ok(Some(Self { item, place }))
+        Ok(Some(Self { item, position }))
     }
 
     /// The key attributes.
@@ -75,18 +75,18 @@ impl Cursor {
         values.flatten().cloned().collect()
     }
 
-    /// The part of the cursor that the read key orders by.
+    /// The encoded key of the table or index that is being read.
     pub fn position(&self) -> &Key {
-        match &self.place {
-            Place::Table(key) | Place::Index((key, _)) => key,
+        match &self.position {
+            CursorKey::Table(key) | CursorKey::Index((key, _)) => key,
         }
     }
 
     /// The position in an index.
     pub fn entry(&self) -> Option<&EntryKey> {
-        match &self.place {
-            Place::Table(_) => None,
-            Place::Index(entry) => Some(entry),
+        match &self.position {
+            CursorKey::Table(_) => None,
+            CursorKey::Index(entry) => Some(entry),
         }
     }
 }

@@ -1,11 +1,10 @@
-//! DeleteBackup (BACKUP-DELETE): at once and for good.
+//! DeleteBackup (BACKUP-DELETE). Deletion is immediate and permanent.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::backup::{DeleteBackupInput, DeleteBackupOutput};
 
 use super::backup_by_arn::{backup_address, backup_not_found};
-use crate::backup::BackupKind;
-use crate::calendar::iso_8601_shortest;
+use crate::promises::{survival, system_backup};
 use crate::service::{Call, Service};
 
 pub(crate) fn delete_backup(
@@ -15,17 +14,11 @@ pub(crate) fn delete_backup(
 ) -> Result<DeleteBackupOutput, ServiceError> {
     let arn = &input.backup_arn;
     let address = backup_address(arn, call.caller)?;
-    let tenant = service.tenant(call.caller);
+    let (tenant, storage) = service.tenant_and_storage(call.caller);
     let backup = tenant
         .backup(&address.key, call.now_us)
         .ok_or_else(|| backup_not_found(arn))?;
-    if let (BackupKind::System, Some(expires_us)) = (backup.kind, backup.expires_us) {
-        return Err(ServiceError::validation(format!(
-            "Invalid Request: User is not allowed to delete the system backup with arn {arn}. It will automatically \
-             expire on {}",
-            iso_8601_shortest(expires_us)
-        )));
-    }
+    system_backup::check_deletable(backup, arn)?;
     let in_use = |text: String| Err(ServiceError::new(ErrorCode::BackupInUseException, text));
     if call.now_us < backup.restoring_until_us {
         return in_use(format!("Backup is being used to restore table: {arn}"));
@@ -34,10 +27,8 @@ pub(crate) fn delete_backup(
         // Documented, never seen on the live service: its backups are ready too soon (LIFECYCLE-009).
         return in_use(format!("Backup is being created: {arn}"));
     }
-    let backup = tenant
-        .remove_backup(&address.key)
+    let backup = survival::remove_backup(tenant, storage, &address.key)
         .ok_or_else(|| backup_not_found(arn))?;
-    service.stores.let_go(&backup);
     let description = backup.describe(arn.clone(), "DELETED");
     Ok(DeleteBackupOutput {
         backup_description: Some(description),

@@ -5,7 +5,7 @@ use lookback_protocol::item_op::{Guard, delete};
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::item::{DeleteItemInput, DeleteItemOutput};
 
-use super::item_call::{LoneParameters, LoneWrite, Target, WriteReport};
+use super::item_call::{PutOrDeleteOptions, PutOrDeleteParameters, Target, WriteReport};
 use crate::service::{Call, Service};
 
 pub(crate) fn delete_item(
@@ -15,7 +15,7 @@ pub(crate) fn delete_item(
 ) -> Result<DeleteItemOutput, ServiceError> {
     let text = input.condition_expression.as_deref();
     let names = input.expression_attribute_names.as_ref();
-    let parameters = LoneParameters {
+    let parameters = PutOrDeleteParameters {
         condition: text,
         names,
         values: input.expression_attribute_values,
@@ -23,13 +23,13 @@ pub(crate) fn delete_item(
         conditional_operator: input.conditional_operator,
         return_values: input.return_values.as_deref(),
     };
-    let (argument, asked) =
-        LoneWrite::read(input.key, parameters).map_err(ServiceError::counted)?;
-    let condition = asked
+    let (argument, requested) =
+        PutOrDeleteOptions::read(input.key, parameters).map_err(ServiceError::with_error_count)?;
+    let condition = requested
         .condition(text, names)
-        .map_err(ServiceError::counted)?;
+        .map_err(ServiceError::with_error_count)?;
 
-    let report = WriteReport::asked(
+    let report = WriteReport::from_request(
         input.return_consumed_capacity.as_deref(),
         input.return_item_collection_metrics.as_deref(),
     );
@@ -42,9 +42,9 @@ pub(crate) fn delete_item(
             == Some("ALL_OLD"),
     };
     if delete::apply(existing.as_deref(), guard)? {
-        target.commit(service, &key, None)?;
+        target.commit(service, &key, None);
     }
-    let attributes = asked
+    let attributes = requested
         .returned
         .of_replaced(existing.as_deref())
         .map(AnswerItem::from);

@@ -1,4 +1,4 @@
-//! DeleteTable (TABLE-012..014). Deleting a table deletes no item: backups go on holding their cuts.
+//! DeleteTable (TABLE-012..014). See [`crate::promises`] for its effect on backups.
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::table::{DeleteTableInput, DeleteTableOutput};
@@ -7,6 +7,7 @@ use super::describe_table::description;
 use super::update_table::in_use_error;
 use crate::quotas::{TableOperation, admit_table_operation};
 use crate::service::{Call, Service};
+use crate::storage::Pin;
 use crate::table::{Deletion, Status};
 use crate::tenant::table_name;
 
@@ -17,13 +18,14 @@ pub(crate) fn delete_table(
 ) -> Result<DeleteTableOutput, ServiceError> {
     let name = table_name(&input.table_name, "tableName", call.caller)?;
     let serial = service.next_serial();
-    let gone_us = call.now_us + service.choices.table_deletion_us(serial);
-    let admits_until_us = gone_us.min(call.now_us + service.choices.deletion_admission_us(serial));
-    // Recovery that is switched off while it can be leaves none (SYSTEM-BACKUP-010).
+    let removed_us = call.now_us + service.choices.table_deletion_us(serial);
+    let admits_until_us =
+        removed_us.min(call.now_us + service.choices.deletion_admission_us(serial));
+    // Wait until recovery can no longer be disabled, which would prevent the backup (SYSTEM-BACKUP-010).
     let system_backup_us =
         admits_until_us.max(call.now_us + service.choices.system_backup_us(serial));
     let operations = admit_table_operation(service, call, TableOperation::Change);
-    let first_out = service.position();
+    let first_excluded = service.position();
     let tenant = service.tenant(call.caller);
     let table = tenant.known_table(name)?;
     let state = match table.status(call.now_us) {
@@ -51,21 +53,21 @@ pub(crate) fn delete_table(
         requested_us: call.now_us,
         admits_until_us,
         system_backup_us,
-        first_out,
-        backed_up: false,
+        first_excluded,
+        system_backup_handled: false,
     };
     table.deletion = Some(deletion);
     let store = table.store;
-    tenant.deletions.insert((gone_us, name.to_owned()));
-    if system_backup_us < gone_us {
-        tenant.farewells.insert((system_backup_us, name.to_owned()));
-        service.schedule(system_backup_us);
-    }
-    if let Some(store) = service.stores.get_mut(store) {
-        store.retention_mut().pin(&deletion.cut());
-    }
+    tenant.deletions.insert((removed_us, name.to_owned()));
+    // The SYSTEM backup is taken while the table exists, even if it is listed only later.
+    let backup_due_us = system_backup_us.min(removed_us);
+    tenant
+        .pending_system_backups
+        .insert((backup_due_us, name.to_owned()));
+    service.storage.pin(store, Pin::Cut(deletion.cut()));
+    service.schedule(backup_due_us);
     service.schedule(admits_until_us);
-    service.schedule(gone_us);
+    service.schedule(removed_us);
     Ok(DeleteTableOutput {
         table_description: Some(description(service, call, name)?),
     })

@@ -3,7 +3,7 @@
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::export::{DescribeExportInput, DescribeExportOutput};
 
-use super::artefact_by_arn::{EXPORTS, check_artefact_arn};
+use super::resource_by_arn::{EXPORTS, check_resource_arn};
 use crate::service::{Call, Service};
 
 pub(crate) fn describe_export(
@@ -12,7 +12,7 @@ pub(crate) fn describe_export(
     input: &DescribeExportInput,
 ) -> Result<DescribeExportOutput, ServiceError> {
     let arn = &input.export_arn;
-    check_artefact_arn(&EXPORTS, arn, call.caller)?;
+    check_resource_arn(&EXPORTS, arn, call.caller)?;
     let exports = &service.tenant(call.caller).exports;
     let export = exports.get(arn).ok_or_else(|| EXPORTS.not_found(arn))?;
     Ok(DescribeExportOutput {

@@ -3,7 +3,7 @@
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::import::{DescribeImportInput, DescribeImportOutput};
 
-use super::artefact_by_arn::{IMPORTS, check_artefact_arn};
+use super::resource_by_arn::{IMPORTS, check_resource_arn};
 use crate::service::{Call, Service};
 
 pub(crate) fn describe_import(
@@ -12,7 +12,7 @@ pub(crate) fn describe_import(
     input: &DescribeImportInput,
 ) -> Result<DescribeImportOutput, ServiceError> {
     let arn = &input.import_arn;
-    check_artefact_arn(&IMPORTS, arn, call.caller)?;
+    check_resource_arn(&IMPORTS, arn, call.caller)?;
     let imports = &service.tenant(call.caller).imports;
     let import = imports.get(arn).ok_or_else(|| IMPORTS.not_found(arn))?;
     Ok(DescribeImportOutput {

@@ -4,7 +4,6 @@ use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::table::{DescribeTableInput, DescribeTableOutput, TableDescription};
 
 use crate::service::{Call, Service, internal_error};
-use crate::store::Store;
 use crate::tenant::{resource_not_found, table_name};
 
 pub(crate) fn describe_table(
@@ -29,26 +28,21 @@ pub(crate) fn description(
     name: &str,
 ) -> Result<TableDescription, ServiceError> {
     let table = service.tenant(call.caller).known_table(name)?;
-    table.settle_indexes(call.now_us);
+    table.remove_deleted_indexes(call.now_us);
     let store = table.store;
-    let is_counted = |store: &Store| store.is_counted(call.now_us);
-    if service.stores.get(store).is_some_and(is_counted) {
-        service.stores.finish_restore(store);
-    }
-    if let Some(store) = service.stores.get_mut(store) {
-        store.finish_due_indexes(call.now_us);
-    }
+    service.storage.prepare_statistics(store, call.now_us);
     let tenant = service.tenants.get(call.caller);
     let table = tenant
         .and_then(|tenant| tenant.tables.get(name))
         .ok_or_else(internal_error)?;
-    let store = service.stores.get(table.store);
-    let figures = |index: Option<&str>| {
-        let figures = store.and_then(|store| match index {
-            None => Some(store.statistics(call.now_us)),
-            Some(name) => Some(store.index(name)?.statistics(call.now_us)),
-        });
-        figures.unwrap_or_default()
+    let store = service.storage.store(table.store);
+    let totals = |index: Option<&str>| match index {
+        None => store.statistics(call.now_us),
+        // An index that is being deleted is still described, but has no entries.
+        Some(name) => store
+            .index(name)
+            .map(|index| index.statistics(call.now_us))
+            .unwrap_or_default(),
     };
-    Ok(table.describe(call.now_us, &figures))
+    Ok(table.describe(call.now_us, &totals))
 }

@@ -1,10 +1,10 @@
-//! What is to be exported, and when: one instant, the present, or a period (EXPORT-INCR-001..010).
+//! Validates the type and time range of an export (EXPORT-INCR-001..010).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::time::{DAY_US, SECOND_US};
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 
 use crate::calendar::{iso_8601_millis, whole_milliseconds, whole_seconds};
-use crate::choices::{DAY_US, SECOND_US};
 use crate::export::Changes;
 use crate::table::Window;
 
@@ -13,8 +13,8 @@ const PERIOD_US_MIN: i64 = 15 * 60 * SECOND_US;
 /// The longest period (EXPORT-INCR-007).
 const PERIOD_US_MAX: i64 = DAY_US;
 
-/// What a request asks for.
-pub(super) enum Wanted {
+/// The time that an export request covers.
+pub(super) enum ExportScope {
     /// A full export without a time.
     Now,
     /// A full export of an instant.
@@ -23,22 +23,24 @@ pub(super) enum Wanted {
     Changes(Period),
 }
 
-/// The period of an incremental export as it was asked for.
+/// The requested period of an incremental export.
 pub(super) struct Period {
     from_us: i64,
     to_us: Option<i64>,
     old_images: bool,
 }
 
-/// A period that fits the clock and the table.
+/// A period that was validated against the current time and the table's creation time.
 pub(super) struct AdmittedPeriod {
     from_us: i64,
     to_us: i64,
     old_images: bool,
 }
 
-/// Reads type and times: they must fit each other, whatever the table (EXPORT-INCR-001, -002, -010).
-pub(super) fn wanted(input: &ExportTableToPointInTimeInput) -> Result<Wanted, ServiceError> {
+/// Checks that ExportType and the time parameters agree (EXPORT-INCR-001, -002, -010).
+pub(super) fn export_scope(
+    input: &ExportTableToPointInTimeInput,
+) -> Result<ExportScope, ServiceError> {
     let invalid = |text: &str| Err(ServiceError::validation(format!("Invalid Request: {text}")));
     let kind = input.export_type.as_deref();
     let specification = match (kind, &input.incremental_export_specification) {
@@ -60,8 +62,8 @@ pub(super) fn wanted(input: &ExportTableToPointInTimeInput) -> Result<Wanted, Se
         }
         (_, None) => {
             return Ok(match input.export_time {
-                Some(time) => Wanted::Instant(time.0),
-                None => Wanted::Now,
+                Some(time) => ExportScope::Instant(time.0),
+                None => ExportScope::Now,
             });
         }
     };
@@ -71,7 +73,7 @@ pub(super) fn wanted(input: &ExportTableToPointInTimeInput) -> Result<Wanted, Se
     if input.export_time.is_some() {
         return invalid("ExportTime should not be provided when Export Type is Incremental Export");
     }
-    Ok(Wanted::Changes(Period {
+    Ok(ExportScope::Changes(Period {
         from_us: whole_milliseconds(from.0),
         to_us: specification
             .export_to_time
@@ -90,7 +92,7 @@ impl Period {
     ) -> Result<AdmittedPeriod, ServiceError> {
         let from_us = self.from_us;
         let to_us = self.to_us.unwrap_or(whole_milliseconds(now_us));
-        // EarliestRestorableDateTime is accepted: in whole seconds it may lie before the creation.
+        // EarliestRestorableDateTime must be accepted. It is truncated to seconds, so it can precede the creation time.
         if from_us < whole_seconds(table_created_us) {
             return Err(invalid_time(format!(
                 "Incremental export period from time cannot be less than the table creation time : {}",
@@ -128,7 +130,7 @@ impl Period {
 }
 
 impl AdmittedPeriod {
-    /// The period as a part of the log, if the window reaches back to its beginning (EXPORT-INCR-008).
+    /// Converts the period to cuts. It must start inside the recovery window (EXPORT-INCR-008).
     pub fn of_window(
         self,
         window: &Window,

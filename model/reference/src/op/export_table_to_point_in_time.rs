@@ -1,23 +1,23 @@
-//! ExportTableToPointInTime (EXPORT-FULL, EXPORT-INCR): a part of the log and a name. What is in the way of writing
-//! (buckets, permissions, keys) shows later (EXPORT-FULL-013).
+//! ExportTableToPointInTime (EXPORT-FULL, EXPORT-INCR). Problems with buckets, permissions and keys are reported
+//! asynchronously (EXPORT-FULL-013).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::export::{
     ExportTableToPointInTimeInput, ExportTableToPointInTimeOutput,
 };
 
-use super::artefact_by_arn::NamedTable;
-use super::create_backup::cut_of_now;
-use super::export_period::{Wanted, wanted};
+use super::export_period::{ExportScope, export_scope};
 use super::item_call::values_from_wire;
+use super::resource_by_arn::NamedTable;
 use super::restore_table_to_point_in_time::recovery_is_off;
 use crate::calendar::{whole_milliseconds, whole_seconds};
 use crate::client_tokens::Replay;
 use crate::export::{Content, Export, Filter, Stage, export_arn, missing_key, refuse_empty};
-use crate::ids::invented_token;
+use crate::ids::generated_token;
+use crate::promises::backup_band::backup_cut;
 use crate::quotas::admit_export;
 use crate::service::{Call, Service, internal_error};
-use crate::store::Cut;
+use crate::storage::Cut;
 use crate::table::Window;
 
 /// The longest prefix: with it, the key of a data file has the 1,024 bytes that S3 allows (VALIDATION-019).
@@ -33,7 +33,7 @@ pub(crate) fn export_table_to_point_in_time(
     if let Some(filter) = &input.filter_specification {
         refuse_empty(filter)?;
     }
-    let wanted = wanted(input)?;
+    let scope = export_scope(input)?;
     if let Some(arn) = replayed(service, call, input)? {
         return described(service, call, &arn);
     }
@@ -50,9 +50,9 @@ pub(crate) fn export_table_to_point_in_time(
     let (store, schema) = (table.store, table.definition.schema.clone());
     let (table_arn, table_id) = (table.arn.clone(), table.id.clone());
     let window = table.pitr.window().copied();
-    let admitted = match &wanted {
-        Wanted::Changes(period) => Some(period.admit(call.now_us, table.created_us)?),
-        Wanted::Now | Wanted::Instant(_) => None,
+    let admitted = match &scope {
+        ExportScope::Changes(period) => Some(period.admit(call.now_us, table.created_us)?),
+        ExportScope::Now | ExportScope::Instant(_) => None,
     };
     let window = window.ok_or_else(|| recovery_is_off(exported.name))?;
     let filter_values = match &input.filter_specification {
@@ -66,14 +66,14 @@ pub(crate) fn export_table_to_point_in_time(
 
     let serial = service.next_serial();
     let now_ms_us = whole_milliseconds(call.now_us);
-    let (content, export_time_us, started_us) = match (wanted, admitted) {
-        (Wanted::Changes(_), Some(admitted)) => {
+    let (content, export_time_us, started_us) = match (scope, admitted) {
+        (ExportScope::Changes(_), Some(admitted)) => {
             let rewrites = service.choices.exports_rewrites(serial);
             let changes = admitted.of_window(&window, call.now_us, rewrites)?;
             let started_us = whole_seconds(call.now_us);
             (Content::Changes(changes), started_us, started_us)
         }
-        (Wanted::Instant(instant_us), _) => {
+        (ExportScope::Instant(instant_us), _) => {
             let recent = service.choices.admits_recent_export_time(serial);
             let instant_us = admitted_instant(&window, instant_us, call.now_us, recent)?;
             let cut = Cut::At {
@@ -81,28 +81,22 @@ pub(crate) fn export_table_to_point_in_time(
             };
             (Content::State(cut), instant_us, now_ms_us)
         }
-        (Wanted::Now | Wanted::Changes(_), _) => {
-            let cut = cut_of_now(service, call, serial);
+        (ExportScope::Now | ExportScope::Changes(_), _) => {
+            let cut = backup_cut(service, call, serial);
             (Content::State(cut), now_ms_us, now_ms_us)
         }
     };
     admit_export(service, call)?;
 
     let seed = service.choices.seed;
-    let items = service.stores.get_mut(store).ok_or_else(internal_error)?;
-    let figures = items.statistics(call.now_us);
+    let items = service.storage.store(store);
+    let totals = items.statistics(call.now_us);
     let empty = items.is_empty();
-    match &content {
-        Content::State(cut) => items.retention_mut().pin(cut),
-        Content::Changes(changes) => items
-            .retention_mut()
-            .pin_period(changes.from_us, changes.to_us),
-    }
-    service.stores.hold(store);
+    service.storage.pin(store, content.pin());
     let ends_us = call.now_us + service.choices.export_us(serial, empty);
     let mut request = input.clone();
     let token = input.client_token.clone();
-    let token = token.unwrap_or_else(|| invented_token(seed, serial));
+    let token = token.unwrap_or_else(|| generated_token(seed, serial));
     request.client_token = Some(token.clone());
     let incremental = matches!(content, Content::Changes(_));
     let id = loop {
@@ -123,9 +117,9 @@ pub(crate) fn export_table_to_point_in_time(
         schema,
         started_us,
         export_time_us,
-        table_bytes: figures.bytes,
+        table_bytes: totals.bytes,
         ends_us,
-        obstacle: missing_key(input, call.caller),
+        pending_failure: missing_key(input, call.caller),
         store,
         content,
         stage: Stage::Running,
@@ -162,7 +156,7 @@ fn replayed(
     }
 }
 
-/// The answer: the export as DescribeExport tells it.
+/// Builds the response, which has the same description as DescribeExport.
 fn described(
     service: &mut Service,
     call: &Call<'_>,
@@ -175,7 +169,7 @@ fn described(
     })
 }
 
-/// A key needs the algorithm KMS, and looks like an id, an alias or an ARN; whether there is such a key shows later
+/// A key requires the KMS algorithm and must look like an id, alias or ARN. A missing key fails the export later
 /// (VALIDATION-021, EXPORT-FULL-013).
 fn check_encryption(input: &ExportTableToPointInTimeInput) -> Result<(), ServiceError> {
     let kms = input.s3_sse_algorithm.as_deref() == Some("KMS");
@@ -201,8 +195,8 @@ fn check_encryption(input: &ExportTableToPointInTimeInput) -> Result<(), Service
     Ok(())
 }
 
-/// The instant in whole milliseconds, if the window has it: named instants are not later than the latest restorable
-/// time, although leaving the time out exports the present (EXPORT-FULL-007, -008).
+/// Validates ExportTime and truncates it to milliseconds. It must not exceed the latest restorable time, although
+/// omitting it exports the current state (EXPORT-FULL-007, -008).
 fn admitted_instant(
     window: &Window,
     wanted_us: i64,

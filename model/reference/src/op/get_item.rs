@@ -1,4 +1,4 @@
-//! GetItem (ITEM-011). The reference answers every read with the latest commit, also an eventually consistent one.
+//! GetItem (ITEM-011). The model always returns the latest version, even for eventually consistent reads.
 
 use std::sync::Arc;
 
@@ -9,8 +9,8 @@ use lookback_protocol::value::{Item, item_size_bytes};
 use lookback_protocol::wire::item::{GetItemInput, GetItemOutput};
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 
-use super::capacity::{Consumption, Detail, Kind, Reading};
-use super::item_call::{Target, bare_name, lone_projection};
+use super::capacity::{CapacityDetail, Consumption, ReadMode, RequestKind};
+use super::item_call::{Target, bare_name, parse_projection};
 use crate::service::{Call, Service};
 
 pub(crate) fn get_item(
@@ -20,7 +20,7 @@ pub(crate) fn get_item(
 ) -> Result<GetItemOutput, ServiceError> {
     let key = item_from_wire(input.key)?;
     let names = input.expression_attribute_names.as_ref();
-    let projection = lone_projection(
+    let projection = parse_projection(
         input.projection_expression.as_deref(),
         names,
         input.attributes_to_get.as_deref(),
@@ -29,19 +29,23 @@ pub(crate) fn get_item(
     let target = Target::find(service, call, &input.table_name)?;
     let key = get::admit(&target.rules, &key)?;
     let item = target.get(service, &key);
-    let detail = Detail::read(input.return_consumed_capacity.as_deref());
+    let detail = CapacityDetail::read(input.return_consumed_capacity.as_deref());
     let mut consumption = Consumption::default();
     consumption.read(
-        Reading::consistent(input.consistent_read)
+        ReadMode::consistent(input.consistent_read)
             .units(item.as_deref().map_or(0, item_size_bytes)),
     );
     Ok(GetItemOutput {
         item: item.map(|item| selected(item, projection.as_ref())),
-        consumed_capacity: consumption.to_wire(bare_name(&input.table_name), detail, Kind::Plain),
+        consumed_capacity: consumption.to_wire(
+            bare_name(&input.table_name),
+            detail,
+            RequestKind::Plain,
+        ),
     })
 }
 
-/// The item, shared, or its projected part.
+/// Applies the projection, or shares the whole item if there is none.
 pub(super) fn selected(item: Arc<Item>, projection: Option<&Projection<'_>>) -> AnswerItem {
     match projection {
         Some(projection) => AnswerItem::from(projection.project(&item)),

@@ -1,4 +1,4 @@
-//! ImportTable (IMPORT): a table to come. What is in the way of reading its source shows later (IMPORT-023).
+//! ImportTable (IMPORT). Problems with the source are reported asynchronously (IMPORT-023).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::import::{ImportTableInput, ImportTableOutput};
@@ -19,7 +19,7 @@ pub(crate) fn import_table(
     input: &ImportTableInput,
 ) -> Result<ImportTableOutput, ServiceError> {
     let Some(token) = input.client_token.clone() else {
-        // The API model calls it optional (IMPORT-003).
+        // Required, although the API model marks it as optional (IMPORT-003).
         return Err(ServiceError::validation(
             "1 validation error detected: Value null at 'clientToken' failed to satisfy constraint: Member must not be \
              null",
@@ -34,7 +34,7 @@ pub(crate) fn import_table(
     let create = create_table_input(input);
     let mut indexes = create.global_secondary_indexes.iter().flatten();
     if indexes.any(|index| index.warm_throughput.is_some()) {
-        // The API model has the member all the same (IMPORT-056).
+        // Rejected, although the API model has this member (IMPORT-056).
         return Err(ServiceError::invalid_parameter(
             "WarmThroughput is not supported on Global Secondary Indexes via ImportTable",
         ));
@@ -53,7 +53,7 @@ pub(crate) fn import_table(
         }
         Replay::Same(arn) => {
             let import = tenant.imports.get(&arn).ok_or_else(internal_error)?;
-            // When it is over, its own table stands in the way (IMPORT-037).
+            // Repeating a finished import conflicts with the table that it created (IMPORT-037).
             if !occupied || import.is_running(call.now_us) {
                 return Ok(ImportTableOutput {
                     import_table_description: import.describe(call.now_us),

@@ -1,4 +1,4 @@
-//! What the calls on items have in common: finding the table, reading expressions, committing.
+//! Steps shared by the item operations: table lookup, expression parsing and commits.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,15 +15,15 @@ use lookback_protocol::wire::capacity::{ConsumedCapacity, ItemCollectionMetrics}
 use lookback_protocol::wire::legacy::ExpectedAttributeValue;
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
-use super::capacity::{Consumption, Detail, Kind};
+use super::capacity::{CapacityDetail, Consumption, RequestKind};
 use super::item_collection::{self, local_entries_size_bytes};
 use crate::arn::Arn;
-use crate::service::{Call, Service, internal_error};
-use crate::stores::StoreId;
+use crate::service::{Call, Service};
+use crate::storage::StoreId;
 use crate::table::Definition;
 use crate::tenant::{no_such_data_table, table_name};
 
-/// The table that a call on items is about.
+/// The table that an item operation accesses.
 pub(super) struct Target {
     pub rules: Arc<ItemRules>,
     pub definition: Arc<Definition>,
@@ -34,7 +34,7 @@ impl Target {
     /// Finds an active table.
     pub fn find(service: &mut Service, call: &Call<'_>, table: &str) -> Result<Self, ServiceError> {
         let name = table_name(table, "tableName", call.caller)?;
-        // A caller who has nothing yet is not entered for asking: calls on items make no copy of the caller.
+        // Avoids `Service::tenant`, which would clone the caller on this hot path.
         let tenant = service.tenants.get_mut(call.caller);
         let table = tenant
             .ok_or_else(no_such_data_table)?
@@ -46,13 +46,13 @@ impl Target {
         })
     }
 
-    /// Finds the table of a member of a transaction, by its place and action. An ARN of another region names none (record
-    /// 12.39).
+    /// Finds the table of a transaction action. An ARN of another region is rejected with the action's position and
+    /// name (record 12.39).
     pub fn find_member(
         service: &mut Service,
         call: &Call<'_>,
         table: &str,
-        place: usize,
+        position: usize,
         action: &str,
     ) -> Result<Self, ServiceError> {
         let arn = Arn::parse(table).filter(|arn| arn.account == call.caller.account);
@@ -60,7 +60,7 @@ impl Target {
             return Err(ServiceError::validation(format!(
                 "1 validation error detected: Value '{table}' at 'transactItems.{}.member.{action}.tableName' failed to \
                  satisfy constraint: Invalid AWS region",
-                place + 1
+                position + 1
             )));
         }
         Self::find(service, call, table)
@@ -68,63 +68,54 @@ impl Target {
 
     /// The item under a key.
     pub fn get(&self, service: &Service, key: &Key) -> Option<Arc<Item>> {
-        service.stores.get(self.store)?.get(key).cloned()
+        service.storage.store(self.store).get(key).cloned()
     }
 
-    /// An item and its entries in the local indexes have the bytes of one item together (record 13.17). `refusal`:
-    /// the text for one that has more.
-    pub fn check_entries(&self, item: &Item, refusal: &str) -> Result<(), ServiceError> {
+    /// The item size limit applies to an item plus its local index entries (record 13.17). `message` is the error
+    /// message.
+    pub fn check_entries(&self, item: &Item, message: &str) -> Result<(), ServiceError> {
         let definition = &self.definition;
         if definition.local_indexes.is_empty() {
             return Ok(());
         }
         if item_size_bytes(item) + local_entries_size_bytes(definition, item) > ITEM_SIZE_BYTES_MAX
         {
-            return Err(ServiceError::validation(refusal));
+            return Err(ServiceError::validation(message));
         }
         Ok(())
     }
 
-    /// Commits an item, or its absence.
-    pub fn commit(
-        &self,
-        service: &mut Service,
-        key: &Key,
-        item: Option<Arc<Item>>,
-    ) -> Result<(), ServiceError> {
+    /// Writes an item, or deletes it if `item` is `None`.
+    pub fn commit(&self, service: &mut Service, key: &Key, item: Option<Arc<Item>>) {
         let position = service.next_position();
-        let store = service
-            .stores
-            .get_mut(self.store)
-            .ok_or_else(internal_error)?;
+        let store = service.storage.store_mut(self.store);
         if let Some(shown_us) = store.commit(position, key, item) {
             service.schedule(shown_us);
         }
-        Ok(())
     }
 }
 
-/// What the answer to a write of one item tells beside the item.
+/// The optional metrics in the response to a single-item write.
 pub(super) struct WriteReport {
-    capacity: Detail,
-    is_collection_asked: bool,
+    capacity: CapacityDetail,
+    is_collection_requested: bool,
 }
 
 impl WriteReport {
     /// Reads ReturnConsumedCapacity and ReturnItemCollectionMetrics.
-    pub fn asked(capacity: Option<&str>, metrics: Option<&str>) -> Self {
+    pub fn from_request(capacity: Option<&str>, metrics: Option<&str>) -> Self {
         Self {
-            capacity: Detail::read(capacity),
-            is_collection_asked: item_collection::is_asked(metrics),
+            capacity: CapacityDetail::read(capacity),
+            is_collection_requested: item_collection::is_requested(metrics),
         }
     }
 
-    /// Whether what was there before has to be known.
+    /// Whether the previous item is needed to compute the metrics.
     pub fn needs_old(&self) -> bool {
-        self.capacity.is_told()
+        self.capacity.is_requested()
     }
 
-    /// What the write consumed.
+    /// ConsumedCapacity, if requested.
     pub fn consumed(
         &self,
         target: &Target,
@@ -132,20 +123,20 @@ impl WriteReport {
         old: Option<&Item>,
         new: Option<&Item>,
     ) -> Option<ConsumedCapacity> {
-        self.capacity.is_told().then_some(())?;
+        self.capacity.is_requested().then_some(())?;
         let mut consumption = Consumption::default();
         consumption.write(&target.definition, old, new, 1.0);
-        consumption.to_wire(bare_name(table), self.capacity, Kind::Plain)
+        consumption.to_wire(bare_name(table), self.capacity, RequestKind::Plain)
     }
 
-    /// The collection of the item, which has at least its key.
+    /// ItemCollectionMetrics, if requested. `item` must contain the key.
     pub fn collection(
         &self,
         service: &Service,
         target: &Target,
         item: &Item,
     ) -> Result<Option<ItemCollectionMetrics>, ServiceError> {
-        if self.is_collection_asked {
+        if self.is_collection_requested {
             item_collection::metrics(service, target, item)
         } else {
             Ok(None)
@@ -158,10 +149,10 @@ pub(super) fn bare_name(table: &str) -> &str {
     table.rsplit_once('/').map_or(table, |(_, name)| name)
 }
 
-/// The most bytes of all values of one request (record 13.10).
+/// The maximum number of bytes of all values of one request (record 13.10).
 const VALUES_BYTES_MAX: usize = 2 * 1024 * 1024;
 
-/// ExpressionAttributeValues of a write of one item, judged. Placeholders without a name are told first (record 13.4).
+/// Validates the ExpressionAttributeValues of a write. Errors in ExpressionAttributeNames come first (record 13.4).
 pub(super) fn values_of_write(
     names: Option<&BTreeMap<String, String>>,
     values: Option<WireItem>,
@@ -182,19 +173,19 @@ pub(super) fn values_of_write(
     Ok(values)
 }
 
-/// ExpressionAttributeValues, judged.
+/// Validates ExpressionAttributeValues.
 pub(super) fn values_from_wire(
     values: Option<WireItem>,
 ) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
-    let judged = |values: WireItem| {
+    let validate = |values: WireItem| {
         let values = values.into_iter();
         let values = values.map(|(name, value)| Ok((name, value.into_value()?)));
         values.collect()
     };
-    values.map(judged).transpose()
+    values.map(validate).transpose()
 }
 
-/// Refuses names and values of a request without any expression, before its other members are judged (record 10.32).
+/// Rejects names and values of a request without any expression, before its other members are validated (record 10.32).
 pub(super) fn refuse_unused(
     names: Option<&BTreeMap<String, String>>,
     values: Option<&WireItem>,
@@ -212,15 +203,15 @@ pub(super) fn condition<'a>(
         .transpose()
 }
 
-/// What PutItem and DeleteItem ask for beside their argument, judged as far as the request alone shows it.
-pub(super) struct LoneWrite {
+/// The validated options of PutItem and DeleteItem.
+pub(super) struct PutOrDeleteOptions {
     pub returned: ReturnValues,
     expected: LegacyWrite,
     values: Option<BTreeMap<String, AttributeValue>>,
 }
 
-/// The parameters of PutItem and DeleteItem beside their argument.
-pub(super) struct LoneParameters<'a> {
+/// The raw options of PutItem and DeleteItem.
+pub(super) struct PutOrDeleteParameters<'a> {
     pub condition: Option<&'a str>,
     pub names: Option<&'a BTreeMap<String, String>>,
     pub values: Option<WireItem>,
@@ -229,12 +220,12 @@ pub(super) struct LoneParameters<'a> {
     pub return_values: Option<&'a str>,
 }
 
-impl LoneWrite {
-    /// Judges the argument too: the item to put, or the key to delete. Placeholders of a request without a
-    /// ConditionExpression are told first (record 10.32).
+impl PutOrDeleteOptions {
+    /// Validates the options and `argument`, the item to put or the key to delete. Placeholders without a
+    /// ConditionExpression are reported first (record 10.32).
     pub fn read(
         argument: WireItem,
-        parameters: LoneParameters<'_>,
+        parameters: PutOrDeleteParameters<'_>,
     ) -> Result<(Item, Self), ServiceError> {
         let names = parameters.names;
         if parameters.condition.is_none() {
@@ -249,15 +240,15 @@ impl LoneWrite {
         let returned = return_values(parameters.return_values);
         returned.check_put_or_delete()?;
         let values = values_of_write(names, parameters.values)?;
-        let asked = Self {
+        let requested = Self {
             returned,
             expected,
             values,
         };
-        Ok((item_from_wire(argument)?, asked))
+        Ok((item_from_wire(argument)?, requested))
     }
 
-    /// The condition, in either notation.
+    /// The condition from ConditionExpression or from the legacy Expected.
     pub fn condition<'a>(
         &'a self,
         text: Option<&'a str>,
@@ -273,8 +264,8 @@ impl LoneWrite {
     }
 }
 
-/// The projection of a call that has no other expression, in either notation.
-pub(super) fn lone_projection<'a>(
+/// Parses ProjectionExpression or AttributesToGet in a request that has no other expression.
+pub(super) fn parse_projection<'a>(
     text: Option<&'a str>,
     names: Option<&'a BTreeMap<String, String>>,
     attributes: Option<&'a [String]>,
@@ -293,7 +284,7 @@ pub(super) fn lone_projection<'a>(
     Ok(Some(projection))
 }
 
-/// ReturnValues; the shape admits no other names.
+/// Parses ReturnValues. Unknown values were already rejected by shape validation.
 pub(super) fn return_values(name: Option<&str>) -> ReturnValues {
     name.and_then(ReturnValues::from_name).unwrap_or_default()
 }

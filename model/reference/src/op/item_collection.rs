@@ -13,12 +13,13 @@ use super::item_call::Target;
 use crate::service::Service;
 use crate::table::Definition;
 
-/// Whether the metrics are asked for; the shape admits no other names than SIZE and NONE.
-pub(super) fn is_asked(name: Option<&str>) -> bool {
+/// Whether ReturnItemCollectionMetrics is SIZE.
+pub(super) fn is_requested(name: Option<&str>) -> bool {
     name == Some("SIZE")
 }
 
-/// The collection of an item, after a write: only tables with local indexes tell. `item` has at least the key.
+/// Measures an item's collection after a write. Only tables with local indexes report this. `item` must contain the
+/// key.
 pub(super) fn metrics(
     service: &Service,
     target: &Target,
@@ -26,7 +27,7 @@ pub(super) fn metrics(
 ) -> Result<Option<ItemCollectionMetrics>, ServiceError> {
     let definition = &target.definition;
     let hash = &definition.schema.hash.name;
-    let (Some(value), Some(store)) = (item.get(hash), service.stores.get(target.store)) else {
+    let Some(value) = item.get(hash) else {
         return Ok(None);
     };
     if definition.local_indexes.is_empty() {
@@ -34,7 +35,7 @@ pub(super) fn metrics(
     }
     let collection = KeyRange::prefix(definition.schema.hash_prefix(value)?);
     let mut bytes = 0_usize;
-    for (_, item) in store.range(&collection) {
+    for (_, item) in service.storage.store(target.store).range(&collection) {
         bytes += item_size_bytes(item) + local_entries_size_bytes(definition, item);
     }
     // The estimate is a range of one gigabyte.
@@ -46,33 +47,39 @@ pub(super) fn metrics(
     }))
 }
 
-/// The bytes of what the local indexes hold of an item.
+/// The total size of an item's local index entries.
 pub(super) fn local_entries_size_bytes(definition: &Definition, item: &Item) -> usize {
     let indexes = definition.local_indexes.iter();
-    let holding = indexes.filter(|index| index.schema.roles().index_key_of_item(item).is_some());
+    let holding = indexes.filter(|index| {
+        index
+            .schema
+            .as_attributes()
+            .index_key_of_item(item)
+            .is_some()
+    });
     holding
-        .map(|index| entry_size_bytes(definition.held_names(index).as_deref(), item))
+        .map(|index| entry_size_bytes(definition.projected_names(index).as_deref(), item))
         .sum()
 }
 
-/// The collections that the writes of several tables touched, each told once.
+/// The distinct item collections that a batch or transaction wrote to.
 #[derive(Default)]
 pub(super) struct Collections {
-    is_asked: bool,
+    is_requested: bool,
     seen: BTreeSet<(String, Vec<u8>)>,
     metrics: BTreeMap<String, Vec<ItemCollectionMetrics>>,
 }
 
 impl Collections {
     /// Reads ReturnItemCollectionMetrics.
-    pub fn asked(name: Option<&str>) -> Self {
+    pub fn from_request(name: Option<&str>) -> Self {
         Self {
-            is_asked: is_asked(name),
+            is_requested: is_requested(name),
             ..Self::default()
         }
     }
 
-    /// A write touched an item, which has at least its key.
+    /// Records a write to `item`, which must contain the key.
     pub fn touch(
         &mut self,
         service: &Service,
@@ -81,7 +88,7 @@ impl Collections {
         item: &Item,
     ) -> Result<(), ServiceError> {
         let schema = &target.definition.schema;
-        let Some(hash) = item.get(&schema.hash.name).filter(|_| self.is_asked) else {
+        let Some(hash) = item.get(&schema.hash.name).filter(|_| self.is_requested) else {
             return Ok(());
         };
         if !self
@@ -99,8 +106,8 @@ impl Collections {
         Ok(())
     }
 
-    /// The same as an answer tells it; nothing where nothing was asked.
+    /// Converts to the response member, or `None` if it was not requested.
     pub fn into_wire(self) -> Option<BTreeMap<String, Vec<ItemCollectionMetrics>>> {
-        self.is_asked.then_some(self.metrics)
+        self.is_requested.then_some(self.metrics)
     }
 }

@@ -7,11 +7,11 @@ use lookback_protocol::wire::backup::{BackupSummary, ListBackupsInput, ListBacku
 
 use super::backup_by_arn::backup_address;
 use crate::backup::{BackupKey, BackupKind};
-use crate::listing::Wanted;
+use crate::listing::BackupFilter;
 use crate::service::{Call, Service};
 use crate::tenant::table_name;
 
-/// Backups on one page (VALIDATION-014).
+/// The maximum number of backups per page (VALIDATION-014).
 const PAGE_MAX: usize = 100;
 
 pub(crate) fn list_backups(
@@ -36,7 +36,7 @@ pub(crate) fn list_backups(
             "Time range lower bound must be less than or equal to upper bound",
         ));
     }
-    let wanted = Wanted {
+    let wanted = BackupFilter {
         kinds: kinds(input.backup_type.as_deref()),
         table,
         from: from(start, lower_us),
@@ -67,7 +67,7 @@ pub(crate) fn list_backups(
     })
 }
 
-/// The position to resume after: a pure position that need not name a backup (LIST-BACKUPS-015), of this region
+/// Parses ExclusiveStartBackupArn. The backup need not exist (LIST-BACKUPS-015), but the region must match
 /// (LIST-BACKUPS-016).
 fn cursor(input: &ListBackupsInput, call: &Call<'_>) -> Result<Option<BackupKey>, ServiceError> {
     let Some(arn) = input.exclusive_start_backup_arn.as_deref() else {
@@ -89,7 +89,7 @@ fn kinds(filter: Option<&str>) -> &'static [BackupKind] {
         None | Some("USER") => &[BackupKind::User],
         Some("SYSTEM") => &[BackupKind::System],
         Some("ALL") => &[BackupKind::User, BackupKind::System],
-        // AWS_BACKUP: the service AWS Backup makes none here.
+        // AWS_BACKUP: the model does not include the AWS Backup service.
         Some(_) => &[],
     }
 }

@@ -1,10 +1,11 @@
-//! ListExports (EXPORT-API-010..016): running and failed ones too, although the prose says completed ones.
+//! ListExports (EXPORT-API-010..016). It includes running and failed exports, although the documentation mentions only
+//! completed ones.
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::export::{ExportSummary, ListExportsInput, ListExportsOutput};
 
-use super::artefact_by_arn::NamedTable;
 use super::next_token::NextTokens;
+use super::resource_by_arn::NamedTable;
 use crate::export::Export;
 use crate::service::{Call, Service};
 
@@ -28,11 +29,14 @@ pub(crate) fn list_exports(
         .and_then(|most| usize::try_from(most).ok())
         .unwrap_or(PAGE_DEFAULT);
     let tenant = service.tenant(call.caller);
-    // Only the present incarnation of a table has exports in its list (EXPORT-API-016, SURVIVAL-009).
+    // Exports of an earlier table with the same name are not listed (EXPORT-API-016, SURVIVAL-009).
     let listed = match &table {
         None => None,
         Some(named) => {
-            let present = tenant.tables.get(named.name).filter(|_| named.at_home);
+            let present = tenant
+                .tables
+                .get(named.name)
+                .filter(|_| named.in_caller_region);
             let Some(present) = present else {
                 return Ok(page(Vec::new(), None));
             };

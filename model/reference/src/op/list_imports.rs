@@ -1,10 +1,10 @@
-//! ListImports (IMPORT-043): imports stay in the list of a table that is gone (SURVIVAL-010).
+//! ListImports (IMPORT-043). Imports remain listed after their table is deleted (SURVIVAL-010).
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::import::{ImportSummary, ListImportsInput, ListImportsOutput};
 
-use super::artefact_by_arn::NamedTable;
 use super::next_token::NextTokens;
+use super::resource_by_arn::NamedTable;
 use crate::arn::table_arn;
 use crate::import::Import;
 use crate::service::{Call, Service};
@@ -31,7 +31,7 @@ pub(crate) fn list_imports(
     let imports = &service.tenant(call.caller).imports;
     let of_table = |import: &&Import| {
         table.as_ref().is_none_or(|table| {
-            table.at_home && import.table_arn == table_arn(call.caller, table.name)
+            table.in_caller_region && import.table_arn == table_arn(call.caller, table.name)
         })
     };
     let mut found = imports.before(after.as_deref()).filter(of_table);

@@ -7,7 +7,7 @@ use lookback_protocol::wire::table::{ListTablesInput, ListTablesOutput};
 
 use crate::service::{Call, Service};
 
-/// Names on one page.
+/// The maximum number of names per page.
 const PAGE_MAX: usize = 100;
 
 pub(crate) fn list_tables(

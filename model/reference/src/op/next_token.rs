@@ -1,5 +1,5 @@
-//! NextToken of ListExports and ListImports: where a list goes on, in a form that cannot be invented
-//! (EXPORT-API-014, VALIDATION-025).
+//! The pagination tokens of ListExports and ListImports. A checksum detects made-up tokens (EXPORT-API-014,
+//! VALIDATION-025).
 
 use lookback_protocol::error::ServiceError;
 
@@ -7,24 +7,22 @@ use crate::draw::draw;
 
 /// Tokens are at least this long, in characters: two for each byte (VALIDATION-025).
 const TOKEN_CHARS_MIN: usize = 112;
-/// The bytes of the check, and of each group.
+/// The size of the checksum and the unit of padding, in bytes.
 const GROUP: usize = 8;
 
-/// The tokens of one operation: those of another are none here.
+/// Encodes and decodes the tokens of one operation. Tokens of other operations are invalid.
 pub(super) struct NextTokens {
     seed: u64,
 }
 
 impl NextTokens {
-    /// The tokens of this operation.
     pub fn new(seed: u64, operation: &str) -> Self {
         Self {
             seed: draw(seed, operation.as_bytes()),
         }
     }
 
-    /// The token that stands for an ARN: a check, then the ARN, filled up with zeros to whole groups, all in hexadecimal
-    /// digits.
+    /// Encodes a checksum and the zero-padded ARN in hexadecimal.
     pub fn write(&self, arn: &str) -> String {
         let mut bytes = arn.as_bytes().to_vec();
         let least = TOKEN_CHARS_MIN / 2 - GROUP;
@@ -34,10 +32,10 @@ impl NextTokens {
         all.map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// The ARN that a token stands for.
+    /// Decodes a token to its ARN.
     ///
     /// # Errors
-    /// A token that was never given out, or by another operation.
+    /// The token was not issued by this operation.
     pub fn read(&self, token: &str) -> Result<String, ServiceError> {
         self.try_read(token).ok_or_else(|| {
             ServiceError::validation(format!(
@@ -67,7 +65,7 @@ mod tests {
         "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders/export/01801627506789-0a1b2c3d";
 
     #[test]
-    fn a_token_has_whole_groups_and_comes_back() {
+    fn tokens_are_padded_and_round_trip() {
         let tokens = NextTokens::new(7, "ListExports");
         for arn in [ARN, "arn:x", &"a".repeat(400)] {
             let token = tokens.write(arn);
@@ -78,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn invented_and_foreign_tokens_are_none() {
+    fn rejects_forged_tokens_and_tokens_of_other_operations() {
         let tokens = NextTokens::new(7, "ListExports");
         let token = tokens.write(ARN);
         let foreign = NextTokens::new(7, "ListImports").write(ARN);

@@ -10,13 +10,13 @@ use lookback_protocol::value::{Item, item_size_bytes};
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::capacity::ConsumedCapacity;
 
-use super::capacity::{Consumption, Detail, Kind, Reading, entry_size_bytes};
+use super::capacity::{CapacityDetail, Consumption, ReadMode, RequestKind, entry_size_bytes};
 use crate::table::{Definition, Index};
 
 /// A page ends with the item that takes it over 1 MB.
 const PAGE_BYTES_MAX: usize = 1024 * 1024;
 
-/// What is read: the table, or one of its indexes.
+/// The table or index that is read.
 #[derive(Clone, Copy)]
 pub(super) struct Source<'a> {
     pub definition: &'a Definition,
@@ -24,8 +24,8 @@ pub(super) struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    /// Finds what a request reads, and refuses strong reads of global indexes (ITEM-013) and reads of those that are still
-    /// being filled (TABLE-011).
+    /// Resolves IndexName. Rejects consistent reads of a global index (ITEM-013) and reads during its backfill
+    /// (TABLE-011).
     pub fn find(
         definition: &'a Definition,
         index: Option<&str>,
@@ -59,55 +59,57 @@ impl<'a> Source<'a> {
         })
     }
 
-    /// The key that orders what is read.
+    /// The key schema of the table or index.
     pub fn schema(&self) -> KeyAttributes<'a> {
         self.index
-            .map_or(self.definition.schema.roles(), |index| index.schema.roles())
+            .map_or(self.definition.schema.as_attributes(), |index| {
+                index.schema.as_attributes()
+            })
     }
 
-    /// The attributes that a page's cursor shows: the table's key, and the index's.
+    /// The attributes for LastEvaluatedKey: the table's key and the index's key.
     pub fn cursor(&self, item: &Item) -> Item {
         let mut cursor = self.definition.schema.key_attributes(item);
         if let Some(index) = self.index {
-            for (name, value) in index.schema.roles().of_item(item) {
+            for (name, value) in index.schema.as_attributes().of_item(item) {
                 cursor.insert(name, value);
             }
         }
         cursor
     }
 
-    /// The names that an index holds; `None` for all.
+    /// The names of the projected attributes, or `None` for all.
     pub fn projected_names(&self) -> Option<Vec<&'a str>> {
-        self.definition.held_names(self.index?)
+        self.definition.projected_names(self.index?)
     }
 }
 
-/// Which attributes a request names, and by which member.
-pub(super) struct Wanted<'a> {
+/// The attributes that a request selects.
+pub(super) struct RequestedAttributes<'a> {
     /// The projection; `None`: no attributes are named.
     pub projection: Option<Projection<'a>>,
-    /// The member's name in refusals.
+    /// The parameter's name, for error messages.
     pub member: &'static str,
 }
 
-/// What the reader gets of each item.
+/// The part of each item that is returned.
 pub(super) struct Selection<'a> {
-    /// COUNT: nothing at all.
+    /// Select is COUNT, so no items are returned.
     count_only: bool,
     projection: Option<Projection<'a>>,
-    /// A local index does not hold all of it: each item is fetched from the table.
+    /// The local index lacks a requested attribute, so each item is fetched from the table.
     fetches: bool,
 }
 
 impl<'a> Selection<'a> {
-    /// Reads Select beside the attributes that are named.
+    /// Validates Select against the requested attributes.
     pub fn new(
         source: Source<'a>,
         select: Option<&str>,
-        wanted: Wanted<'a>,
+        wanted: RequestedAttributes<'a>,
     ) -> Result<Self, ServiceError> {
-        let Wanted { projection, member } = wanted;
-        let refused = |text: String| {
+        let RequestedAttributes { projection, member } = wanted;
+        let rejected = |text: String| {
             Err(ServiceError::validation(format!(
                 "1 validation error detected: {text}"
             )))
@@ -117,31 +119,31 @@ impl<'a> Selection<'a> {
             .filter(|index| source.definition.is_global(&index.name));
         match (select, &projection) {
             (Some("COUNT"), Some(_)) => {
-                return refused(format!(
+                return rejected(format!(
                     "Cannot specify the {member} when choosing to get only the Count"
                 ));
             }
             (Some(select @ ("ALL_ATTRIBUTES" | "ALL_PROJECTED_ATTRIBUTES")), Some(_)) => {
-                return refused(format!(
+                return rejected(format!(
                     "Cannot specify the {member} when choosing to get {select}"
                 ));
             }
             (Some("SPECIFIC_ATTRIBUTES"), None) => {
-                return refused(
+                return rejected(
                     "Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES"
                         .to_owned(),
                 );
             }
             (Some("ALL_PROJECTED_ATTRIBUTES"), None) if source.index.is_none() => {
-                return refused(
+                return rejected(
                     "ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName"
                         .to_owned(),
                 );
             }
             _ => {}
         }
-        let held = source.projected_names();
-        if let (Some(index), Some(held)) = (global, &held) {
+        let projected = source.projected_names();
+        if let (Some(index), Some(projected)) = (global, &projected) {
             if select == Some("ALL_ATTRIBUTES") {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Select type ALL_ATTRIBUTES is not supported for global secondary index {} because its projection \
@@ -150,7 +152,7 @@ impl<'a> Selection<'a> {
                 )));
             }
             let wanted = projection.iter().flat_map(Projection::attributes);
-            let missing: Vec<&str> = wanted.filter(|name| !held.contains(name)).collect();
+            let missing: Vec<&str> = wanted.filter(|name| !projected.contains(name)).collect();
             if !missing.is_empty() {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Global secondary index {} does not project [{}]",
@@ -160,13 +162,13 @@ impl<'a> Selection<'a> {
             }
         }
         let all = select == Some("ALL_ATTRIBUTES");
-        let fetches = held.as_ref().is_some_and(|held| {
+        let fetches = projected.as_ref().is_some_and(|projected| {
             let mut wanted = projection.iter().flat_map(Projection::attributes);
-            all || wanted.any(|name| !held.contains(&name))
+            all || wanted.any(|name| !projected.contains(&name))
         });
-        let projection = match (projection, held) {
+        let projection = match (projection, projected) {
             (Some(projection), _) => Some(projection),
-            (None, Some(held)) if !all => Some(Projection::of_attributes(held)),
+            (None, Some(projected)) if !all => Some(Projection::of_attributes(projected)),
             (None, _) => None,
         };
         Ok(Self {
@@ -177,23 +179,23 @@ impl<'a> Selection<'a> {
     }
 }
 
-/// What Query and Scan have in common: a filter and the attributes that are named, in either notation.
+/// The filter and projection of a Query or Scan, from expressions or legacy parameters.
 pub(super) struct Filtering<'a> {
     pub filter: Option<Condition<'a>>,
-    pub wanted: Wanted<'a>,
+    pub wanted: RequestedAttributes<'a>,
 }
 
 /// The members that a [`Filtering`] is read from.
 pub(super) struct FilteringInput<'a> {
     pub filter_expression: Option<&'a str>,
     pub projection_expression: Option<&'a str>,
-    /// The judged ScanFilter or QueryFilter.
+    /// The validated ScanFilter or QueryFilter.
     pub filter: &'a Conditions,
     pub attributes_to_get: Option<&'a [String]>,
 }
 
 impl<'a> Filtering<'a> {
-    /// Reads the members; the two notations are not mixed.
+    /// Parses the parameters. The caller has already rejected a mix of legacy and expression parameters.
     pub fn parse(
         input: FilteringInput<'a>,
         placeholders: &mut Placeholders<'a>,
@@ -207,11 +209,11 @@ impl<'a> Filtering<'a> {
             None => input.filter.condition(),
         };
         let wanted = match input.projection_expression {
-            Some(text) => Wanted {
+            Some(text) => RequestedAttributes {
                 projection: Some(Projection::parse(text, placeholders)?),
                 member: "ProjectionExpression",
             },
-            None => Wanted {
+            None => RequestedAttributes {
                 projection: attributes_to_get(input.attributes_to_get)?,
                 member: "AttributesToGet",
             },
@@ -220,22 +222,21 @@ impl<'a> Filtering<'a> {
     }
 }
 
-/// One page.
 pub(super) struct Page {
     /// `None` when only the count was asked for.
     pub items: Option<Vec<AnswerItem>>,
     pub count: i32,
     pub scanned_count: i32,
     pub consumed_capacity: Option<ConsumedCapacity>,
-    /// Where to go on: absent at the end (ITEM-022).
+    /// The key to resume from, or `None` at the end (ITEM-022).
     pub last_evaluated_key: Option<AnswerItem>,
 }
 
-/// What a page tells of its cost.
-pub(super) struct Told<'a> {
+/// The inputs for a page's ConsumedCapacity.
+pub(super) struct CapacityOptions<'a> {
     pub table: &'a str,
-    pub detail: Detail,
-    pub reading: Reading,
+    pub detail: CapacityDetail,
+    pub read_mode: ReadMode,
     /// How many partitions a read visits if it reaches its end. Each costs at least one block.
     pub partitions: u8,
 }
@@ -247,7 +248,7 @@ pub(super) fn read_page<'s>(
     filter: Option<&Condition<'_>>,
     selection: &Selection<'_>,
     limit: Option<i32>,
-    told: &Told<'_>,
+    capacity: &CapacityOptions<'_>,
 ) -> Page {
     let limit = limit
         .and_then(|limit| usize::try_from(limit).ok())
@@ -259,9 +260,9 @@ pub(super) fn read_page<'s>(
         consumed_capacity: None,
         last_evaluated_key: None,
     };
-    let held = source.projected_names();
-    // A filter sees what the index holds, and nothing else.
-    let shown = held.clone().filter(|_| filter.is_some());
+    let projected = source.projected_names();
+    // A filter sees only the index's projected attributes.
+    let shown = projected.clone().filter(|_| filter.is_some());
     let shown = shown.map(Projection::of_attributes);
     let passes = |item: &Item| {
         filter.is_none_or(|filter| match &shown {
@@ -269,9 +270,9 @@ pub(super) fn read_page<'s>(
             None => filter.holds(Some(item)),
         })
     };
-    let size_bytes = |item: &Item| match &held {
+    let size_bytes = |item: &Item| match &projected {
         None => item_size_bytes(item),
-        Some(_) => entry_size_bytes(held.as_deref(), item),
+        Some(_) => entry_size_bytes(projected.as_deref(), item),
     };
     let mut consumption = Consumption::default();
     let mut found = Vec::new();
@@ -279,8 +280,8 @@ pub(super) fn read_page<'s>(
     for item in items {
         scanned += 1;
         bytes += size_bytes(item);
-        if selection.fetches && told.detail.is_told() {
-            consumption.read(told.reading.units(item_size_bytes(item)));
+        if selection.fetches && capacity.detail.is_requested() {
+            consumption.read(capacity.read_mode.units(item_size_bytes(item)));
         }
         if passes(item) {
             page.count += 1;
@@ -296,16 +297,17 @@ pub(super) fn read_page<'s>(
             break;
         }
     }
-    if told.detail.is_told() {
-        let mut units = told.reading.units(bytes);
+    if capacity.detail.is_requested() {
+        let mut units = capacity.read_mode.units(bytes);
         if page.last_evaluated_key.is_none() {
-            units = units.max(told.reading.units(0) * f64::from(told.partitions));
+            units = units.max(capacity.read_mode.units(0) * f64::from(capacity.partitions));
         }
         match source.index {
             Some(index) => consumption.read_index(source.definition, index, units),
             None => consumption.read(units),
         }
-        page.consumed_capacity = consumption.to_wire(told.table, told.detail, Kind::Plain);
+        page.consumed_capacity =
+            consumption.to_wire(capacity.table, capacity.detail, RequestKind::Plain);
     }
     page.scanned_count = i32::try_from(scanned).unwrap_or(i32::MAX);
     page.items = (!selection.count_only).then_some(found);

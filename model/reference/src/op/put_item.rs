@@ -7,7 +7,7 @@ use lookback_protocol::item_op::{Guard, ReturnValues, TOO_LARGE, put};
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::item::{PutItemInput, PutItemOutput};
 
-use super::item_call::{LoneParameters, LoneWrite, Target, WriteReport};
+use super::item_call::{PutOrDeleteOptions, PutOrDeleteParameters, Target, WriteReport};
 use crate::service::{Call, Service};
 
 pub(crate) fn put_item(
@@ -17,7 +17,7 @@ pub(crate) fn put_item(
 ) -> Result<PutItemOutput, ServiceError> {
     let text = input.condition_expression.as_deref();
     let names = input.expression_attribute_names.as_ref();
-    let parameters = LoneParameters {
+    let parameters = PutOrDeleteParameters {
         condition: text,
         names,
         values: input.expression_attribute_values,
@@ -25,21 +25,22 @@ pub(crate) fn put_item(
         conditional_operator: input.conditional_operator,
         return_values: input.return_values.as_deref(),
     };
-    let (item, asked) = LoneWrite::read(input.item, parameters).map_err(ServiceError::counted)?;
-    let condition = asked
+    let (item, requested) =
+        PutOrDeleteOptions::read(input.item, parameters).map_err(ServiceError::with_error_count)?;
+    let condition = requested
         .condition(text, names)
-        .map_err(ServiceError::counted)?;
+        .map_err(ServiceError::with_error_count)?;
 
-    let report = WriteReport::asked(
+    let report = WriteReport::from_request(
         input.return_consumed_capacity.as_deref(),
         input.return_item_collection_metrics.as_deref(),
     );
     let target = Target::find(service, call, &input.table_name)?;
     let key = put::admit(&target.rules, &item)?;
     target.check_entries(&item, TOO_LARGE)?;
-    // Without a condition and a wish to see it, nothing depends on what is there.
+    // Skip the lookup when nothing depends on the previous item.
     let existing =
-        if condition.is_some() || asked.returned != ReturnValues::None || report.needs_old() {
+        if condition.is_some() || requested.returned != ReturnValues::None || report.needs_old() {
             target.get(service, &key)
         } else {
             None
@@ -50,8 +51,8 @@ pub(crate) fn put_item(
             == Some("ALL_OLD"),
     };
     let item = Arc::new(put::apply(existing.as_deref(), item, guard)?);
-    target.commit(service, &key, Some(Arc::clone(&item)))?;
-    let attributes = asked
+    target.commit(service, &key, Some(Arc::clone(&item)));
+    let attributes = requested
         .returned
         .of_replaced(existing.as_deref())
         .map(AnswerItem::from);

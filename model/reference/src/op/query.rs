@@ -7,13 +7,13 @@ use lookback_protocol::expression::{Condition, Placeholders};
 use lookback_protocol::key::KeyRange;
 use lookback_protocol::wire::query::{QueryInput, QueryOutput};
 
-use super::capacity::{Detail, Reading};
+use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::{refuse_unused, values_from_wire};
-use super::page::{Filtering, FilteringInput, Page, Selection, Source, Told, read_page};
-use super::stretch::Stretch;
+use super::page::{CapacityOptions, Filtering, FilteringInput, Page, Selection, Source, read_page};
+use super::query_range::QueryRange;
 use crate::service::{Call, Service, internal_error};
-use crate::store::Store;
+use crate::storage::Store;
 use crate::tenant::table_name;
 
 pub(crate) fn query(
@@ -85,9 +85,9 @@ pub(crate) fn query(
     let cursor = Cursor::read(input.exclusive_start_key, source, None)?;
     let condition = terms.for_key(source.schema())?;
     let forward = input.scan_index_forward.unwrap_or(true);
-    let stretch = Stretch::new(source, &condition, forward)?;
+    let query_range = QueryRange::new(source, &condition, forward)?;
     if let Some(cursor) = &cursor {
-        stretch.admit(cursor, &condition)?;
+        query_range.admit(cursor, &condition)?;
     }
     let mut attributes = source.schema().iter();
     let filtered = |name: &str| filter.as_ref().is_some_and(|filter| filter.mentions(name));
@@ -106,16 +106,16 @@ pub(crate) fn query(
         filter_is_projected(source, &index.name, filter)?;
     }
     let selection = Selection::new(source, input.select.as_deref(), wanted)?;
-    let store = service.stores.get_mut(store).ok_or_else(internal_error)?;
+    let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
-        store.settle_index(&index.name, call.now_us);
+        store.catch_up_index(&index.name, call.now_us);
     }
-    let range = stretch.range.clone();
+    let range = query_range.range.clone();
     let items = items(store, source, range, cursor.as_ref(), forward)?;
-    let told = Told {
+    let capacity = CapacityOptions {
         table: name,
-        detail: Detail::read(input.return_consumed_capacity.as_deref()),
-        reading: Reading::consistent(input.consistent_read),
+        detail: CapacityDetail::read(input.return_consumed_capacity.as_deref()),
+        read_mode: ReadMode::consistent(input.consistent_read),
         partitions: 1,
     };
     let Page {
@@ -130,29 +130,29 @@ pub(crate) fn query(
         filter.as_ref(),
         &selection,
         input.limit,
-        &told,
+        &capacity,
     );
     Ok(QueryOutput {
         items,
         count: Some(count),
         scanned_count: Some(scanned_count),
-        last_evaluated_key: last_evaluated_key.filter(|last| stretch.goes_on_after(&last.0)),
+        last_evaluated_key: last_evaluated_key.filter(|last| query_range.continues_after(&last.0)),
         consumed_capacity,
     })
 }
 
-/// A filter sees what the index holds, and nothing else, also where a local index could fetch the rest.
+/// A filter may use only projected attributes, even though a local index could fetch the others.
 fn filter_is_projected(
     source: Source<'_>,
     index: &str,
     filter: &Condition<'_>,
 ) -> Result<(), ServiceError> {
-    let Some(held) = source.projected_names() else {
+    let Some(projected) = source.projected_names() else {
         return Ok(());
     };
     let mut missing: Vec<String> = Vec::new();
     filter.each_attribute(&mut |name| {
-        if !held.contains(&name) && !missing.iter().any(|known| known == name) {
+        if !projected.contains(&name) && !missing.iter().any(|known| known == name) {
             missing.push(name.to_owned());
         }
     });

@@ -4,7 +4,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::restore::{RestoreTableFromBackupInput, RestoreTableFromBackupOutput};
 
 use super::backup_by_arn::{backup_address, backup_not_found};
-use super::start_restore::{Restoration, check_target, start_restore};
+use super::start_restore::{RestorePlan, check_target, start_restore};
 use crate::caller::Caller;
 use crate::restore::{Overrides, restored_definition};
 use crate::service::{Call, Service};
@@ -23,11 +23,11 @@ pub(crate) fn restore_table_from_backup(
             "Invalid Request: sseSpecificationOverride must be provided for cross-region restores",
         ));
     }
-    let home = Caller::new(call.caller.account.as_str(), address.region);
-    service.settle(&home);
+    let owner = Caller::new(call.caller.account.as_str(), address.region);
+    service.catch_up(&owner);
     let backup = service
         .tenants
-        .get(&home)
+        .get(&owner)
         .and_then(|tenant| tenant.backup(&address.key, call.now_us))
         .ok_or_else(|| backup_not_found(arn))?;
     let overrides = Overrides {
@@ -42,7 +42,7 @@ pub(crate) fn restore_table_from_backup(
         encryption: input.sse_specification_override.as_ref(),
     };
     let definition = restored_definition(&backup.source.definition, &overrides, call.caller)?;
-    let restoration = Restoration {
+    let plan = RestorePlan {
         definition,
         source: backup.store,
         cut: backup.cut,
@@ -66,8 +66,8 @@ pub(crate) fn restore_table_from_backup(
     if call.now_us < restoring_until_us {
         return in_use("Backup is being used to restore another table");
     }
-    let (description, active_us) = start_restore(service, call, target, restoration)?;
-    if let Some(backup) = service.tenant(&home).backups.get_mut(&address.key) {
+    let (description, active_us) = start_restore(service, call, target, plan)?;
+    if let Some(backup) = service.tenant(&owner).backups.get_mut(&address.key) {
         backup.restoring_until_us = active_us;
     }
     Ok(RestoreTableFromBackupOutput {

@@ -1,23 +1,23 @@
-//! RestoreTableToPointInTime (PITR-RESTORE): the items of then with the settings of now (record S6).
+//! RestoreTableToPointInTime (PITR-RESTORE). It combines past items with the table's current settings (record S6).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::restore::{
     RestoreTableToPointInTimeInput, RestoreTableToPointInTimeOutput,
 };
 
-use super::start_restore::{Restoration, check_target, start_restore};
+use super::start_restore::{RestorePlan, check_target, start_restore};
 use crate::arn::{Arn, is_resource_name};
 use crate::calendar::{iso_8601_shortest, iso_8601_shortest_ns};
 use crate::caller::Caller;
 use crate::restore::{Overrides, restored_definition};
 use crate::service::{Call, Service};
-use crate::store::Cut;
+use crate::storage::Cut;
 use crate::table::{Billing, RestoreOrigin, Window};
 use crate::tenant::table_not_found;
 
-/// Which table a request names: where it lives, and how a missing one is told.
+/// The source table. The not-found message depends on whether it was given by ARN.
 struct Source {
-    home: Caller,
+    owner: Caller,
     name: String,
     by_arn: bool,
 }
@@ -30,7 +30,7 @@ pub(crate) fn restore_table_to_point_in_time(
     let source = source(input, call.caller)?;
     let wanted_us = wanted_instant(input)?;
     let target = &input.target_table_name;
-    if source.home != *call.caller && input.sse_specification_override.is_none() {
+    if source.owner != *call.caller && input.sse_specification_override.is_none() {
         return Err(ServiceError::validation(
             "Invalid Request: sseSpecificationOverride must be provided for cross-region restores",
         ));
@@ -46,11 +46,11 @@ pub(crate) fn restore_table_to_point_in_time(
             index.index_name
         )));
     }
-    service.settle(&source.home);
-    // A region in which there is nothing stays so: naming it makes no entry.
+    service.catch_up(&source.owner);
+    // Avoids `Service::tenant`, so that naming an unused region allocates nothing.
     let table = service
         .tenants
-        .get_mut(&source.home)
+        .get_mut(&source.owner)
         .ok_or_else(|| table_not_found(&source.name))
         .and_then(|tenant| tenant.backup_table(&source.name, call.now_us))
         .map_err(|error| {
@@ -83,7 +83,7 @@ pub(crate) fn restore_table_to_point_in_time(
         local_indexes: input.local_secondary_index_override.as_deref(),
         encryption: input.sse_specification_override.as_ref(),
     };
-    let restoration = Restoration {
+    let plan = RestorePlan {
         definition: restored_definition(&table.definition, &overrides, call.caller)?,
         source: table.store,
         cut: Cut::At {
@@ -96,7 +96,7 @@ pub(crate) fn restore_table_to_point_in_time(
         },
     };
     check_target(service, call, target)?;
-    let (description, _) = start_restore(service, call, target, restoration)?;
+    let (description, _) = start_restore(service, call, target, plan)?;
     Ok(RestoreTableToPointInTimeOutput {
         table_description: Some(description),
     })
@@ -112,14 +112,14 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
             "The parameter 'TableName' is required",
         )),
         (Some(name), None) => Ok(Source {
-            home: caller.clone(),
+            owner: caller.clone(),
             name: name.clone(),
             by_arn: false,
         }),
         (None, Some(text)) => {
             let arn = Arn::parse(text)
                 .filter(|arn| {
-                    arn.is_of_dynamodb(caller) && arn.child.is_none() && is_resource_name(arn.table)
+                    arn.is_valid_for(caller) && arn.child.is_none() && is_resource_name(arn.table)
                 })
                 .ok_or_else(|| ServiceError::validation("sourceTableArn is not a valid ARN"))?;
             if arn.account != caller.account {
@@ -127,9 +127,9 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
                     "This action is only supported by accounts that match the resource owner's account",
                 ));
             }
-            let home = Caller::new(arn.account, arn.region);
+            let owner = Caller::new(arn.account, arn.region);
             Ok(Source {
-                home,
+                owner,
                 name: arn.table.to_owned(),
                 by_arn: true,
             })
@@ -137,8 +137,8 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
     }
 }
 
-/// The explicit instant, or `None` for the latest one: exactly one of both must be asked for
-/// (PITR-RESTORE-002, -003; records S12, S13).
+/// Returns RestoreDateTime, or `None` for UseLatestRestorableTime. Exactly one is required (PITR-RESTORE-002, -003;
+/// records S12, S13).
 fn wanted_instant(input: &RestoreTableToPointInTimeInput) -> Result<Option<i64>, ServiceError> {
     let latest = input.use_latest_restorable_time.unwrap_or(false);
     match (input.restore_date_time, latest) {
@@ -154,8 +154,8 @@ fn wanted_instant(input: &RestoreTableToPointInTimeInput) -> Result<Option<i64>,
     }
 }
 
-/// The instant in whole milliseconds, if it lies between the earliest restorable time and the present: later than
-/// the latest restorable time is admitted (records S15, S16).
+/// Rounds the time to milliseconds and checks that it lies between the earliest restorable time and now. It may exceed
+/// the latest restorable time (records S15, S16).
 fn admitted_instant(
     window: &Window,
     wanted_us: i64,
@@ -178,7 +178,7 @@ fn admitted_instant(
              table '{table}'",
             iso_8601_shortest(rounded_us),
             iso_8601_shortest(earliest_us),
-            iso_8601_shortest_ns(window.latest_told_ns(now_us, nanoseconds))
+            iso_8601_shortest_ns(window.latest_for_error_ns(now_us, nanoseconds))
         ),
     ))
 }

@@ -9,13 +9,13 @@ use lookback_protocol::key::{KeyAttribute, KeyRange};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::query::{ScanInput, ScanOutput};
 
-use super::capacity::{Detail, Reading};
+use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::{refuse_unused, values_from_wire};
-use super::page::{Filtering, FilteringInput, Page, Selection, Source, Told, read_page};
+use super::page::{CapacityOptions, Filtering, FilteringInput, Page, Selection, Source, read_page};
 use super::query::items;
 use crate::draw::draw;
-use crate::service::{Call, Service, internal_error};
+use crate::service::{Call, Service};
 use crate::table::Billing;
 use crate::tenant::table_name;
 
@@ -48,7 +48,7 @@ pub(crate) fn scan(
         let values = input.expression_attribute_values.as_ref();
         refuse_unused(names, values)?;
     }
-    // Segments come before other faults of names, values and expressions (record 10.33).
+    // Segment errors take precedence over other errors in names, values and expressions (record 10.33).
     let scan_filter = Conditions::of_filter(input.scan_filter, operator)?;
     let segment = segment(input.segment, input.total_segments)?;
     let values = values_from_wire(input.expression_attribute_values)?;
@@ -88,18 +88,18 @@ pub(crate) fn scan(
     if let (Some(segment), Some(cursor)) = (segment, &cursor) {
         segment.admit(cursor, source.schema().hash)?;
     }
-    let store = service.stores.get_mut(store).ok_or_else(internal_error)?;
+    let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
-        store.settle_index(&index.name, call.now_us);
+        store.catch_up_index(&index.name, call.now_us);
     }
     let hash = source.schema().hash;
     let inside = |item: &&Arc<Item>| segment.is_none_or(|segment| segment.holds(item, hash));
     let items = items(store, source, KeyRange::all(), cursor.as_ref(), true)?.filter(inside);
     let whole_table = source.index.is_none() && segment.is_none() && cursor.is_none();
-    let told = Told {
+    let capacity = CapacityOptions {
         table: name,
-        detail: Detail::read(input.return_consumed_capacity.as_deref()),
-        reading: Reading::consistent(input.consistent_read),
+        detail: CapacityDetail::read(input.return_consumed_capacity.as_deref()),
+        read_mode: ReadMode::consistent(input.consistent_read),
         partitions: match definition.billing {
             Billing::PayPerRequest if whole_table => ON_DEMAND_PARTITIONS,
             _ => 1,
@@ -117,7 +117,7 @@ pub(crate) fn scan(
         filter.as_ref(),
         &selection,
         input.limit,
-        &told,
+        &capacity,
     );
     Ok(ScanOutput {
         items,
@@ -136,14 +136,14 @@ struct Segment {
 }
 
 impl Segment {
-    /// Whether an item belongs to this segment, as all with the same values of the hash attributes do.
+    /// Whether an item belongs to this segment, which depends only on its partition key.
     fn holds(self, item: &Item, hash: &[KeyAttribute]) -> bool {
         let values = hash.iter().filter_map(|it| item.get(&it.name));
         let text: String = values.map(|value| format!("{value:?}")).collect();
         draw(0, text.as_bytes()) % self.total == self.number
     }
 
-    /// A segment goes on after one of its own keys only (record 10.26).
+    /// The start key must belong to this segment (record 10.26).
     fn admit(self, cursor: &Cursor, hash: &[KeyAttribute]) -> Result<(), ServiceError> {
         if self.holds(cursor.item(), hash) {
             return Ok(());
@@ -156,7 +156,7 @@ impl Segment {
     }
 }
 
-/// Segment and TotalSegments come together, and the one is below the other (ITEM-021).
+/// Segment and TotalSegments must be given together, and Segment must be the smaller (ITEM-021).
 fn segment(number: Option<i32>, total: Option<i32>) -> Result<Option<Segment>, ServiceError> {
     match (number, total) {
         (None, None) => Ok(None),
@@ -167,7 +167,7 @@ fn segment(number: Option<i32>, total: Option<i32>) -> Result<Option<Segment>, S
                 total: total.into(),
             }))
         }
-        // The numbers that followed are no longer told (record 15.24).
+        // DynamoDB's current message omits the two numbers (record 15.24).
         (Some(_), Some(_)) => Err(ServiceError::validation(
             "The Segment parameter is zero-based and must be less than parameter TotalSegments",
         )),

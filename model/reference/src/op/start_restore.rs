@@ -1,19 +1,19 @@
-//! What every restore does once it is admitted: a new table that holds a cut of the old one.
+//! The steps shared by both kinds of restore: checking the target name and creating the table.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::table::TableDescription;
 
 use crate::quotas::{TableOperation, admit_table_operation};
 use crate::service::{Call, NewTable, Service, internal_error};
-use crate::store::{Cut, Store};
-use crate::stores::{Restore, StoreId};
+use crate::storage::{Cut, Store};
+use crate::storage::{Restore, StoreId};
 use crate::table::{Billing, Definition, RestoreOrigin, Tags};
 
-/// Restores of one account at one time, of any kind (RESTORE-028, record 2.26).
+/// The limit on concurrent restores per account (RESTORE-028, record 2.26).
 const CONCURRENT_RESTORES_MAX: usize = 50;
 
-/// An admitted restore: which settings, and whose items as of which cut.
-pub(crate) struct Restoration {
+/// A validated restore: the new table's settings and the item versions to copy.
+pub(crate) struct RestorePlan {
     pub definition: Definition,
     pub source: StoreId,
     pub cut: Cut,
@@ -51,12 +51,12 @@ pub(crate) fn check_target(
     )
 }
 
-/// Makes the table, CREATING, which takes in its items from now on; gives its description and when it turns ACTIVE.
+/// Creates the table and starts copying items. Returns its description and the time at which it becomes ACTIVE.
 pub(crate) fn start_restore(
     service: &mut Service,
     call: &Call<'_>,
     target: &str,
-    restoration: Restoration,
+    plan: RestorePlan,
 ) -> Result<(TableDescription, i64), ServiceError> {
     if service.tenant(call.caller).restores.len() >= CONCURRENT_RESTORES_MAX {
         return Err(ServiceError::new(
@@ -65,15 +65,15 @@ pub(crate) fn start_restore(
         ));
     }
     admit_table_operation(service, call, TableOperation::Restore)?;
-    let Restoration {
+    let RestorePlan {
         definition,
         source,
         cut,
         origin,
-    } = restoration;
+    } = plan;
     let serial = service.next_serial();
     let at = service.next_position();
-    let items = service.stores.get(source).map_or(0, Store::items);
+    let items = service.storage.store(source).items();
     let table = NewTable {
         name: target.to_owned(),
         serial,
@@ -92,7 +92,7 @@ pub(crate) fn start_restore(
         table.throughput_changes.decrease(active_us);
     }
     let target = table.store;
-    service.stores.restore(Restore {
+    service.storage.restore(Restore {
         target,
         source,
         cut,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::wire::NoMembers;
 use lookback_protocol::wire::tag::{
     ListTagsOfResourceInput, ListTagsOfResourceOutput, Tag, TagResourceInput, UntagResourceInput,
 };
@@ -12,28 +13,28 @@ use crate::service::{Call, Service};
 use crate::table::Tags;
 use crate::tenant::access_denied;
 
-/// Tags of one table (TAG-002).
+/// The maximum number of tags per table (TAG-002).
 const TAGS_MAX: usize = 50;
 
 pub(crate) fn tag_resource(
     service: &mut Service,
     call: &Call<'_>,
     input: &TagResourceInput,
-) -> Result<(), ServiceError> {
+) -> Result<NoMembers, ServiceError> {
     let serial = service.next_serial();
     let seen_us = call.now_us + service.choices.tag_propagation_us(serial);
     let tagged = tags_of(service, call, &input.resource_arn)?;
     let tags = checked_tags(tagged.latest(), &input.tags)?;
     tagged.change(call.now_us, seen_us, tags);
     service.schedule(seen_us);
-    Ok(())
+    Ok(NoMembers {})
 }
 
 pub(crate) fn untag_resource(
     service: &mut Service,
     call: &Call<'_>,
     input: &UntagResourceInput,
-) -> Result<(), ServiceError> {
+) -> Result<NoMembers, ServiceError> {
     let serial = service.next_serial();
     let seen_us = call.now_us + service.choices.tag_propagation_us(serial);
     let tagged = tags_of(service, call, &input.resource_arn)?;
@@ -41,7 +42,7 @@ pub(crate) fn untag_resource(
     tags.retain(|key, _| !input.tag_keys.contains(key));
     tagged.change(call.now_us, seen_us, tags);
     service.schedule(seen_us);
-    Ok(())
+    Ok(NoMembers {})
 }
 
 pub(crate) fn list_tags_of_resource(
@@ -64,7 +65,7 @@ pub(crate) fn list_tags_of_resource(
     })
 }
 
-/// The tags after adding some, all or nothing (TAG-002).
+/// Validates the added tags and returns the combined set (TAG-002).
 pub(crate) fn checked_tags(
     present: &BTreeMap<String, String>,
     added: &[Tag],
@@ -101,7 +102,7 @@ pub(crate) fn checked_tags(
     Ok(tags)
 }
 
-/// Letters, digits and spaces of any script, and a few signs (TAG-004).
+/// Unicode letters, digits and spaces, and some punctuation (TAG-004).
 fn is_tag_character(character: char) -> bool {
     character.is_alphanumeric() || character.is_whitespace() || "+-=._:/@".contains(character)
 }

@@ -7,7 +7,7 @@ use lookback_protocol::wire::ttl::{
 };
 
 use crate::quotas::{TableOperation, admit_table_operation};
-use crate::service::{Call, Service, internal_error};
+use crate::service::{Call, Service};
 use crate::table::Status;
 use crate::tenant::table_name;
 
@@ -23,7 +23,7 @@ pub(crate) fn update_time_to_live(
     let wanted = &input.time_to_live_specification;
     let table = service
         .tenant(call.caller)
-        .settled_table(name, call.now_us)?;
+        .configurable_table(name, call.now_us)?;
     match table.status(call.now_us) {
         Status::Active | Status::Updating => {}
         status => {
@@ -40,7 +40,7 @@ pub(crate) fn update_time_to_live(
             ));
         }
     }
-    // What is asked for is judged before how often (TTL-004).
+    // Errors in the requested setting take precedence over the limit on how often it changes (TTL-004).
     match (&table.ttl.attribute, wanted.enabled) {
         (Some(current), _) if *current != wanted.attribute_name => {
             return Err(ServiceError::validation(format!(
@@ -65,14 +65,14 @@ pub(crate) fn update_time_to_live(
     table.ttl.attribute = wanted.enabled.then(|| wanted.attribute_name.clone());
     let (store, name) = (table.store, table.name.clone());
     let lag = service.choices.expiry_lag(serial);
-    let store = service.stores.get_mut(store).ok_or_else(internal_error)?;
+    let store = service.storage.store_mut(store);
     let tenant = service.tenants.entry(call.caller.clone()).or_default();
     if wanted.enabled {
-        store.expire_by(wanted.attribute_name.clone(), call.now_us, lag);
-        tenant.expiring.insert(name);
+        store.enable_ttl(wanted.attribute_name.clone(), call.now_us, lag);
+        tenant.ttl_tables.insert(name);
     } else {
-        store.expire_nothing();
-        tenant.expiring.remove(&name);
+        store.disable_ttl();
+        tenant.ttl_tables.remove(&name);
     }
     Ok(UpdateTimeToLiveOutput {
         time_to_live_specification: Some(wanted.clone()),
@@ -87,7 +87,7 @@ pub(crate) fn describe_time_to_live(
     let name = table_name(&input.table_name, "tableName", call.caller)?;
     let table = service
         .tenant(call.caller)
-        .settled_table(name, call.now_us)?;
+        .configurable_table(name, call.now_us)?;
     let status = table.status(call.now_us);
     if matches!(status, Status::Creating | Status::Deleting) {
         let state = status.name();

@@ -10,9 +10,9 @@ use lookback_protocol::wire::transaction::{
 };
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 
-use super::capacity::{Consumptions, Detail, Kind, Reading};
-use super::item_call::{Target, bare_name, lone_projection};
-use super::transact_write_items::{TRANSACTION_BYTES_MAX, cancelled_by, one_item_twice};
+use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
+use super::item_call::{Target, bare_name, parse_projection};
+use super::transact_write_items::{TRANSACTION_BYTES_MAX, cancelled_by, duplicate_item_error};
 use crate::service::{Call, Service};
 
 pub(crate) fn transact_get_items(
@@ -20,28 +20,28 @@ pub(crate) fn transact_get_items(
     call: &Call<'_>,
     input: TransactGetItemsInput,
 ) -> Result<TransactGetItemsOutput, ServiceError> {
-    let detail = Detail::read(input.return_consumed_capacity.as_deref());
+    let detail = CapacityDetail::read(input.return_consumed_capacity.as_deref());
     let mut members = Vec::with_capacity(input.transact_items.len());
     for member in input.transact_items {
         let key = item_from_wire(member.get.key.clone())?;
         members.push((member.get, key));
     }
-    // What the request alone shows comes before any table is looked at (VALIDATION-029, record 10.9).
+    // Errors in the request itself take precedence over table lookups (VALIDATION-029, record 10.9).
     let projections = members
         .iter()
         .map(|(wanted, _)| {
             let text = wanted.projection_expression.as_deref();
             // Without an expression names are ignored (record 12.37).
             let names = wanted.expression_attribute_names.as_ref();
-            lone_projection(text, names.filter(|_| text.is_some()), None)
+            parse_projection(text, names.filter(|_| text.is_some()), None)
         })
         .collect::<Result<Vec<_>, _>>()?;
-    // A missing table comes before everything else that is wrong with a member (record 15.4).
+    // A missing table takes precedence over the remaining errors of any action (record 15.4).
     let targets = members
         .iter()
         .enumerate()
-        .map(|(place, (wanted, _))| {
-            Target::find_member(service, call, &wanted.table_name, place, "get")
+        .map(|(position, (wanted, _))| {
+            Target::find_member(service, call, &wanted.table_name, position, "get")
         })
         .collect::<Result<Vec<_>, _>>()?;
     let mut keys = Vec::with_capacity(members.len());
@@ -53,11 +53,11 @@ pub(crate) fn transact_get_items(
             Err(error) => return Err(cancelled_by(keys.len(), error, members.len())),
         };
         if !distinct.insert((target.store, key.clone())) {
-            return Err(one_item_twice());
+            return Err(duplicate_item_error());
         }
         keys.push(key);
     }
-    let mut consumed = Consumptions::default();
+    let mut consumed = ConsumptionByTable::default();
     let mut bytes = 0;
     let mut responses = Vec::with_capacity(members.len());
     for ((((wanted, _), projection), target), key) in
@@ -65,8 +65,8 @@ pub(crate) fn transact_get_items(
     {
         let item = target.get(service, &key);
         let size_bytes = item.as_deref().map_or(0, item_size_bytes);
-        if detail.is_told() {
-            let units = Reading::Transactional.units(size_bytes);
+        if detail.is_requested() {
+            let units = ReadMode::Transactional.units(size_bytes);
             consumed.of(bare_name(&wanted.table_name)).read(units);
         }
         bytes += size_bytes;
@@ -76,7 +76,7 @@ pub(crate) fn transact_get_items(
             ));
         }
         let item = item.and_then(|item| match projection {
-            // One that finds nothing gives no item, unlike that of GetItem (record 15.23).
+            // Unlike in GetItem, an empty projection result omits Item (record 15.23).
             Some(projection) => Some(projection.project(&item))
                 .filter(|part| !part.is_empty())
                 .map(AnswerItem::from),
@@ -85,7 +85,7 @@ pub(crate) fn transact_get_items(
         responses.push(ItemResponse { item });
     }
     Ok(TransactGetItemsOutput {
-        consumed_capacity: consumed.to_wire(detail, Kind::TransactionRead),
+        consumed_capacity: consumed.to_wire(detail, RequestKind::TransactionRead),
         responses: Some(responses),
     })
 }

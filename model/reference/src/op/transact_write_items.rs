@@ -1,24 +1,18 @@
 //! TransactWriteItems (ITEM-018, ITEM-019): all or nothing. All members commit at one instant, so no point in time
 //! ever falls between them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lookback_protocol::error::{CancellationReason, ErrorCode, ServiceError};
-use lookback_protocol::expression::{Condition, Placeholders, Update};
-use lookback_protocol::item_op::{
-    Guard, ItemRules, TOO_LARGE, UPDATED_TOO_LARGE, delete, get, put, update,
-};
-use lookback_protocol::key::Key;
-use lookback_protocol::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
-use lookback_protocol::wire::item_from_wire;
-use lookback_protocol::wire::transaction::{
-    TransactWriteItem, TransactWriteItemsInput, TransactWriteItemsOutput,
-};
+use lookback_protocol::item_op::{TOO_LARGE, get, update};
+use lookback_protocol::value::item_size_bytes;
+use lookback_protocol::wire::transaction::{TransactWriteItemsInput, TransactWriteItemsOutput};
 
-use super::capacity::{Consumptions, Detail, Kind, Reading};
-use super::item_call::{Target, bare_name, condition, values_of_write};
+use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
+use super::item_call::{Target, bare_name};
 use super::item_collection::Collections;
+use super::transaction_member::{Action, Expressions, Member, member};
 use crate::client_tokens::Replay;
 use crate::service::{Call, Service};
 
@@ -27,38 +21,6 @@ pub(super) const TRANSACTION_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// A transaction costs twice what its writes cost alone.
 const TRANSACTION_FACTOR: f64 = 2.0;
-
-/// What one member does.
-enum Action {
-    Check,
-    Put,
-    Delete,
-    Update(String),
-}
-
-impl Action {
-    /// The member's name on the wire.
-    fn name(&self) -> &'static str {
-        match self {
-            Self::Check => "conditionCheck",
-            Self::Put => "put",
-            Self::Delete => "delete",
-            Self::Update(_) => "update",
-        }
-    }
-}
-
-/// One member, judged as far as it can be without a table.
-struct Member {
-    table: String,
-    action: Action,
-    /// The item of a put, the Key argument of everything else.
-    item: Item,
-    condition: Option<String>,
-    names: Option<BTreeMap<String, String>>,
-    values: Option<BTreeMap<String, AttributeValue>>,
-    item_on_failure: bool,
-}
 
 pub(crate) fn transact_write_items(
     service: &mut Service,
@@ -76,8 +38,7 @@ pub(crate) fn transact_write_items(
             }
         }
     }
-    // What the request alone shows is judged member by member, before any state is looked at: tables, tokens and which
-    // items there are (VALIDATION-029, record 10.9).
+    // Each action is validated in turn before any table, token or item is looked up (VALIDATION-029, record 10.9).
     let expressions = members
         .iter()
         .map(Expressions::read)
@@ -95,7 +56,7 @@ pub(crate) fn transact_write_items(
     if let Some(token) = &input.client_request_token {
         let tokens = &mut service.tenant(call.caller).transaction_tokens;
         match tokens.replay(call.now_us, token, &input) {
-            // What was cancelled can be tried again, with the same parameters (record 15.9).
+            // A cancelled transaction can be retried with the same parameters (record 15.9).
             Replay::New | Replay::Same(false) => {}
             Replay::Same(true) => return Ok(replayed(service, call, &members, &input)),
             Replay::Different => {
@@ -118,7 +79,7 @@ pub(crate) fn transact_write_items(
     outcome
 }
 
-/// Does everything that the members ask for, or nothing.
+/// Applies all actions or none.
 fn perform(
     service: &mut Service,
     call: &Call<'_>,
@@ -126,29 +87,29 @@ fn perform(
     members: &[Member],
     expressions: &[Expressions<'_>],
 ) -> Result<TransactWriteItemsOutput, ServiceError> {
-    // A missing table comes before everything else that is wrong with a member (record 15.4).
+    // A missing table takes precedence over the remaining errors of any action (record 15.4).
     let targets = members
         .iter()
         .enumerate()
-        .map(|(place, member)| {
-            Target::find_member(service, call, &member.table, place, member.action.name())
+        .map(|(position, member)| {
+            Target::find_member(service, call, &member.table, position, member.action.name())
         })
         .collect::<Result<Vec<_>, _>>()?;
     let mut keys = Vec::with_capacity(members.len());
     let mut distinct = BTreeSet::new();
     for ((member, expressions), target) in members.iter().zip(expressions).zip(&targets) {
         expressions.refuse(&target.rules, member)?;
-        let key = match expressions.admit(&target.rules, member) {
-            Ok(key) => key,
-            // An expression that is too large by itself is a fault of the request (record 15.7).
-            Err(error) if error.message.as_deref() == Some(UPDATED_TOO_LARGE) => return Err(error),
-            Err(error) => return Err(cancelled_by(keys.len(), error, members.len())),
-        };
+        let key = expressions
+            .admit(&target.rules, member)
+            .map_err(|error| cancelled_by(keys.len(), error, members.len()))?;
+        if let Some(update) = &expressions.update {
+            update::check_expression_size(update)?;
+        }
         if matches!(member.action, Action::Put) {
             target.check_entries(&member.item, TOO_LARGE)?;
         }
         if !distinct.insert((target.store, key.clone())) {
-            return Err(one_item_twice());
+            return Err(duplicate_item_error());
         }
         keys.push(key);
     }
@@ -162,44 +123,45 @@ fn perform(
     if outcomes.iter().any(Result::is_err) {
         return Err(cancelled(outcomes.into_iter().map(Result::err).collect()));
     }
-    let detail = Detail::read(input.return_consumed_capacity.as_deref());
-    let mut consumed = Consumptions::default();
+    let detail = CapacityDetail::read(input.return_consumed_capacity.as_deref());
+    let mut consumed = ConsumptionByTable::default();
     let mut touched = Vec::with_capacity(outcomes.len());
     for (((member, outcome), target), key) in members.iter().zip(outcomes).zip(targets).zip(&keys) {
         let table = bare_name(&member.table);
         let write = outcome?.map(|write| write.map(Arc::new));
-        if detail.is_told() {
+        if detail.is_requested() {
             let old = target.get(service, key);
-            // What a check looks at is paid for as if it were written.
+            // A condition check costs as much as writing the item.
             let new = write.as_ref().map_or(old.as_deref(), Option::as_deref);
             let of_table = consumed.of(table);
             of_table.write(&target.definition, old.as_deref(), new, TRANSACTION_FACTOR);
         }
         if let Some(write) = write {
-            target.commit(service, key, write)?;
+            target.commit(service, key, write);
             touched.push((table, target, &member.item));
         }
     }
-    let mut collections = Collections::asked(input.return_item_collection_metrics.as_deref());
+    let mut collections =
+        Collections::from_request(input.return_item_collection_metrics.as_deref());
     for (table, target, item) in touched {
         collections.touch(service, table, &target, item)?;
     }
     Ok(TransactWriteItemsOutput {
-        consumed_capacity: consumed.to_wire(detail, Kind::TransactionWrite),
+        consumed_capacity: consumed.to_wire(detail, RequestKind::TransactionWrite),
         item_collection_metrics: collections.into_wire(),
     })
 }
 
-/// The answer to a transaction that was done before: its items are read, and that is what it consumes (ITEM-019).
+/// The response to a repeated transaction, which consumes read capacity for its items (ITEM-019).
 fn replayed(
     service: &mut Service,
     call: &Call<'_>,
     members: &[Member],
     input: &TransactWriteItemsInput,
 ) -> TransactWriteItemsOutput {
-    let detail = Detail::read(input.return_consumed_capacity.as_deref());
-    let mut consumed = Consumptions::default();
-    for member in members.iter().filter(|_| detail.is_told()) {
+    let detail = CapacityDetail::read(input.return_consumed_capacity.as_deref());
+    let mut consumed = ConsumptionByTable::default();
+    for member in members.iter().filter(|_| detail.is_requested()) {
         // The table may have gone since.
         let Ok(target) = Target::find(service, call, &member.table) else {
             continue;
@@ -208,82 +170,21 @@ fn replayed(
         let item = get::admit(&target.rules, &key)
             .ok()
             .and_then(|key| target.get(service, &key));
-        let units = Reading::Transactional.units(item.as_deref().map_or(0, item_size_bytes));
+        let units = ReadMode::Transactional.units(item.as_deref().map_or(0, item_size_bytes));
         consumed.of(bare_name(&member.table)).read(units);
     }
     TransactWriteItemsOutput {
-        consumed_capacity: consumed.to_wire(detail, Kind::TransactionRead),
+        consumed_capacity: consumed.to_wire(detail, RequestKind::TransactionRead),
         item_collection_metrics: None,
     }
 }
 
-/// The expressions of a member, read.
-struct Expressions<'a> {
-    update: Option<Update<'a>>,
-    condition: Option<Condition<'a>>,
-}
-
-impl<'a> Expressions<'a> {
-    fn read(member: &'a Member) -> Result<Self, ServiceError> {
-        let mut placeholders = Placeholders::new(member.names.as_ref(), member.values.as_ref())?;
-        let update = match &member.action {
-            Action::Update(text) => Some(Update::parse(text, &mut placeholders)?),
-            _ => None,
-        };
-        let condition = condition(member.condition.as_deref(), &mut placeholders)?;
-        // A member without any expression may bring placeholders (record 12.37).
-        if update.is_some() || condition.is_some() {
-            placeholders.finish()?;
-        }
-        Ok(Self { update, condition })
-    }
-
-    /// Refuses the whole request for an empty key, of the table or of an index (records 10.7, 15.6).
-    fn refuse(&self, rules: &ItemRules, member: &Member) -> Result<(), ServiceError> {
-        rules.refuse_empty(&member.item)?;
-        let update = self.update.as_ref();
-        update.map_or(Ok(()), |update| rules.refuse_emptying(update))
-    }
-
-    /// The key of the member; or why it cancels the transaction before any condition is looked at.
-    fn admit(&self, rules: &ItemRules, member: &Member) -> Result<Key, ServiceError> {
-        match (&member.action, &self.update) {
-            (Action::Put, _) => put::admit(rules, &member.item),
-            (Action::Delete, _) => delete::admit(rules, &member.item),
-            (_, Some(update)) => update::admit(rules, &member.item, update),
-            (_, None) => get::admit(rules, &member.item),
-        }
-    }
-
-    /// What the member makes of the item that is there.
-    fn apply(&self, rules: &ItemRules, member: &Member, existing: Option<&Item>) -> Outcome {
-        let guard = Guard {
-            condition: self.condition.as_ref(),
-            item_on_failure: member.item_on_failure,
-        };
-        match (&member.action, &self.update) {
-            (Action::Put, _) => {
-                put::apply(existing, member.item.clone(), guard).map(|item| Some(Some(item)))
-            }
-            (Action::Delete, _) => {
-                delete::apply(existing, guard).map(|deletes| deletes.then_some(None))
-            }
-            (_, Some(update)) => update::apply(rules, existing, &member.item, update, guard)
-                .map(|item| item.map(Some)),
-            (_, None) => guard.check(existing).map(|()| None),
-        }
-    }
-}
-
-/// What a member would write: nothing, an item or its absence; or why it cancels the transaction.
-type Outcome = Result<Option<Option<Item>>, ServiceError>;
-
-/// Two members of a transaction are about one item.
-pub(super) fn one_item_twice() -> ServiceError {
+/// The error for two actions on the same item.
+pub(super) fn duplicate_item_error() -> ServiceError {
     ServiceError::validation("Transaction request cannot include multiple operations on one item")
 }
 
-/// TransactionCanceledException for one member alone: the others were not looked at (record 15.5).
+/// Cancels the transaction because of one action, without evaluating the others (record 15.5).
 pub(super) fn cancelled_by(position: usize, error: ServiceError, members: usize) -> ServiceError {
     let mut errors = vec![None; members];
     if let Some(slot) = errors.get_mut(position) {
@@ -322,71 +223,4 @@ fn cancelled(errors: Vec<Option<ServiceError>>) -> ServiceError {
         cancellation_reasons: reasons,
         ..ServiceError::new(ErrorCode::TransactionCanceledException, text)
     }
-}
-
-/// Reads one member: exactly one action.
-fn member(wire: TransactWriteItem) -> Result<Member, ServiceError> {
-    /// The members that all four actions have.
-    macro_rules! member {
-        ($wire:expr, $item:expr, $action:expr, $condition:expr) => {
-            Member {
-                table: $wire.table_name,
-                action: $action,
-                item: item_from_wire($item)?,
-                condition: $condition,
-                values: values_of_write(
-                    $wire.expression_attribute_names.as_ref(),
-                    $wire.expression_attribute_values,
-                )?,
-                names: $wire.expression_attribute_names,
-                item_on_failure: $wire.return_values_on_condition_check_failure.as_deref()
-                    == Some("ALL_OLD"),
-            }
-        };
-    }
-    Ok(
-        match (wire.condition_check, wire.put, wire.delete, wire.update) {
-            (Some(check), None, None, None) => {
-                member!(
-                    check,
-                    check.key,
-                    Action::Check,
-                    Some(check.condition_expression)
-                )
-            }
-            (None, Some(put), None, None) => {
-                let member = member!(put, put.item, Action::Put, put.condition_expression);
-                if item_size_bytes(&member.item) > ITEM_SIZE_BYTES_MAX {
-                    return Err(ServiceError::validation(TOO_LARGE));
-                }
-                member
-            }
-            (None, None, Some(delete), None) => {
-                member!(
-                    delete,
-                    delete.key,
-                    Action::Delete,
-                    delete.condition_expression
-                )
-            }
-            (None, None, None, Some(update)) => {
-                member!(
-                    update,
-                    update.key,
-                    Action::Update(update.update_expression),
-                    update.condition_expression
-                )
-            }
-            (None, None, None, None) => {
-                return Err(ServiceError::validation(
-                    "Invalid Request: TransactWriteRequest should contain Delete or Put or Update request",
-                ));
-            }
-            _ => {
-                return Err(ServiceError::validation(
-                    "TransactItems can only contain one of Check, Put, Update or Delete",
-                ));
-            }
-        },
-    )
 }

@@ -19,14 +19,14 @@ use crate::service::{Call, Service};
 /// UpdateExpression and ConditionExpression.
 type Texts<'a> = (Option<&'a str>, Option<&'a str>);
 
-/// What the request alone shows, judged.
-struct Asked {
+/// The parameters that can be validated without the table.
+struct ValidatedUpdate {
     key: Item,
     legacy: LegacyWrite,
     values: Option<BTreeMap<String, AttributeValue>>,
 }
 
-impl Asked {
+impl ValidatedUpdate {
     fn read(
         (update, condition): Texts<'_>,
         names: Option<&BTreeMap<String, String>>,
@@ -74,19 +74,19 @@ pub(crate) fn update_item(
         expected: input.expected,
         conditional_operator: input.conditional_operator,
     };
-    let asked = Asked::read(texts, names.as_ref(), values, legacy, input.key)
-        .map_err(ServiceError::counted)?;
-    let (update, condition) = asked
+    let requested = ValidatedUpdate::read(texts, names.as_ref(), values, legacy, input.key)
+        .map_err(ServiceError::with_error_count)?;
+    let (update, condition) = requested
         .expressions(texts, names.as_ref())
-        .map_err(ServiceError::counted)?;
+        .map_err(ServiceError::with_error_count)?;
     let returned = return_values(input.return_values.as_deref());
 
-    let report = WriteReport::asked(
+    let report = WriteReport::from_request(
         input.return_consumed_capacity.as_deref(),
         input.return_item_collection_metrics.as_deref(),
     );
     let target = Target::find(service, call, &input.table_name)?;
-    let key = update::admit(&target.rules, &asked.key, &update)?;
+    let key = update::admit(&target.rules, &requested.key, &update)?;
     let existing = target.get(service, &key);
     let guard = Guard {
         condition: condition.as_ref(),
@@ -96,7 +96,7 @@ pub(crate) fn update_item(
     let item = update::apply(
         &target.rules,
         existing.as_deref(),
-        &asked.key,
+        &requested.key,
         &update,
         guard,
     )?;
@@ -105,7 +105,7 @@ pub(crate) fn update_item(
     }
     let item = item.map(Arc::new);
     if let Some(item) = &item {
-        target.commit(service, &key, Some(Arc::clone(item)))?;
+        target.commit(service, &key, Some(Arc::clone(item)));
     }
     let attributes = returned
         .of_updated(existing.as_deref(), item.as_deref(), &update)
@@ -118,6 +118,6 @@ pub(crate) fn update_item(
             existing.as_deref(),
             item.as_deref(),
         ),
-        item_collection_metrics: report.collection(service, &target, &asked.key)?,
+        item_collection_metrics: report.collection(service, &target, &requested.key)?,
     })
 }

@@ -21,14 +21,13 @@ pub(super) fn restored_local_indexes(
     };
     wanted
         .iter()
-        .map(|wish| {
-            let matching = source
-                .local_indexes
-                .iter()
-                .find(|index| is_like(index, &wish.key_schema, &wish.projection));
-            let index = matching.ok_or_else(|| no_such_index(&wish.index_name))?;
+        .map(|requested| {
+            let matching = source.local_indexes.iter().find(|index| {
+                matches_override(index, &requested.key_schema, &requested.projection)
+            });
+            let index = matching.ok_or_else(|| no_such_index(&requested.index_name))?;
             Ok(Index {
-                name: wish.index_name.clone(),
+                name: requested.index_name.clone(),
                 ..index.clone()
             })
         })
@@ -45,13 +44,13 @@ pub(super) fn restored_global_indexes(
     };
     wanted
         .iter()
-        .map(|wish| {
-            let name = &wish.index_name;
+        .map(|requested| {
+            let name = &requested.index_name;
             let matching = source
                 .kept_global_indexes()
-                .find(|global| is_like(&global.index, &wish.key_schema, &wish.projection))
+                .find(|global| matches_override(&global.index, &requested.key_schema, &requested.projection))
                 .ok_or_else(|| no_such_index(name))?;
-            let throughput = match (billing, &wish.provisioned_throughput) {
+            let throughput = match (billing, &requested.provisioned_throughput) {
                 (Billing::Provisioned, Some(throughput)) => throughput.into(),
                 (Billing::Provisioned, None) => {
                     return Err(ServiceError::validation(format!(
@@ -69,13 +68,13 @@ pub(super) fn restored_global_indexes(
             Ok(GlobalIndex {
                 index: Index { name: name.clone(), ..matching.index.clone() },
                 throughput,
-                on_demand: match &wish.on_demand_throughput {
+                on_demand: match &requested.on_demand_throughput {
                     Some(maxima) => on_demand_maxima(None, billing, Some(maxima))?,
                     None if billing == Billing::PayPerRequest => matching.on_demand.clone(),
                     None => None,
                 },
                 active_us: i64::MIN,
-                gone_us: None,
+                removed_us: None,
             })
         })
         .collect()
@@ -98,13 +97,17 @@ fn inherited(source: &Definition, billing: Billing) -> Result<Vec<GlobalIndex>, 
                 Billing::PayPerRequest => (Throughput::default(), global.on_demand.clone()),
             };
             let index = global.index.clone();
-            Ok(GlobalIndex { index, throughput, on_demand, active_us: i64::MIN, gone_us: None })
+            Ok(GlobalIndex { index, throughput, on_demand, active_us: i64::MIN, removed_us: None })
         })
         .collect()
 }
 
-/// Whether an override means this index: by key schema and projection; its name does not matter (RESTORE-021).
-fn is_like(index: &Index, key_schema: &[KeySchemaElement], projection: &Projection) -> bool {
+/// Overrides are matched by key schema and projection, not by name (RESTORE-021).
+fn matches_override(
+    index: &Index,
+    key_schema: &[KeySchemaElement],
+    projection: &Projection,
+) -> bool {
     fn included(projection: &Projection) -> BTreeSet<&str> {
         projection
             .non_key_attributes
@@ -113,7 +116,7 @@ fn is_like(index: &Index, key_schema: &[KeySchemaElement], projection: &Projecti
             .map(String::as_str)
             .collect()
     }
-    key_schema_to_wire(index.schema.roles()) == key_schema
+    key_schema_to_wire(index.schema.as_attributes()) == key_schema
         && index.projection.projection_type == projection.projection_type
         && included(&index.projection) == included(projection)
 }

@@ -9,14 +9,14 @@ use super::indexes::{restored_global_indexes, restored_local_indexes};
 use crate::caller::Caller;
 use crate::table::{Billing, Definition, Throughput, encryption, on_demand_maxima};
 
-/// What the caller wants otherwise than in the source.
+/// The override parameters of a restore request.
 pub(crate) struct Overrides<'a> {
     pub billing: Option<Billing>,
     pub throughput: Option<&'a ProvisionedThroughput>,
     pub on_demand: Option<&'a OnDemandThroughput>,
     /// `None` restores all, an empty list none (RESTORE-018).
     pub global_indexes: Option<&'a [GlobalSecondaryIndex]>,
-    /// Likewise.
+    /// As for `global_indexes`.
     pub local_indexes: Option<&'a [LocalSecondaryIndex]>,
     pub encryption: Option<&'a SSESpecification>,
 }

@@ -1,11 +1,11 @@
-//! Capacity of tables and global indexes: what fits the billing mode and the limits of the account (TABLE-005, -023).
+//! Validates table and index capacity against the billing mode and the account limits (TABLE-005, -023).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::throughput::{OnDemandThroughput, ProvisionedThroughput};
 
 use super::definition::{Billing, Throughput};
 
-/// The most units of one table, by default.
+/// The default limit on capacity units per table.
 pub(crate) const TABLE_UNITS_MAX: i64 = 40_000;
 
 /// Whether one table may have so much capacity in this region.
@@ -50,8 +50,8 @@ pub(crate) fn table_throughput(
     }
 }
 
-/// On-demand maxima of `of`, the table or an index: -1 takes one away, anything else must be positive. The rejections of
-/// restores do not say what they are of (record 2.18).
+/// Validates OnDemandThroughput: -1 removes a limit, and other values must be positive. `of` names the table or index
+/// in error messages. Restores omit it (record 2.18).
 pub(crate) fn on_demand_maxima(
     of: Option<&str>,
     billing: Billing,

@@ -1,4 +1,4 @@
-//! The settings that a CreateTable request describes, or why they are refused.
+//! Validates a CreateTable request and converts it to table settings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,9 +14,9 @@ use super::key_schema::{global_key_schema, key_schema};
 use super::name_set::name_set;
 use crate::caller::Caller;
 
-/// Local indexes of one table (TABLE-007).
+/// The maximum number of local indexes (TABLE-007).
 const LOCAL_INDEXES_MAX: usize = 5;
-/// Global indexes of one table (TABLE-007).
+/// The maximum number of global indexes (TABLE-007).
 pub(crate) const GLOBAL_INDEXES_MAX: usize = 20;
 /// Non-key attributes of one table, summed over its INCLUDE projections (VALIDATION-028).
 const NON_KEY_ATTRIBUTES_MAX: usize = 100;
@@ -72,7 +72,7 @@ impl Definition {
         Ok(definition)
     }
 
-    /// Index names are unique within the table (VALIDATION-027), and INCLUDE projections stay within their sum.
+    /// Checks that index names are unique (VALIDATION-027) and that INCLUDE projections stay within their total limit.
     pub fn check_names(&self) -> Result<(), ServiceError> {
         let mut names = BTreeSet::new();
         let mut included = 0;
@@ -98,7 +98,7 @@ impl Definition {
         Ok(())
     }
 
-    /// A definition that no key uses is refused (VALIDATION-026).
+    /// A definition that no key uses is rejected (VALIDATION-026).
     fn check_all_definitions_used(&self, kinds: &Kinds) -> Result<(), ServiceError> {
         let used = self.attribute_definitions();
         if used.len() == kinds.len() {
@@ -168,8 +168,8 @@ pub(crate) fn index(
         _ => {}
     }
     let included = included.unwrap_or_default();
-    if let Some(name) = (1..included.len()).find_map(|place| {
-        let (before, from) = included.split_at_checked(place)?;
+    if let Some(name) = (1..included.len()).find_map(|position| {
+        let (before, from) = included.split_at_checked(position)?;
         from.first().filter(|name| before.contains(name))
     }) {
         return Err(ServiceError::invalid_parameter(format_args!(
@@ -247,13 +247,13 @@ fn global_indexes(
                     wire.on_demand_throughput.as_ref(),
                 )?,
                 active_us: i64::MIN,
-                gone_us: None,
+                removed_us: None,
             })
         })
         .collect()
 }
 
-/// The classes of tables (TABLE-020). They are no part of the shape: the rejection has a text of its own.
+/// Validates TableClass (TABLE-020). Shape validation does not, because this error has its own message.
 pub(crate) fn check_class(given: Option<&str>) -> Result<(), ServiceError> {
     match given {
         None | Some("STANDARD" | "STANDARD_INFREQUENT_ACCESS") => Ok(()),
@@ -287,7 +287,7 @@ fn first_stream(
     }
 }
 
-/// A stream that is switched on names its view type (TABLE-024).
+/// A stream that is enabled names its view type (TABLE-024).
 pub(crate) fn stream(
     given: Option<&StreamSpecification>,
 ) -> Result<Option<StreamSpecification>, ServiceError> {

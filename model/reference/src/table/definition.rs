@@ -1,4 +1,4 @@
-//! The settings of a table: what CreateTable sets, what a backup freezes, what a restore brings back.
+//! The table settings that CreateTable sets, a backup records and a restore reproduces.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use lookback_protocol::wire::index::Projection;
 use lookback_protocol::wire::table::{AttributeDefinition, StreamSpecification};
 use lookback_protocol::wire::throughput::{OnDemandThroughput, ProvisionedThroughput};
 
-use crate::store::IndexStore;
+use crate::storage::IndexStore;
 
 /// How reads and writes are paid for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ impl Billing {
         }
     }
 
-    /// The mode of this name; the shape admits no other than these two.
+    /// Parses BillingMode. Other values were already rejected by shape validation.
     pub fn from_name(name: &str) -> Self {
         if name == "PAY_PER_REQUEST" {
             Self::PayPerRequest
@@ -75,7 +75,7 @@ pub(crate) struct Index {
     pub projection: Projection,
 }
 
-/// A global index: an index with throughput and a life of its own.
+/// A global index, which has its own throughput and status.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct GlobalIndex {
     pub index: Index,
@@ -84,7 +84,7 @@ pub(crate) struct GlobalIndex {
     /// For an index added by UpdateTable: CREATING and backfilling until then (TABLE-011).
     pub active_us: i64,
     /// For an index removed by UpdateTable: DELETING until then.
-    pub gone_us: Option<i64>,
+    pub removed_us: Option<i64>,
 }
 
 /// The settings of a table.
@@ -104,12 +104,15 @@ pub(crate) struct Definition {
 }
 
 impl Definition {
-    /// The names of the attributes that an index of this table holds; `None` for all.
-    pub fn held_names<'a>(&'a self, index: &'a Index) -> Option<Vec<&'a str>> {
+    /// The names of the projected attributes, or `None` for all.
+    pub fn projected_names<'a>(&'a self, index: &'a Index) -> Option<Vec<&'a str>> {
         if index.projection.projection_type.as_deref() == Some("ALL") {
             return None;
         }
-        let keys = self.schema.attributes().chain(index.schema.roles().iter());
+        let keys = self
+            .schema
+            .attributes()
+            .chain(index.schema.as_attributes().iter());
         let others = index.projection.non_key_attributes.iter().flatten();
         Some(
             keys.map(|attribute| attribute.name.as_str())
@@ -120,16 +123,16 @@ impl Definition {
 
     /// An empty store for an index of this table.
     pub fn index_store(&self, index: &Index) -> IndexStore {
-        let held = self.held_names(index);
-        let held = held.map(|names| names.into_iter().map(str::to_owned).collect());
-        IndexStore::new(index.name.clone(), index.schema.clone(), held)
+        let projected = self.projected_names(index);
+        let projected = projected.map(|names| names.into_iter().map(str::to_owned).collect());
+        IndexStore::new(index.name.clone(), index.schema.clone(), projected)
     }
 
     /// AttributeDefinitions: exactly the key attributes of the table and of its indexes (VALIDATION-026).
     pub fn attribute_definitions(&self) -> Vec<AttributeDefinition> {
         let mut kinds: BTreeMap<&str, KeyType> = BTreeMap::new();
-        let indexes = self.indexes().map(|index| index.schema.roles());
-        for attribute in std::iter::once(self.schema.roles())
+        let indexes = self.indexes().map(|index| index.schema.as_attributes());
+        for attribute in std::iter::once(self.schema.as_attributes())
             .chain(indexes)
             .flat_map(KeyAttributes::iter)
         {
@@ -144,12 +147,12 @@ impl Definition {
             .collect()
     }
 
-    /// What the keys of the table and of its indexes ask of every item.
+    /// The validation rules that follow from the table's and the indexes' keys.
     pub fn item_rules(&self) -> ItemRules {
-        // Of several faults the one of a global index is told (record 13.16).
+        // Errors about global indexes take precedence (record 13.16).
         let global = self.global_indexes.iter().map(|global| &global.index);
         let indexes = global.chain(&self.local_indexes).flat_map(|index| {
-            let keys = index.schema.narrowed().into_iter();
+            let keys = index.schema.to_simple_schemas().into_iter();
             keys.map(|schema| IndexKey {
                 name: index.name.clone(),
                 schema,
@@ -180,7 +183,7 @@ impl Definition {
     pub fn kept_global_indexes(&self) -> impl Iterator<Item = &GlobalIndex> {
         self.global_indexes
             .iter()
-            .filter(|global| global.gone_us.is_none())
+            .filter(|global| global.removed_us.is_none())
     }
 
     /// Whether the index of this name was added by UpdateTable and is not filled yet (TABLE-011).

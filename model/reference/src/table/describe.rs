@@ -1,4 +1,4 @@
-//! TableDescription: what DescribeTable and the calls that change tables answer.
+//! Builds the TableDescription for DescribeTable and the other table operations.
 
 use lookback_protocol::wire::Timestamp;
 use lookback_protocol::wire::index::{
@@ -13,23 +13,23 @@ use lookback_protocol::wire::throughput::ProvisionedThroughputDescription;
 use super::definition::{Billing, Encryption, GlobalIndex, Index, Throughput};
 use super::key_schema::key_schema_to_wire;
 use super::{Status, Table};
-use crate::store::Figures;
+use crate::storage::ItemTotals;
 
-/// Counts and bytes as the statistics have them: of the table, or of the index of a name (TABLE-019).
-pub(crate) type StatisticsOf<'a> = dyn Fn(Option<&str>) -> Figures + 'a;
+/// Returns the statistics of the named index, or of the table for `None` (TABLE-019).
+pub(crate) type StatisticsOf<'a> = dyn Fn(Option<&str>) -> ItemTotals + 'a;
 
 impl Table {
     /// The description now. A table that is being deleted shows neither keys nor attributes nor indexes
     /// (TABLE-012, record S20).
     pub fn describe(&self, now_us: i64, statistics: &StatisticsOf<'_>) -> TableDescription {
         let status = self.status(now_us);
-        let figures = statistics(None);
+        let totals = statistics(None);
         let mut description = TableDescription {
             table_name: Some(self.name.clone()),
             table_status: Some(status.name().to_owned()),
             provisioned_throughput: Some(self.throughput_description(now_us)),
-            table_size_bytes: Some(figures.bytes as i64),
-            item_count: Some(figures.items as i64),
+            table_size_bytes: Some(totals.bytes as i64),
+            item_count: Some(totals.items as i64),
             table_arn: Some(self.arn.clone()),
             table_id: Some(self.id.clone()),
             billing_mode_summary: self.billing_mode_summary(now_us),
@@ -41,7 +41,7 @@ impl Table {
         }
         let definition = &self.definition;
         description.attribute_definitions = Some(definition.attribute_definitions());
-        description.key_schema = Some(key_schema_to_wire(definition.schema.roles()));
+        description.key_schema = Some(key_schema_to_wire(definition.schema.as_attributes()));
         description.creation_date_time = Some(Timestamp(self.created_us));
         description.local_secondary_indexes = non_empty(
             definition
@@ -55,8 +55,8 @@ impl Table {
                 .global_indexes
                 .iter()
                 .map(|global| {
-                    let figures = statistics(Some(&global.index.name));
-                    self.describe_global(global, now_us, figures)
+                    let totals = statistics(Some(&global.index.name));
+                    self.describe_global(global, now_us, totals)
                 })
                 .collect(),
         );
@@ -135,13 +135,13 @@ impl Table {
         })
     }
 
-    fn describe_local(&self, index: &Index, figures: Figures) -> LocalSecondaryIndexDescription {
+    fn describe_local(&self, index: &Index, totals: ItemTotals) -> LocalSecondaryIndexDescription {
         LocalSecondaryIndexDescription {
             index_name: Some(index.name.clone()),
-            key_schema: Some(key_schema_to_wire(index.schema.roles())),
+            key_schema: Some(key_schema_to_wire(index.schema.as_attributes())),
             projection: Some(index.projection.clone()),
-            index_size_bytes: Some(figures.bytes as i64),
-            item_count: Some(figures.items as i64),
+            index_size_bytes: Some(totals.bytes as i64),
+            item_count: Some(totals.items as i64),
             index_arn: Some(format!("{}/index/{}", self.arn, index.name)),
         }
     }
@@ -150,22 +150,22 @@ impl Table {
         &self,
         global: &GlobalIndex,
         now_us: i64,
-        figures: Figures,
+        totals: ItemTotals,
     ) -> GlobalSecondaryIndexDescription {
         let index = &global.index;
         let added = global.active_us > self.active_us;
         let creating = now_us < global.active_us.max(self.active_us);
         GlobalSecondaryIndexDescription {
             index_name: Some(index.name.clone()),
-            key_schema: Some(key_schema_to_wire(index.schema.roles())),
+            key_schema: Some(key_schema_to_wire(index.schema.as_attributes())),
             projection: Some(index.projection.clone()),
             // A restoring table lists its global indexes without a status (RESTORE-032).
             index_status: (!self.is_restoring(now_us))
                 .then(|| self.index_status(global, now_us).to_owned()),
             backfilling: (added && now_us < global.active_us).then_some(true),
             provisioned_throughput: Some(throughput_description(global.throughput)),
-            index_size_bytes: Some(figures.bytes as i64),
-            item_count: Some(figures.items as i64),
+            index_size_bytes: Some(totals.bytes as i64),
+            item_count: Some(totals.items as i64),
             index_arn: Some(format!("{}/index/{}", self.arn, index.name)),
             on_demand_throughput: global.on_demand.clone(),
             warm_throughput: self.warm.describe_index(&index.name, !creating, now_us),
@@ -173,7 +173,7 @@ impl Table {
     }
 
     fn index_status(&self, global: &GlobalIndex, now_us: i64) -> &'static str {
-        if global.gone_us.is_some() {
+        if global.removed_us.is_some() {
             "DELETING"
         } else if now_us < global.active_us.max(self.active_us) {
             "CREATING"
@@ -209,7 +209,7 @@ fn non_empty<T>(list: Vec<T>) -> Option<Vec<T>> {
     (!list.is_empty()).then_some(list)
 }
 
-/// A stream's label: when it was switched on, in ISO 8601 with milliseconds (STREAM-003).
+/// A stream's label: when it was enabled, in ISO 8601 with milliseconds (STREAM-003).
 fn stream_label(since_us: i64) -> String {
     let text = crate::calendar::iso_8601_millis(since_us);
     text.trim_end_matches('Z').to_owned()

@@ -9,7 +9,7 @@ use crate::caller::Caller;
 /// The alias of the key that AWS manages for DynamoDB (TABLE-025).
 const MANAGED_KEY_ALIAS: &str = "alias/aws/dynamodb";
 
-/// Encryption: off or absent is the AWS owned key, on without a key the AWS managed one (TABLE-025).
+/// Without `Enabled` the AWS owned key is used. `Enabled` without a key id selects the AWS managed key (TABLE-025).
 pub(crate) fn encryption(
     given: Option<&SSESpecification>,
     caller: &Caller,
@@ -34,7 +34,7 @@ pub(crate) fn encryption(
         None | Some(MANAGED_KEY_ALIAS) => {
             format!("arn:{partition}:kms:{region}:{account}:key/aws-managed-dynamodb")
         }
-        // There is no KMS here: keys are taken at their word, but no alias of the user's can exist.
+        // The model has no KMS. It accepts every key id and treats every user-defined alias as missing.
         Some(key) if key.starts_with("alias/") || key.contains(":alias/") => {
             return Err(no_such_alias(&format!(
                 "arn:{partition}:kms:{region}:{account}:{}",

@@ -1,4 +1,4 @@
-//! Key schemas of requests, as keys, or why they are refused (VALIDATION-026, TABLE-030).
+//! Validates and converts key schemas (VALIDATION-026, TABLE-030).
 
 use std::collections::BTreeSet;
 
@@ -25,17 +25,17 @@ pub(super) fn key_schema(
     };
     let mut attributes = defined(elements, kinds)?.into_iter();
     if range.is_some_and(|range| range.attribute_name == hash.attribute_name) {
-        return Err(hash_is_range());
+        return Err(duplicate_key_name_error());
     }
     if hash.key_type != "HASH" {
-        return Err(first_is_no_hash());
+        return Err(first_key_not_hash_error());
     }
     if range.is_some_and(|range| range.key_type != "RANGE") {
         return Err(invalid(
             "The second KeySchemaElement is not a RANGE key type",
         ));
     }
-    let hash = attributes.next().ok_or_else(first_is_no_hash)?;
+    let hash = attributes.next().ok_or_else(first_key_not_hash_error)?;
     let range = attributes.next();
     Ok(KeySchema { hash, range })
 }
@@ -51,7 +51,7 @@ pub(crate) fn global_key_schema(
     let mut attributes = defined(elements, kinds)?;
     let is_hash = |element: &KeySchemaElement| element.key_type == "HASH";
     if !elements.first().is_some_and(is_hash) {
-        return Err(first_is_no_hash());
+        return Err(first_key_not_hash_error());
     }
     let hashes = elements.iter().take_while(|it| is_hash(it)).count();
     let (hash, range) = elements.split_at(hashes);
@@ -73,7 +73,7 @@ pub(crate) fn global_key_schema(
         .collect();
     if names.len() < elements.len() {
         return Err(match (hash, range) {
-            ([_], [_]) => hash_is_range(),
+            ([_], [_]) => duplicate_key_name_error(),
             _ => ServiceError::validation(
                 "The KeySchema contains multiple key attributes with the same name",
             ),
@@ -120,11 +120,11 @@ fn defined(
     })
 }
 
-fn first_is_no_hash() -> ServiceError {
+fn first_key_not_hash_error() -> ServiceError {
     ServiceError::validation("Invalid KeySchema: The first KeySchemaElement is not a HASH key type")
 }
 
-fn hash_is_range() -> ServiceError {
+fn duplicate_key_name_error() -> ServiceError {
     ServiceError::validation(
         "Both the Hash Key and the Range Key element in the KeySchema have the same name",
     )

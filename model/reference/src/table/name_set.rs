@@ -1,7 +1,6 @@
-//! Sets of names, as rejections list them.
+//! Formats sets of names for error messages.
 
-/// `[sk, pk]`: each name once, in the order in which a hash set of Java holds them. The service's texts have it so
-/// (record 16.6).
+/// Formats distinct names in the iteration order of a Java `HashSet`, as DynamoDB does: `[sk, pk]` (record 16.6).
 pub(crate) fn name_set<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let mut set: Vec<&str> = Vec::new();
     for name in names {
@@ -31,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_stand_as_the_service_was_seen_to_list_them() {
+    fn names_are_listed_in_the_recorded_order() {
         assert_eq!(name_set(["pk", "sk"]), "[sk, pk]");
         assert_eq!(name_set(["pk", "lsi_sk"]), "[lsi_sk, pk]");
         assert_eq!(name_set(["pk", "pk"]), "[pk]");

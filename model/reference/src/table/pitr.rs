@@ -1,8 +1,9 @@
 //! The point-in-time recovery window of one table (PITR-CFG-014, -015; record 3.4).
 
+use lookback_protocol::time::{DAY_US, SECOND_US};
+
 use crate::calendar::whole_milliseconds;
-use crate::choices::{DAY_US, SECOND_US};
-use crate::store::{Cut, Position};
+use crate::storage::{Cut, Position};
 
 /// The default and longest recovery period, in days (PITR-CFG-009).
 pub(crate) const RECOVERY_PERIOD_DAYS_MAX: i64 = 35;
@@ -13,22 +14,23 @@ pub(crate) struct PointInTimeRecovery {
     window: Option<Window>,
 }
 
-/// An open window.
+/// The range of times to which a table can be restored.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Window {
-    /// No instant before this one can be restored: when recovery was switched on, or what a shorter period let go.
+    /// The lower bound of the window: when recovery was enabled, or later if the period was shortened.
     since_us: i64,
-    /// The switch itself: `since_us` is the whole second before it, and what was there in between is not kept.
+    /// The exact position at which recovery was enabled. The window starts on the preceding whole second, but no
+    /// history before this position is kept.
     enabled: Position,
     /// How far the latest restorable time is behind the present (PITR-CFG-014).
     lag_us: i64,
     pub period_days: i64,
-    /// How much is kept at most, whatever the period says.
-    most_us: i64,
+    /// A cap on the window's length, regardless of the period.
+    max_us: i64,
 }
 
 impl PointInTimeRecovery {
-    /// The window, while recovery is on.
+    /// The recovery window, if recovery is enabled.
     pub fn window(&self) -> Option<&Window> {
         self.window.as_ref()
     }
@@ -51,16 +53,16 @@ impl PointInTimeRecovery {
                     enabled: now,
                     lag_us,
                     period_days: period_days.unwrap_or(RECOVERY_PERIOD_DAYS_MAX),
-                    most_us: i64::MAX,
+                    max_us: i64::MAX,
                 });
             }
         }
     }
 
-    /// Keeps at most so much of the past, whatever the period says.
-    pub fn keep_at_most(&mut self, most_us: i64) {
+    /// Caps the window's length, regardless of the period.
+    pub fn keep_at_most(&mut self, max_us: i64) {
         if let Some(window) = &mut self.window {
-            window.most_us = most_us;
+            window.max_us = max_us;
         }
     }
 
@@ -71,24 +73,24 @@ impl PointInTimeRecovery {
 }
 
 impl Window {
-    /// EarliestRestorableDateTime, in milliseconds: what callers are told is restorable at that very instant
-    /// (PITR-CFG-015, PITR-RESTORE-024).
+    /// EarliestRestorableDateTime. It has whole milliseconds, so the reported value is itself restorable (PITR-CFG-015,
+    /// PITR-RESTORE-024).
     pub fn earliest_us(&self, now_us: i64) -> i64 {
-        let kept_us = self.most_us.min(self.period_days * DAY_US);
+        let kept_us = self.max_us.min(self.period_days * DAY_US);
         self.since_us.max(whole_milliseconds(now_us - kept_us))
     }
 
-    /// Which instant of the log a restore to `restored_to_us` holds: the first one is the switch itself.
+    /// The instant that a restore actually reads, which is never before recovery was enabled.
     pub fn cut_us(&self, restored_to_us: i64) -> i64 {
         restored_to_us.max(self.enabled.instant_us)
     }
 
-    /// The state just before an instant, whatever was written at that very instant: where the period of an incremental
-    /// export begins or ends (EXPORT-INCR-003). The first one is the state at the switch.
+    /// The cut that excludes writes at or after this instant, for the bounds of an incremental export
+    /// (EXPORT-INCR-003). It is never before recovery was enabled.
     pub fn cut_before(&self, instant_us: i64) -> Cut {
         if instant_us <= self.enabled.instant_us {
             Cut::Before {
-                first_out: self.enabled,
+                first_excluded: self.enabled,
             }
         } else {
             Cut::At {
@@ -97,20 +99,20 @@ impl Window {
         }
     }
 
-    /// LatestRestorableDateTime: pinned at the start of the window until it lags behind the present, by five minutes
-    /// on the live service, in milliseconds.
+    /// LatestRestorableDateTime, in whole milliseconds: the current time minus the lag, but not before the window's
+    /// start.
     pub fn latest_us(&self, now_us: i64) -> i64 {
         whole_milliseconds(self.latest_within_us(now_us))
     }
 
-    /// The same instant, not cut to milliseconds.
+    /// [`Self::latest_us`] without truncation.
     fn latest_within_us(&self, now_us: i64) -> i64 {
         self.earliest_us(now_us).max(now_us - self.lag_us)
     }
 
-    /// The same as a refusal tells it: in nanoseconds since the epoch, unless the window is pinned (record S10). What
-    /// is finer than the clock comes from `below_us`, a number of nanoseconds as a function of the age of the window.
-    pub fn latest_told_ns(&self, now_us: i64, below_us: impl Fn(i64) -> i64) -> i128 {
+    /// The latest restorable time in nanoseconds, for error messages (record S10). Once it has moved past the window's
+    /// start, `below_us` supplies the nanosecond digits from the window's age.
+    pub fn latest_for_error_ns(&self, now_us: i64, below_us: impl Fn(i64) -> i64) -> i128 {
         let latest_us = self.latest_within_us(now_us);
         let pinned = latest_us == self.earliest_us(now_us);
         let below_ns = if pinned {
@@ -175,10 +177,10 @@ mod tests {
     }
 
     #[test]
-    fn nothing_lies_before_the_switch() {
+    fn cuts_never_precede_enabling_recovery() {
         let window = *enabled(1_000_700_000).window().unwrap();
         let switch = Cut::Before {
-            first_out: at(1_000_700_000),
+            first_excluded: at(1_000_700_000),
         };
         assert_eq!(window.cut_before(1_000_000_000), switch);
         assert_eq!(window.cut_before(1_000_700_000), switch);

@@ -3,8 +3,8 @@
 /// The setting of one table.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ttl {
-    /// The attribute that holds the expiry, while TTL is on. A disabled one is forgotten (TTL-002).
+    /// The expiry attribute, or `None` while TTL is disabled (TTL-002).
     pub attribute: Option<String>,
-    /// Until when the setting cannot be changed again (TTL-004); `None` for one that never was.
+    /// The earliest time for the next change (TTL-004), or `None` if there has been no change.
     pub fixed_until_us: Option<i64>,
 }

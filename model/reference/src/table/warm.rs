@@ -1,6 +1,7 @@
-//! Warm throughput: what a table and its global indexes are ready for. Every table has it: the default of on-demand
-//! tables, or the capacity that was provisioned, the highest that ever was (record 10.21). It never decreases (record
-//! 10.23). Nothing is ever throttled for it, and neither a backup nor a restore carries it (record 1.8).
+//! Warm throughput: the load that a table or global index can serve immediately.
+//!
+//! It defaults to the on-demand baseline or to the highest capacity ever provisioned (record 10.21), and never
+//! decreases (record 10.23). The model does not throttle on it. Backups and restores do not carry it (record 1.8).
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use lookback_protocol::wire::throughput::{
 
 use super::definition::{Billing, Definition, Throughput};
 
-/// What a new on-demand table is ready for (record 10.21).
+/// The warm throughput of a new on-demand table (record 10.21).
 const ON_DEMAND: Throughput = Throughput {
     read: 12_000,
     write: 4_000,
@@ -21,36 +22,36 @@ const ON_DEMAND: Throughput = Throughput {
 
 /// The warm throughput of a table and of its global indexes.
 #[derive(Clone, Debug)]
-pub(crate) struct Warm {
+pub(crate) struct WarmState {
     table: Level,
     indexes: BTreeMap<String, Level>,
 }
 
-/// What one table or index is ready for.
+/// The warm throughput of one table or index.
 #[derive(Clone, Copy, Debug)]
 struct Level {
     /// Units per second.
     units: Throughput,
-    /// Whether CreateTable set it: only then it is told before the table is ACTIVE (record 10.22).
+    /// Whether CreateTable set it. Only then is it reported before the table is ACTIVE (record 10.22).
     given: bool,
-    /// What a change of capacity or of the billing mode leads to, and when.
+    /// The value implied by a capacity or billing change, and when it takes effect.
     capacity: Option<(Throughput, i64)>,
-    /// What UpdateTable asked for, and when it is there: UPDATING until then (record 10.24).
-    asked: Option<(Throughput, i64)>,
+    /// The value requested by UpdateTable, and when it takes effect. The status is UPDATING until then (record 10.24).
+    requested: Option<(Throughput, i64)>,
 }
 
-/// When what an UpdateTable changes is there.
+/// When the changes of an UpdateTable call take effect.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WarmTimes {
     pub now_us: i64,
-    /// The capacity or the billing mode is changed.
+    /// For capacity and billing mode.
     pub updated_us: i64,
-    /// The warm throughput that was asked for is there.
+    /// For the requested warm throughput.
     pub warm_us: i64,
 }
 
-impl Warm {
-    /// What a new table has for which nobody set anything.
+impl WarmState {
+    /// The defaults for a new table.
     pub fn of(definition: &Definition) -> Self {
         let indexes = &definition.global_indexes;
         Self {
@@ -65,7 +66,7 @@ impl Warm {
         }
     }
 
-    /// What a CreateTable sets.
+    /// Applies the WarmThroughput parameters of CreateTable.
     pub fn from_create(
         input: &CreateTableInput,
         definition: &Definition,
@@ -91,7 +92,7 @@ impl Warm {
         level.begin(&of, billing, index.warm_throughput.as_ref())
     }
 
-    /// What it is after an UpdateTable that makes the table `definition`.
+    /// Applies an UpdateTable request. `definition` has the updated settings.
     pub fn updated(
         &self,
         input: &UpdateTableInput,
@@ -102,7 +103,7 @@ impl Warm {
         warm.table
             .follow(definition.billing, definition.throughput, times);
         warm.table
-            .ask("table", input.warm_throughput.as_ref(), times)?;
+            .request("table", input.warm_throughput.as_ref(), times)?;
         warm.indexes.retain(|name, _| {
             let mut kept = definition.kept_global_indexes();
             kept.any(|global| global.index.name == *name)
@@ -115,24 +116,24 @@ impl Warm {
         }
         for update in input.global_secondary_index_updates.iter().flatten() {
             let GlobalSecondaryIndexUpdate { update, create, .. } = update;
-            let asked = update
+            let requested = update
                 .iter()
                 .map(|update| (&update.index_name, &update.warm_throughput));
             let begun = create
                 .iter()
                 .map(|create| (&create.index_name, &create.warm_throughput));
-            for (name, given) in asked.chain(begun) {
+            for (name, given) in requested.chain(begun) {
                 if let Some(level) = warm.indexes.get_mut(name) {
-                    level.ask(&format!("index {name}"), given.as_ref(), times)?;
+                    level.request(&format!("index {name}"), given.as_ref(), times)?;
                 }
             }
         }
         Ok(warm)
     }
 
-    /// As a TableDescription tells it.
+    /// The table's WarmThroughput description.
     pub fn describe(&self, active: bool, now_us: i64) -> Option<TableWarmThroughputDescription> {
-        let (units, status) = self.table.told(active, now_us)?;
+        let (units, status) = self.table.visible_state(active, now_us)?;
         Some(TableWarmThroughputDescription {
             read_units_per_second: Some(units.read),
             write_units_per_second: Some(units.write),
@@ -140,14 +141,14 @@ impl Warm {
         })
     }
 
-    /// As the description of an index tells it.
+    /// An index's WarmThroughput description.
     pub fn describe_index(
         &self,
         name: &str,
         active: bool,
         now_us: i64,
     ) -> Option<GlobalSecondaryIndexWarmThroughputDescription> {
-        let (units, status) = self.indexes.get(name)?.told(active, now_us)?;
+        let (units, status) = self.indexes.get(name)?.visible_state(active, now_us)?;
         Some(GlobalSecondaryIndexWarmThroughputDescription {
             read_units_per_second: Some(units.read),
             write_units_per_second: Some(units.write),
@@ -159,14 +160,14 @@ impl Warm {
 impl Level {
     fn of(billing: Billing, throughput: Throughput) -> Self {
         Self {
-            units: ready_for(billing, throughput),
+            units: baseline(billing, throughput),
             given: false,
             capacity: None,
-            asked: None,
+            requested: None,
         }
     }
 
-    /// A CreateTable sets it: to no less than it is without that (record 10.23).
+    /// Applies a CreateTable value, which must not be below the default (record 10.23).
     fn begin(
         &mut self,
         of: &str,
@@ -192,16 +193,16 @@ impl Level {
         Ok(())
     }
 
-    /// The capacity or the billing mode may have changed: it follows upwards, never downwards (record 10.21).
+    /// Follows a capacity or billing change, but only upwards (record 10.21).
     fn follow(&mut self, billing: Billing, throughput: Throughput, times: WarmTimes) {
         self.units = self.now(times.now_us);
         let is_coming = |(_, due_us): &(Throughput, i64)| *due_us > times.now_us;
-        self.asked = self.asked.filter(is_coming);
-        self.capacity = Some((ready_for(billing, throughput), times.updated_us));
+        self.requested = self.requested.filter(is_coming);
+        self.capacity = Some((baseline(billing, throughput), times.updated_us));
     }
 
-    /// An UpdateTable asks for it; the last one that asks wins (record 10.24).
-    fn ask(
+    /// Applies an UpdateTable value. The latest request wins (record 10.24).
+    fn request(
         &mut self,
         of: &str,
         given: Option<&WarmThroughput>,
@@ -214,23 +215,23 @@ impl Level {
                  WarmThroughput is not supported"
             )));
         }
-        let before = self.asked.map_or(self.units, |(units, _)| units);
-        self.asked = Some((wanted(before, given), times.warm_us));
+        let before = self.requested.map_or(self.units, |(units, _)| units);
+        self.requested = Some((wanted(before, given), times.warm_us));
         Ok(())
     }
 
     fn now(&self, now_us: i64) -> Throughput {
         let is_due = |(_, due_us): &(Throughput, i64)| *due_us <= now_us;
-        [self.capacity, self.asked]
+        [self.capacity, self.requested]
             .into_iter()
             .flatten()
             .filter(is_due)
             .fold(self.units, |units, (more, _)| highest(units, more))
     }
 
-    /// Nothing is told of what is not ACTIVE yet, but what CreateTable set.
-    fn told(&self, active: bool, now_us: i64) -> Option<(Throughput, &'static str)> {
-        let changing = !active || self.asked.is_some_and(|(_, due_us)| now_us < due_us);
+    /// The units and status to report. Before the table is ACTIVE, only explicit values are reported.
+    fn visible_state(&self, active: bool, now_us: i64) -> Option<(Throughput, &'static str)> {
+        let changing = !active || self.requested.is_some_and(|(_, due_us)| now_us < due_us);
         let status = if changing { "UPDATING" } else { "ACTIVE" };
         (active || self.given).then(|| (self.now(now_us), status))
     }
@@ -239,8 +240,8 @@ impl Level {
 const READ: &str = "ReadUnitsPerSecond";
 const WRITE: &str = "WriteUnitsPerSecond";
 
-/// What capacity alone makes a table ready for.
-fn ready_for(billing: Billing, throughput: Throughput) -> Throughput {
+/// The warm throughput that the billing mode and capacity imply.
+fn baseline(billing: Billing, throughput: Throughput) -> Throughput {
     match billing {
         Billing::PayPerRequest => ON_DEMAND,
         Billing::Provisioned => throughput,
@@ -259,7 +260,7 @@ fn lowered(units: Throughput, given: &WarmThroughput) -> Option<&'static str> {
     }
 }
 
-/// What is given replaces what was there; what is not given stays.
+/// Replaces the given values and keeps the others.
 fn wanted(before: Throughput, given: &WarmThroughput) -> Throughput {
     Throughput {
         read: given.read_units_per_second.unwrap_or(before.read),

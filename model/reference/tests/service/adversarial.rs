@@ -1,12 +1,12 @@
-//! The worst that is legal: each item of a backup has a cut of its own, anywhere from a minute before the request
-//! to a minute after it (CONSISTENCY-001..005).
+//! In adversarial mode a backup reads each item at its own instant, within a minute of the request
+//! (CONSISTENCY-001..005).
 
+use lookback_protocol::time::MINUTE_US;
 use serde_json::json;
 
 use crate::world::{Items, World, text};
 
 const KEYS: usize = 100;
-const MINUTE_US: i64 = 60_000_000;
 
 /// Writes version `v` of every item now.
 fn write(aws: &mut World, v: i64) {

@@ -1,4 +1,4 @@
-//! What batches and transactions tell beyond their items: the capacity of each table, and collections.
+//! Consumed capacity and item collection metrics of batches and transactions.
 
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ fn item(key: &str, bytes: usize) -> Value {
 }
 
 #[test]
-fn batches_tell_each_table() {
+fn batches_report_capacity_per_table() {
     let mut aws = World::exact();
     aws.table("music");
     aws.table("films");
@@ -44,7 +44,7 @@ fn batches_tell_each_table() {
 }
 
 #[test]
-fn only_tables_with_local_indexes_tell_of_collections() {
+fn only_tables_with_local_indexes_report_collection_metrics() {
     let mut aws = World::exact();
     aws.table("music");
     let put = json!({"TableName": "music", "Item": item("a", 100), "ReturnItemCollectionMetrics": "SIZE"});

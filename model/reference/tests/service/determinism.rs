@@ -17,7 +17,7 @@ fn transcript(choices: Choices, start_us: i64, program: &[Step]) -> Vec<Vec<u8>>
     run.run(program).world.transcript.unwrap()
 }
 
-/// The answers with every instant counted from the start of the run.
+/// The responses with every instant counted from the start of the run.
 fn rebased(transcript: Vec<Vec<u8>>, start_us: i64) -> Vec<Value> {
     let parse = |body: Vec<u8>| match body.is_empty() {
         true => Value::Null,
@@ -57,13 +57,13 @@ fn rebase(value: Value, start_ms: i64) -> Value {
     }
 }
 
-/// Whether a number is the seconds of an instant rather than a value of the programs.
+/// Whether a number is a Unix timestamp, as opposed to a small test value.
 fn is_recent(number: &Value) -> bool {
     let number: Option<i64> = number.as_str().and_then(|text| text.parse().ok());
     number.is_some_and(|number| number > 10_000_000)
 }
 
-/// Without bytes: the items of these programs hold instants, and the size of a number depends on its digits.
+/// Removes sizes, which depend on the digits of the timestamps in the items.
 fn without_sizes(value: Value) -> Value {
     match value {
         Value::Object(members) => members
@@ -76,7 +76,7 @@ fn without_sizes(value: Value) -> Value {
     }
 }
 
-/// The times that refusals tell between quotation marks.
+/// Makes the quoted times in error messages relative to the start.
 fn rebase_quoted_times(text: &str, start_ms: i64) -> String {
     let rebase = |part: &str| match part.parse::<jiff::Timestamp>() {
         Ok(time) => (time.as_nanosecond() - i128::from(start_ms) * 1_000_000).to_string(),
@@ -127,10 +127,10 @@ proptest! {
     }
 }
 
-/// Statistics, descriptions that come late, tags, identifiers: all that is drawn, with the instants of a run.
+/// Covers statistics, delayed descriptions and identifiers.
 #[test]
 fn what_adversarial_draws_depends_on_the_seed_and_the_requests_only() {
-    let told = |seed: u64, start_us: i64| {
+    let responses = |seed: u64, start_us: i64| {
         let settings = Settings {
             choices: Choices::adversarial(seed),
             ..Settings::default()
@@ -154,9 +154,9 @@ fn what_adversarial_draws_depends_on_the_seed_and_the_requests_only() {
         rebased(aws.transcript.unwrap(), start_us)
     };
     for seed in 0..10 {
-        let here = told(seed, START_US);
-        assert_eq!(here, told(seed, START_US + 1_234_567 * 1_000_000));
-        assert_ne!(here, told(seed + 1, START_US));
+        let here = responses(seed, START_US);
+        assert_eq!(here, responses(seed, START_US + 1_234_567 * 1_000_000));
+        assert_ne!(here, responses(seed + 1, START_US));
     }
 }
 

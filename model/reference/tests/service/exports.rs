@@ -1,4 +1,5 @@
-//! What cases cannot say of exports: how long they take, what the worst choices make of them, and writes at the very edge of a period.
+//! Export behaviour that catalogue cases cannot test: durations, adversarial mode, and writes exactly at the bounds of
+//! a period.
 
 use lookback_reference::Choices;
 use serde_json::json;
@@ -27,9 +28,9 @@ fn the_live_service_takes_minutes() {
     }
 }
 
-/// EXPORT-FULL-009, CONSISTENCY-001: each item has a cut of its own within a minute of the request.
+/// EXPORT-FULL-009, CONSISTENCY-001.
 #[test]
-fn the_worst_that_is_legal_is_a_band_around_the_request() {
+fn an_adversarial_export_reads_within_a_minute_of_the_request() {
     let mut beside = 0;
     for seed in 0..30 {
         let mut aws = World::served(Choices::adversarial(seed));
@@ -51,7 +52,7 @@ fn the_worst_that_is_legal_is_a_band_around_the_request() {
     assert!(beside > 20, "{beside} of 30 exports beside their request");
 }
 
-/// Recovery is asked for once: what an export holds stays.
+/// Recovery needs to be enabled only when the export is requested.
 #[test]
 fn an_export_outlives_the_recovery_window() {
     let mut aws = World::served(Choices::exact());
@@ -87,9 +88,9 @@ fn the_period_has_its_first_instant_and_not_its_last() {
     assert_eq!(keys, ["first", "last"]);
 }
 
-/// What was written at the very instant at which recovery was switched on, before and after it.
+/// Writes happen just before and just after enabling recovery, in the same microsecond.
 #[test]
-fn a_period_may_begin_with_the_switch_itself() {
+fn a_period_may_begin_when_recovery_was_enabled() {
     let mut aws = World::served(Choices::exact());
     aws.table("music");
     aws.now_us = FROM_US;
@@ -106,7 +107,7 @@ fn a_period_may_begin_with_the_switch_itself() {
     assert_eq!(changes["new"].get("old"), None);
 }
 
-/// The records are of the request: what the window forgets while the export runs is in it all the same.
+/// The contents are fixed at the request, even if the history is dropped while the export runs.
 #[test]
 fn an_incremental_export_outlives_the_window_and_the_table() {
     let mut aws = World::served(Choices::typical());
@@ -148,7 +149,7 @@ fn an_incremental_export_outlives_the_window_and_the_table() {
 
 /// EXPORT-INCR-018: undocumented, so it depends on the choices.
 #[test]
-fn a_write_that_changes_nothing_is_a_record_or_none() {
+fn an_unchanged_rewrite_may_or_may_not_be_exported() {
     let count = |choices| {
         let mut aws = World::served(choices);
         aws.recoverable_table("music");
@@ -169,7 +170,7 @@ fn a_write_that_changes_nothing_is_a_record_or_none() {
 
 /// Conflict C8: one source saw them accepted.
 #[test]
-fn the_last_five_minutes_can_be_named_on_some_legal_services() {
+fn an_export_time_in_the_last_five_minutes_may_be_accepted() {
     let is_accepted = |seed: &u64| {
         let mut aws = World::adversarial(*seed);
         aws.recoverable_table("music");

@@ -16,7 +16,7 @@ fn filter(specification: Value) -> Value {
 }
 
 #[test]
-fn an_empty_filter_is_refused() {
+fn an_empty_filter_is_rejected() {
     let expected =
         invalid("Invalid Request: Invalid FilterSpecification: The specification can not be empty");
     assert_eq!(

@@ -1,4 +1,4 @@
-//! The laws of exports, over random programs: they need no oracle (EXPORT-INCR-024).
+//! Property tests that compare exports with each other and with restores (EXPORT-INCR-024).
 
 use lookback_formats::laws::{
     Changes, ImageChange, composed, composed_effect, later_full, quiet_backup, restored,
@@ -20,8 +20,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec((0_u8..6, 0_u8..6, gap_s), 1..60)
 }
 
-/// A table that was written to, and three instants of its window with a quarter of an hour between them at least, and
-/// less than a day.
+/// A table with writes, and three instants in its recovery window that are between 15 minutes and a day apart.
 struct Written {
     aws: World,
     instants_us: [i64; 3],
@@ -43,8 +42,8 @@ fn write(choices: Choices, steps: &[Step], starts: (u16, u16)) -> Written {
         commits_us.push(aws.now_us);
     }
     let end_us = aws.now_us.max(start_us + 3 * 900 * SECOND_US);
-    // An instant between here and there. Of a commit at exactly that instant, a full export has it and an incremental
-    // export that ends there has not: so it is none of a commit.
+    // Picks an instant without a commit. A full export would include such a commit, but an incremental export ending
+    // there would not.
     let between = |from_us: i64, to_us: i64, part: u16| {
         let length_ms = (to_us - from_us) / 1_000 * i64::from(part) / i64::from(u16::MAX);
         let mut us = from_us + length_ms * 1_000;
@@ -65,7 +64,7 @@ fn write(choices: Choices, steps: &[Step], starts: (u16, u16)) -> Written {
     }
 }
 
-/// What an incremental export says of each key.
+/// The change of each key in an incremental export.
 fn changes(exported: &Exported, view: View) -> Changes<String, Value> {
     let records = exported.changes().into_iter();
     let records = records.map(|(pk, change)| {
@@ -142,7 +141,7 @@ fn incremental_exports_compose(written: Written) {
     assert_eq!(composed_effect(&table, &first, &second, &whole), []);
 }
 
-/// A backup about which nobody writes, restored, is what a restore to any instant of its band shows.
+/// Without writes within a minute of a backup, it equals a restore to any instant in that time.
 fn a_quiet_backup_is_a_restore_to_its_band(written: Written, part: u8) {
     const BAND_US: i64 = 60 * SECOND_US;
     let Written { mut aws, .. } = written;
@@ -196,7 +195,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn a_backup_in_quiet_times_is_a_restore_to_any_of_them(
+    fn a_backup_of_an_idle_table_equals_a_restore_within_its_band(
         steps in steps(),
         part: u8,
         seed in any::<u64>(),
@@ -208,9 +207,9 @@ proptest! {
     }
 }
 
-/// The programs are such that the laws say something.
+/// Guards against the properties passing vacuously.
 #[test]
-fn the_periods_are_not_quiet() {
+fn the_generated_periods_contain_changes() {
     let steps: Vec<Step> = (0..40).map(|n| (n % 6, n % 5, 100)).collect();
     let Written {
         mut aws,

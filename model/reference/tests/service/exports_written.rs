@@ -1,6 +1,8 @@
-//! Exports whose objects somebody writes (EXPORT-FULL-013, -014, EXPORT-API-017, LIFECYCLE-007).
+//! The interface through which a host writes exports (EXPORT-FULL-013, -014, EXPORT-API-017, LIFECYCLE-007).
 
-use lookback_reference::{BegunExport, Buckets, Choices, Failure, Gathered, Service, Settings};
+use lookback_reference::{
+    BegunExport, Buckets, Choices, ExportProgress, Failure, Service, Settings,
+};
 use serde_json::json;
 
 use crate::world::{World, merged, records, text};
@@ -63,7 +65,7 @@ fn an_export_that_cannot_be_written_fails_and_says_why() {
 }
 
 #[test]
-fn both_ends_are_final() {
+fn a_finished_export_keeps_its_status() {
     let (mut aws, arn) = due();
     aws.service.export_written(&arn, Err(failure()));
     aws.service.export_written(&arn, Ok(()));
@@ -71,7 +73,7 @@ fn both_ends_are_final() {
 }
 
 #[test]
-fn each_export_is_handed_out_once_and_not_before_it_is_due() {
+fn each_export_is_returned_once_and_not_before_it_is_due() {
     let mut aws = World::served(Choices::exact());
     aws.recoverable_table("music");
     aws.start_export("music", json!({}));
@@ -98,7 +100,7 @@ fn an_export_that_is_gathered_in_parts_holds_what_its_table_held() {
             aws.put("music", json!({"pk": pk, "v": 1}));
         }
         aws.start_export("music", json!({}));
-        // Others write between the parts: behind what was gathered, and before it.
+        // Write between the steps, to keys on both sides of the cursor.
         let mut writes = ["e", "a", "d", "b", "c"].into_iter();
         let mut gathered = loop {
             if let Some(begun) = aws.service.begin_due_export(aws.now_us) {
@@ -112,9 +114,9 @@ fn an_export_that_is_gathered_in_parts_holds_what_its_table_held() {
                 aws.put("music", json!({"pk": format!("{pk}{pk}"), "v": 2}));
             }
             match aws.service.gather_export(gathered, keys_at_once) {
-                Gathered::Part(part) => gathered = part,
-                Gathered::Whole(due) => break due,
-                Gathered::Gone => panic!("the export is gone"),
+                ExportProgress::Part(part) => gathered = part,
+                ExportProgress::Whole(due) => break due,
+                ExportProgress::Gone => panic!("the export is gone"),
             }
         };
         let held = ["a", "b", "c", "d", "e"].map(|pk| json!({"pk": pk, "v": 1}));
@@ -123,14 +125,14 @@ fn an_export_that_is_gathered_in_parts_holds_what_its_table_held() {
 }
 
 #[test]
-fn what_is_handed_out_says_what_a_completed_export_says() {
+fn a_due_export_carries_its_final_description() {
     let mut aws = World::served(Choices::exact());
     aws.recoverable_table("music");
     let arn = text(&aws.start_export("music", json!({}))["ExportArn"]);
-    let handed_out = aws.until_due().description;
+    let due = aws.until_due().description;
     aws.service.export_written(&arn, Ok(()));
-    let told = aws.describe_export(&arn);
-    assert_eq!(serde_json::to_value(handed_out).unwrap(), told);
+    let reported = aws.describe_export(&arn);
+    assert_eq!(serde_json::to_value(due).unwrap(), reported);
 }
 
 #[test]
@@ -144,7 +146,7 @@ fn an_unknown_arn_is_ignored() {
 
 /// EXPORT-FORMAT-004: the empty object comes first.
 #[test]
-fn an_export_is_handed_out_to_begin_as_soon_as_it_is_asked_for() {
+fn the_start_marker_is_due_immediately() {
     let mut aws = World::served(Choices::exact());
     aws.recoverable_table("music");
     assert!(!aws.service.files_due(aws.now_us));
@@ -165,7 +167,7 @@ fn an_export_is_handed_out_to_begin_as_soon_as_it_is_asked_for() {
 }
 
 #[test]
-fn what_cannot_begin_is_in_progress_and_then_failed_and_never_handed_out() {
+fn an_unwritable_start_marker_fails_the_export_when_due() {
     let mut aws = World::served(Choices::exact());
     aws.recoverable_table("music");
     let arn = text(&aws.start_export("music", json!({}))["ExportArn"]);
@@ -181,7 +183,7 @@ fn what_cannot_begin_is_in_progress_and_then_failed_and_never_handed_out() {
 
 /// EXPORT-FULL-013, record 4.6.
 #[test]
-fn an_alias_of_no_key_fails_the_export() {
+fn an_unknown_key_alias_fails_the_export() {
     for (key, code) in [
         ("alias/exports", Some("KmsNotFoundException")),
         (

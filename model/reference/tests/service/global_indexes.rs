@@ -1,4 +1,4 @@
-//! Global indexes that are behind their table, and pages of them.
+//! Propagation delay and pagination of global indexes.
 
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ fn an_index_cannot_be_read_before_it_is_filled() {
     assert_eq!(aws.entries("music", "by-mood").len(), 1);
 }
 
-/// A table with a global and a local index, at its legal worst.
+/// A table with a global and a local index, in adversarial mode.
 fn adversarial(seed: u64) -> World {
     let mut aws = World::adversarial(seed);
     aws.indexed_table("music");
@@ -124,7 +124,7 @@ fn a_page_may_end_between_entries_of_one_key() {
 }
 
 #[test]
-fn a_removed_index_leaves_its_name_and_judges_no_items() {
+fn a_deleted_index_frees_its_name_and_no_longer_constrains_items() {
     let mut aws = World::exact();
     let definition = |name: &str| json!({"AttributeName": name, "AttributeType": "S"});
     aws.table_with(

@@ -1,10 +1,12 @@
-//! Imports whose source somebody reads: items, errors, counts (IMPORT-011..023, -051).
+//! The interface through which a host supplies imports: items, errors and counts (IMPORT-011..023, -051).
 
 use lookback_protocol::value::AttributeValue;
 use lookback_reference::{Choices, Failure};
 use serde_json::{Value, json};
 
-use crate::world::{SECOND_US, World, merged, no_item, source_item, table_arn, text, wire_item};
+use crate::world::{
+    SECOND_US, World, invalid_line, merged, source_item, table_arn, text, wire_item,
+};
 
 fn world() -> World {
     World::served(Choices::exact())
@@ -23,7 +25,7 @@ fn counts(description: &Value) -> [i64; 3] {
 
 /// IMPORT-011: and the table stays CREATING, however long reading takes.
 #[test]
-fn nothing_is_told_before_the_end() {
+fn nothing_is_reported_before_the_end() {
     let mut aws = world();
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
     aws.until_import_due();
@@ -45,7 +47,7 @@ fn nothing_is_told_before_the_end() {
 #[test]
 fn bad_items_are_left_out_and_fail_the_import() {
     let mut aws = world();
-    // As a reader of CSV may give it: requests with an empty name are refused before.
+    // Only a CSV source can produce an empty attribute name.
     let mut unnamed = source_item(json!({"pk": "b"}));
     unnamed.insert(String::new(), AttributeValue::Null);
     let items = vec![
@@ -55,7 +57,7 @@ fn bad_items_are_left_out_and_fail_the_import() {
         item(json!({"pk": ""})),
         Ok(unnamed),
         item(json!({"pk": "c", "v": "x".repeat(500_000)})),
-        Err(no_item()),
+        Err(invalid_line()),
         item(json!({"pk": "d"})),
     ];
     let description = aws.imported("music", json!({}), items);
@@ -71,7 +73,7 @@ fn bad_items_are_left_out_and_fail_the_import() {
 }
 
 #[test]
-fn the_reader_is_told_which_items_were_refused_and_why() {
+fn rejected_items_are_returned_with_their_errors() {
     let mut aws = world();
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
     aws.until_import_due();
@@ -122,7 +124,7 @@ fn a_name_that_was_taken_meanwhile_is_not_opened() {
 }
 
 #[test]
-fn both_ends_are_final_and_each_import_is_given_once() {
+fn a_finished_import_ignores_further_calls() {
     let mut aws = world();
     let description = aws.imported("music", json!({}), vec![item(json!({"pk": "a"}))]);
     let arn = text(&description["ImportArn"]);
@@ -134,9 +136,9 @@ fn both_ends_are_final_and_each_import_is_given_once() {
     assert_eq!(aws.items("music").len(), 1);
 }
 
-/// A backup taken at once has all items, wherever in its band it cuts.
+/// This holds even if the backup reads from before the import.
 #[test]
-fn an_imported_table_always_had_its_items() {
+fn a_backup_right_after_an_import_contains_every_item() {
     for seed in 0..20 {
         let mut aws = World::served(Choices::adversarial(seed));
         let items = (0..20).map(|number| item(json!({"pk": format!("k{number}")})));
@@ -160,7 +162,7 @@ fn an_imported_table_always_had_its_items() {
 
 /// IMPORT-008.
 #[test]
-fn a_table_that_is_filled_can_be_described_and_little_else() {
+fn a_table_rejects_most_operations_during_its_import() {
     let mut aws = World::typical();
     aws.start_import("music", json!({}));
     aws.advance_s(40);
@@ -205,7 +207,7 @@ fn a_table_that_is_filled_can_be_described_and_little_else() {
     }
 }
 
-/// LIFECYCLE-008 under the worst that is legal.
+/// LIFECYCLE-008 in adversarial mode.
 #[test]
 fn an_import_ends_after_its_table_whatever_the_choices() {
     for seed in 0..30 {

@@ -1,4 +1,4 @@
-//! Laws of reads and transactions: pages joined are one scan, and a transaction is done wholly or not at all.
+//! Property tests: pagination does not change a result, and transactions are atomic.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::world::{World, merged, plain, wire_item};
 
 /// Items of an indexed table by `sk`, each with a genre out of three or none.
-fn shelved(genres: &[u8]) -> World {
+fn table_with_genres(genres: &[u8]) -> World {
     let mut aws = World::exact();
     aws.indexed_table("music");
     for (sk, genre) in genres.iter().enumerate() {
@@ -20,7 +20,7 @@ fn shelved(genres: &[u8]) -> World {
     aws
 }
 
-/// What a read gives in pages of at most so many items: the items in order, and how many were looked at.
+/// Reads all pages. Returns the items in order and the total ScannedCount.
 fn joined(
     aws: &mut World,
     operation: &str,
@@ -52,7 +52,7 @@ proptest! {
         forward in any::<bool>(),
         filtered in any::<bool>(),
     ) {
-        let mut aws = shelved(&genres);
+        let mut aws = table_with_genres(&genres);
         let filter = if filtered {
             json!({"FilterExpression": "#y > :y", "ExpressionAttributeNames": {"#y": "year"}})
         } else {
@@ -84,7 +84,7 @@ proptest! {
 
     #[test]
     fn segments_joined_are_one_scan(genres in proptest::collection::vec(0..4_u8, 0..24), total in 1..6_u32) {
-        let mut aws = shelved(&genres);
+        let mut aws = table_with_genres(&genres);
         for index in [Value::Null, json!("by-genre")] {
             let scan = merged(json!({"TableName": "music", "IndexName": index}), json!({}));
             let (mut whole, _) = joined(&mut aws, "Scan", scan.clone(), None);
@@ -111,7 +111,7 @@ proptest! {
         let mut expected: BTreeMap<u8, u8> = BTreeMap::new();
         for members in transactions {
             let is_met = |(key, (action, value)): (&u8, &(u8, u8))| match action {
-                // Puts demand nothing, the others that this value is there.
+                // Puts are unconditional. The other actions require this value.
                 0 => true,
                 _ => expected.get(key) == Some(value),
             };

@@ -1,4 +1,4 @@
-//! Statuses: derived from instants, one after another, never back.
+//! Status transitions and their timing.
 
 use lookback_reference::{Choices, Settings};
 use serde_json::json;
@@ -137,7 +137,7 @@ fn every_change_of_a_status_is_announced_as_due() {
 }
 
 #[test]
-fn at_the_recorded_pace_a_table_waits_three_seconds_for_its_backups() {
+fn in_typical_mode_a_table_waits_three_seconds_for_its_backups() {
     let mut aws = World::typical();
     aws.ok("CreateTable", table_input("music", json!({})));
     aws.advance_s(3);
@@ -152,7 +152,7 @@ fn at_the_recorded_pace_a_table_waits_three_seconds_for_its_backups() {
         aws.try_switch_recovery("music", true, None),
         Err(unavailable)
     );
-    // Off is what it is.
+    // Disabling succeeds because recovery is already disabled.
     aws.switch_recovery("music", false, None);
     let status = |aws: &mut World| {
         let body = aws.ok("DescribeContinuousBackups", json!({"TableName": "music"}));
@@ -279,9 +279,9 @@ fn time_to_live_changes_again_after_an_hour() {
     aws.ok("UpdateTimeToLive", ttl(false));
 }
 
-/// LIST-BACKUPS-009: the creation time is compared in milliseconds, as it is told.
+/// LIST-BACKUPS-009: the creation time is compared at its reported precision.
 #[test]
-fn a_time_range_holds_both_of_its_milliseconds() {
+fn time_range_bounds_are_inclusive_in_milliseconds() {
     let mut aws = World::exact();
     aws.table("music");
     aws.now_us = START_US + 10 * SECOND_US;
@@ -298,9 +298,9 @@ fn a_time_range_holds_both_of_its_milliseconds() {
     }
 }
 
-/// Record S10: the latest restorable time has a fraction only once it has left the switch behind.
+/// Record S10: the latest restorable time has a fraction only after it moves past the window's start.
 #[test]
-fn a_refused_time_is_told_with_a_whole_second_while_the_window_is_pinned() {
+fn a_rejected_time_is_reported_with_a_whole_second_while_the_window_is_pinned() {
     let mut aws = World::exact();
     aws.recoverable_table("music");
     aws.now_us = START_US + 299 * SECOND_US + 95_000;

@@ -1,5 +1,5 @@
-//! What cases cannot say of the reference: other choices and limits than the default ones, instants between two calls, files that
-//! a server writes and reads, laws over drawn programs, and whole bodies. What a case can say stands in `corpus/cases`.
+//! Tests that the cases in `corpus/cases` cannot express: non-default modes and limits, exact timing, the host
+//! interface for exports and imports, properties over random programs, and snapshots of whole responses.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -1,5 +1,4 @@
-//! The law of backups and of point-in-time recovery: a restore shows what a copy taken at its instant shows, whatever happens
-//! before, between and after.
+//! Property tests: a restore equals a copy of the table taken at the restored instant, whatever else happens.
 
 use lookback_reference::{Choices, Settings};
 use proptest::prelude::*;
@@ -28,13 +27,13 @@ proptest! {
     }
 
     #[test]
-    fn it_does_so_at_the_pace_of_the_live_service(program in program()) {
+    fn restores_match_the_oracle_in_typical_mode(program in program()) {
         run(Choices::typical(), &program);
     }
 
-    /// Under *adversarial* each item of a backup is a version inside its band (CONSISTENCY-001, -005).
+    /// In adversarial mode each item of a backup is a version inside its band (CONSISTENCY-001, -005).
     #[test]
-    fn it_does_so_when_every_choice_is_the_worst_that_is_legal(
+    fn restores_match_the_oracle_in_adversarial_mode(
         program in program(),
         seed in any::<u64>(),
     ) {
@@ -42,7 +41,7 @@ proptest! {
     }
 }
 
-/// The sum of what happens in some programs.
+/// Runs 60 programs and sums their counters.
 fn campaign(choices: impl Fn(u64) -> Choices) -> Tally {
     let mut runner = TestRunner::deterministic();
     (0..60).fold(Tally::default(), |sum, seed| {
@@ -73,21 +72,20 @@ fn assert_busy(tally: Tally) {
 }
 
 #[test]
-fn the_programs_do_not_idle() {
+fn the_programs_exercise_every_feature() {
     let tally = campaign(|_| Choices::exact());
     assert_busy(tally);
     assert_eq!(tally.backups_unlike_their_request, 0);
 }
 
 #[test]
-fn adversarial_programs_do_not_idle() {
+fn adversarial_programs_exercise_every_feature() {
     let tally = campaign(Choices::adversarial);
     assert_busy(tally);
     assert!(tally.backups_unlike_their_request > 5, "{tally:?}");
 }
 
-/// Programs shrink, and so do the gaps between their steps: from a program that tells a restore from a copy of now to
-/// one that does so with a few steps and as little time as it takes.
+/// A program whose restore differs from the current table shrinks to a few steps with minimal gaps.
 #[test]
 fn operations_and_time_gaps_shrink() {
     let config = ProptestConfig {
@@ -103,15 +101,14 @@ fn operations_and_time_gaps_shrink() {
         Ok(())
     });
     let Err(TestError::Fail(_, shrunk)) = copies_of_now else {
-        panic!("no program told a restore from a copy of now: {copies_of_now:?}");
+        panic!("no restore differed from the current table: {copies_of_now:?}");
     };
     let gaps_us: i64 = shrunk.iter().map(|step| step.gap_us).sum();
     assert!(shrunk.len() <= 3, "{shrunk:?}");
     assert!(gaps_us <= SECOND_US, "{shrunk:?}");
 }
 
-/// The smallest program that can tell a restore to an instant from a copy of now: programs and gaps shrink to
-/// something like it.
+/// The smallest program that distinguishes a point-in-time restore from a copy of the current table.
 #[test]
 fn a_restore_to_before_a_write_does_not_show_it() {
     let put = |gap_us, value| Step {
@@ -137,9 +134,9 @@ fn a_restore_to_before_a_write_does_not_show_it() {
     assert!(tally.restores_to_another_state > 0, "{tally:?}");
 }
 
-/// Programs that once went wrong.
+/// Regression tests.
 #[test]
-fn a_table_is_deleted_twice_backed_up_while_it_goes_and_born_again() {
+fn a_deleting_table_is_deleted_again_backed_up_and_restored() {
     let steps = |actions: &[Action]| -> Vec<Step> {
         let step = |action: &Action| Step {
             gap_us: 0,

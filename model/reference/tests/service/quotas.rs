@@ -52,7 +52,7 @@ fn five_hundred_tables_are_created_at_once_and_the_next_when_they_are_done() {
 }
 
 #[test]
-fn two_hundred_and_fifty_of_them_may_have_indexes() {
+fn at_most_250_indexed_tables_are_created_at_once() {
     let mut aws = World::throttled(Throttling::Documented);
     assert_eq!(
         admitted(260, |number| create(&mut aws, number, indexed())),
@@ -125,7 +125,7 @@ fn two_thousand_five_hundred_tables_are_the_most() {
 }
 
 #[test]
-fn without_being_asked_for_none_of_this_is_enforced() {
+fn table_quotas_apply_only_in_documented_mode() {
     for throttling in [Throttling::Off, Throttling::Observed] {
         let mut aws = World::throttled(throttling);
         assert_eq!(
@@ -151,7 +151,7 @@ fn update(aws: &mut World, members: Value) -> Result<Value, Refusal> {
         "UpdateTable",
         merged(json!({"TableName": "music"}), members),
     );
-    // Not to the next thing that is pending: a day is long.
+    // Settling could jump far ahead and reset the daily quota.
     aws.advance_s(1);
     answer
 }
@@ -242,7 +242,7 @@ fn fifty_restores_run_at_once() {
 
 /// RATE-011.
 #[test]
-fn three_hundred_exports_run_at_once_where_documents_count() {
+fn three_hundred_exports_run_at_once_in_documented_mode() {
     let mut aws = World::throttled(Throttling::Documented);
     aws.recoverable_table("music");
     for _ in 0..300 {
@@ -256,7 +256,7 @@ fn three_hundred_exports_run_at_once_where_documents_count() {
 
 /// RATE-009.
 #[test]
-fn fifty_imports_run_at_once_where_documents_count() {
+fn fifty_imports_run_at_once_in_documented_mode() {
     let mut aws = World::throttled(Throttling::Documented);
     for number in 0..50 {
         aws.start_import(&format!("music-{number}"), json!({}));

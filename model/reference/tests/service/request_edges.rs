@@ -1,4 +1,4 @@
-//! Answers whose evidence is too thin for a case that could fail a service.
+//! Responses whose evidence is too thin for a case that could fail a service.
 
 use serde_json::json;
 

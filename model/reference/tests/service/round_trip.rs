@@ -32,7 +32,7 @@ impl Sink for Bucket {
     }
 }
 
-/// What a server does: writes an export that has come due; its description.
+/// Writes the next due export, as a server would, and returns its description.
 fn write_due(aws: &mut World, bucket: &mut Bucket) -> Value {
     let due = aws.until_due();
     let arn = due.description.export_arn.clone().unwrap();
@@ -42,7 +42,7 @@ fn write_due(aws: &mut World, bucket: &mut Bucket) -> Value {
     aws.describe_export(&arn)
 }
 
-/// What a server does: reads the objects of an import that has come due; its description.
+/// Reads the next due import, as a server would, and returns its description.
 fn read_due(aws: &mut World, bucket: &Bucket) -> Value {
     let due = aws.until_import_due().description;
     let arn = due.import_arn.clone().unwrap();
@@ -136,7 +136,7 @@ fn both_formats_hold_the_same_items() {
 
 /// EXPORT-FORMAT-017, -025.
 #[test]
-fn manifests_and_description_tell_the_same() {
+fn manifests_match_the_description() {
     let (_, bucket, description, _) = exported(20, "DYNAMODB_JSON");
     let summary = &bucket.0[&text(&description["ExportManifest"])];
     let summary = Summary::read(summary).unwrap();
@@ -149,7 +149,7 @@ fn manifests_and_description_tell_the_same() {
     assert_eq!(times["exportTime"], times["startTime"]);
 }
 
-/// IMPORT-028: the folder of the export itself feeds the manifests to the parser; uncompressed, nothing is an item.
+/// IMPORT-028: importing the export's root folder also parses the manifests. With the wrong compression no item parses.
 #[test]
 fn the_export_folder_and_the_wrong_compression_fail() {
     let (mut aws, bucket, _, folder) = exported(8, "DYNAMODB_JSON");
@@ -173,7 +173,7 @@ fn exports_are_the_same_to_the_byte() {
     assert_eq!(one.0, other.0);
 }
 
-/// A bucket that takes nothing more.
+/// A bucket that rejects every write.
 struct Full;
 
 impl Sink for Full {

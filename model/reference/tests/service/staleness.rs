@@ -1,4 +1,4 @@
-//! What may lag behind and what may not: the legal worst case of descriptions and listings.
+//! The worst permitted staleness of descriptions and listings.
 
 use serde_json::{Value, json};
 
@@ -81,7 +81,7 @@ fn a_backup_is_listed_and_described_as_soon_as_its_request_returned_and_gone_as_
     }
 }
 
-/// SYSTEM-BACKUP-001: within ten seconds, whether or not the table is gone; it expires to the second all the same.
+/// SYSTEM-BACKUP-001: listed within ten seconds, even if the table still exists. The expiry time is exact.
 #[test]
 fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
     let (mut late, mut before_the_end) = (0, 0);
@@ -111,7 +111,7 @@ fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
 
 /// The state and the settings are those of the deletion, also when the backup is listed before its table is gone.
 #[test]
-fn a_system_backup_that_comes_before_the_end_is_one_and_holds_everything() {
+fn a_system_backup_listed_during_deletion_is_unique_and_complete() {
     for seed in 0..SEEDS {
         let mut aws = World::adversarial(seed);
         aws.recoverable_table("music");
@@ -143,7 +143,7 @@ fn tags_are_seen_within_three_seconds() {
     }
 }
 
-// --- on-demand maxima in backups (BACKUP-CREATE-019, record 1.10)
+// --- on-demand throughput limits in backups (BACKUP-CREATE-019, record 1.10)
 
 fn maxima(read: i64) -> Value {
     json!({"OnDemandThroughput": {"MaxReadRequestUnits": read, "MaxWriteRequestUnits": 5}})
@@ -155,26 +155,26 @@ fn set_maxima(aws: &mut World, read: i64) {
     aws.settle();
 }
 
-/// The maximum of reads that a new backup tells.
-fn told(aws: &mut World) -> Option<i64> {
+/// The MaxReadRequestUnits that a new backup records.
+fn backup_read_limit(aws: &mut World) -> Option<i64> {
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     let backup = aws.describe_backup(&arn);
     backup["SourceTableDetails"]["OnDemandThroughput"]["MaxReadRequestUnits"].as_i64()
 }
 
 #[test]
-fn at_the_recorded_pace_a_backup_does_not_know_maxima_of_five_seconds_ago() {
+fn in_typical_mode_a_backup_does_not_know_maxima_of_five_seconds_ago() {
     let mut aws = World::typical();
     aws.table("music");
     set_maxima(&mut aws, 10);
     aws.advance_s(5);
-    assert_eq!(told(&mut aws), None);
+    assert_eq!(backup_read_limit(&mut aws), None);
     aws.advance_s(60);
-    assert_eq!(told(&mut aws), Some(10));
+    assert_eq!(backup_read_limit(&mut aws), Some(10));
     set_maxima(&mut aws, 20);
-    assert_eq!(told(&mut aws), Some(10));
+    assert_eq!(backup_read_limit(&mut aws), Some(10));
     aws.advance_s(60);
-    assert_eq!(told(&mut aws), Some(20));
+    assert_eq!(backup_read_limit(&mut aws), Some(20));
 }
 
 #[test]
@@ -184,19 +184,19 @@ fn maxima_lag_by_five_minutes_at_most_and_not_at_all_under_exact() {
         let mut aws = World::adversarial(seed);
         aws.table("music");
         set_maxima(&mut aws, 10);
-        late += i32::from(told(&mut aws).is_none());
+        late += i32::from(backup_read_limit(&mut aws).is_none());
         aws.advance_s(300);
-        assert_eq!(told(&mut aws), Some(10), "{seed}");
+        assert_eq!(backup_read_limit(&mut aws), Some(10), "{seed}");
     }
     assert!(late > 20, "{late} of {SEEDS}");
     let mut aws = World::exact();
     aws.table("music");
     set_maxima(&mut aws, 10);
-    assert_eq!(told(&mut aws), Some(10));
+    assert_eq!(backup_read_limit(&mut aws), Some(10));
 }
 
 #[test]
-fn a_restore_brings_the_maxima_that_its_backup_tells() {
+fn a_restore_brings_the_maxima_that_its_backup_reports() {
     let mut aws = World::typical();
     aws.table_with("music", maxima(10));
     aws.advance_s(600);
@@ -210,7 +210,7 @@ fn a_restore_brings_the_maxima_that_its_backup_tells() {
 }
 
 #[test]
-fn maxima_of_another_billing_mode_are_not_told() {
+fn maxima_of_another_billing_mode_are_not_reported() {
     let mut aws = World::typical();
     aws.table_with("music", maxima(10));
     aws.advance_s(600);
@@ -220,7 +220,7 @@ fn maxima_of_another_billing_mode_are_not_told() {
     });
     aws.ok("UpdateTable", switch);
     aws.settle();
-    assert_eq!(told(&mut aws), None);
+    assert_eq!(backup_read_limit(&mut aws), None);
     assert!(
         aws.now_us < START_US + 700 * SECOND_US,
         "the switch was a moment ago"
@@ -248,7 +248,7 @@ fn writes_after_the_deletion_was_requested_do_not_reach_a_system_backup() {
 }
 
 #[test]
-fn nobody_may_rely_on_an_undocumented_member() {
+fn adversarial_mode_omits_the_undocumented_window_member() {
     let mut aws = World::adversarial(1);
     aws.recoverable_table("music");
     let recovery = aws.recovery("music");
@@ -258,7 +258,7 @@ fn nobody_may_rely_on_an_undocumented_member() {
 
 /// TAG-001: a change that follows closely adds to the one before.
 #[test]
-fn meanwhile_readers_see_the_tags_that_were_there_before() {
+fn readers_see_old_tags_until_a_change_propagates() {
     let mut aws = World::typical();
     aws.table("music");
     let arn = aws.describe("music")["TableArn"].clone();

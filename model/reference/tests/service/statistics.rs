@@ -53,7 +53,7 @@ fn later_changes_wait_for_the_next_refresh() {
 }
 
 #[test]
-fn a_refresh_that_nobody_saw_still_counts() {
+fn an_unobserved_refresh_still_takes_effect() {
     let mut aws = with_item();
     aws.now_us = START_US + SIX_HOURS_US + HOUR_US;
     aws.put("music", json!({"pk": "b", "v": 2}));
@@ -65,7 +65,7 @@ fn a_refresh_that_nobody_saw_still_counts() {
 }
 
 #[test]
-fn a_backup_records_the_lagging_figures() {
+fn a_backup_records_the_lagging_statistics() {
     let mut aws = with_item();
     let fresh = aws.backup("music");
     aws.now_us = START_US + SIX_HOURS_US;
@@ -127,9 +127,9 @@ fn an_index_counts_its_entries_and_the_bytes_of_what_it_holds() {
     );
 }
 
-/// TABLE-019, A-45: figures may be as old as six hours, and as new as the call.
+/// TABLE-019, A-45.
 #[test]
-fn adversarial_figures_are_those_of_some_instant_of_the_last_six_hours() {
+fn adversarial_statistics_are_those_of_some_instant_of_the_last_six_hours() {
     let (mut of_now, mut stale) = (0, 0);
     for seed in 0..60 {
         let mut aws = World::adversarial(seed);
@@ -142,15 +142,15 @@ fn adversarial_figures_are_those_of_some_instant_of_the_last_six_hours() {
             aws.put("music", json!({"pk": format!("{count}")}));
             aws.advance_s(1_800);
             let table = aws.describe("music");
-            let told = table["ItemCount"].as_i64().unwrap();
+            let reported = table["ItemCount"].as_i64().unwrap();
             let six_hours_ago = (count - SIX_HOURS_US / (1_800 * SECOND_US)).max(0);
             assert!(
-                (six_hours_ago..=count).contains(&told),
-                "{seed}: {told} of {count}"
+                (six_hours_ago..=count).contains(&reported),
+                "{seed}: {reported} of {count}"
             );
-            assert_eq!(table["GlobalSecondaryIndexes"][0]["ItemCount"], told);
-            of_now += i32::from(told == count);
-            stale += i32::from(told + 11 <= count);
+            assert_eq!(table["GlobalSecondaryIndexes"][0]["ItemCount"], reported);
+            of_now += i32::from(reported == count);
+            stale += i32::from(reported + 11 <= count);
         }
         assert_eq!(aws.now_us, first_us + 47 * 1_800 * SECOND_US);
     }

@@ -1,4 +1,4 @@
-//! Rates, when they are enforced at all.
+//! Rate limits in each throttling mode.
 
 use lookback_reference::Throttling;
 use serde_json::json;
@@ -55,7 +55,7 @@ fn observed_bursts_are_enforced() {
     );
 }
 
-/// Nobody saw these refused: under `observed` they pass, whatever is documented.
+/// Observed mode ignores limits that are only documented.
 #[test]
 fn what_was_never_seen_to_be_throttled_passes() {
     let (mut aws, backup) = with_backup(Throttling::Observed);
@@ -88,7 +88,7 @@ fn reads_of_settings_have_rates_of_their_own() {
     assert_eq!(admitted(&mut aws, "DescribeLimits", &json!({}), 9), 1);
 }
 
-/// RATE-005: the rate is that of calls, also of those that are refused for something else.
+/// RATE-005: calls that fail for another reason also count.
 #[test]
 fn restores_have_a_rate_for_each_kind() {
     let (mut aws, _) = with_backup(Throttling::Documented);
@@ -157,7 +157,7 @@ fn a_throttled_call_does_nothing() {
 
 /// RATE-008.
 #[test]
-fn twenty_calls_about_exports_pass_at_once_where_observations_count() {
+fn twenty_calls_about_exports_pass_at_once_in_observed_mode() {
     let mut aws = World::throttled(Throttling::Observed);
     aws.recoverable_table("music");
     for call in 0..20 {

@@ -78,7 +78,7 @@ fn two_commits(mut aws: World) -> (World, [i64; 2]) {
     (aws, [first_us, second_us])
 }
 
-/// Times are rounded to milliseconds before they are judged: what is asked for is every microsecond all the same.
+/// Every microsecond is requested, although the service rounds to milliseconds.
 #[test]
 fn a_restore_at_any_microsecond_around_two_commits_is_whole_and_right() {
     let (mut aws, [first_us, second_us]) = two_commits(World::exact());
@@ -118,7 +118,7 @@ fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
     }
 }
 
-/// At the very instant nobody knows whether the transaction is in; it is not in by halves.
+/// A transaction at exactly that instant may be included or not, but never in part.
 #[test]
 fn a_restore_to_the_very_instant_is_whole() {
     let mut aws = World::exact();
@@ -153,7 +153,7 @@ fn several_transactions_of_one_instant_are_one_after_the_other_and_whole() {
     assert_eq!(versions, [None, Some(3)]);
 }
 
-/// The latest restorable time, the SYSTEM backup and, but for *adversarial*, a backup on demand.
+/// Covers the latest restorable time, SYSTEM backups, and on-demand backups in exact mode.
 #[test]
 fn latest_restores_and_backups_are_whole_too() {
     let mut aws = World::exact();
@@ -189,7 +189,8 @@ fn latest_restores_and_backups_are_whole_too() {
     assert_eq!(version(&mut aws, "red"), Some(29));
 }
 
-/// Inside the band every item has a cut of its own, whatever wrote it (CONSISTENCY-006).
+/// Within a minute of the request each item is read at its own instant, even if a transaction wrote it
+/// (CONSISTENCY-006).
 #[test]
 fn an_adversarial_backup_may_split_a_transaction_within_its_band_and_not_outside() {
     let mut split = 0;

@@ -1,4 +1,4 @@
-//! Answers of the model where neither a document nor a record says what is right, so that no case can expect them.
+//! Responses of the model where neither a document nor a record says what is right, so that no case can expect them.
 
 use serde_json::{Value, json};
 
@@ -310,7 +310,7 @@ fn a_maximum_of_on_demand_requests_may_stand_alone() {
 }
 
 #[test]
-fn a_lowered_capacity_leaves_no_date_of_a_raise() {
+fn a_decrease_does_not_set_the_last_increase_time() {
     let mut aws = World::exact();
     aws.indexed_table("music");
     aws.ok(
@@ -318,7 +318,7 @@ fn a_lowered_capacity_leaves_no_date_of_a_raise() {
         json!({"TableName": "music", "ProvisionedThroughput": capacity(1, 6)}),
     );
     aws.settle();
-    let told = aws.describe("music")["ProvisionedThroughput"].take();
-    assert!(told.get("LastDecreaseDateTime").is_some());
-    assert_eq!(told.get("LastIncreaseDateTime"), None);
+    let reported = aws.describe("music")["ProvisionedThroughput"].take();
+    assert!(reported.get("LastDecreaseDateTime").is_some());
+    assert_eq!(reported.get("LastIncreaseDateTime"), None);
 }

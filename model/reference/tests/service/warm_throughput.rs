@@ -1,4 +1,4 @@
-//! Warm throughput: who tells it, from when on, and what moves it (records 10.21 to 10.24).
+//! When warm throughput is reported, and what changes it (records 10.21 to 10.24).
 
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ fn units(read: i64, write: i64) -> Value {
     json!({"ReadUnitsPerSecond": read, "WriteUnitsPerSecond": write})
 }
 
-fn told(read: i64, write: i64, status: &str) -> Value {
+fn description(read: i64, write: i64, status: &str) -> Value {
     merged(units(read, write), json!({"Status": status}))
 }
 
@@ -60,18 +60,21 @@ fn of_index(table: &Value) -> &Value {
 }
 
 #[test]
-fn what_create_table_sets_is_told_at_once() {
+fn what_create_table_sets_is_reported_at_once() {
     let mut aws = World::exact();
     let input = merged(
         on_demand(),
         json!({"WarmThroughput": {"ReadUnitsPerSecond": 12_001}}),
     );
     let created = aws.ok("CreateTable", input)["TableDescription"].take();
-    assert_eq!(created["WarmThroughput"], told(12_001, 4_000, "UPDATING"));
+    assert_eq!(
+        created["WarmThroughput"],
+        description(12_001, 4_000, "UPDATING")
+    );
     aws.settle();
     assert_eq!(
         aws.describe("music")["WarmThroughput"],
-        told(12_001, 4_000, "ACTIVE")
+        description(12_001, 4_000, "ACTIVE")
     );
 }
 
@@ -104,19 +107,22 @@ fn create_table_cannot_set_less_than_the_table_has_anyway() {
 fn it_follows_capacity_upwards_and_never_downwards() {
     let mut aws = created(provisioned(1, 1));
     let table = updated(&mut aws, json!({"ProvisionedThroughput": capacity(3, 3)}));
-    assert_eq!(table["WarmThroughput"], told(3, 3, "ACTIVE"));
+    assert_eq!(table["WarmThroughput"], description(3, 3, "ACTIVE"));
     let table = updated(&mut aws, json!({"ProvisionedThroughput": capacity(2, 4)}));
-    assert_eq!(table["WarmThroughput"], told(3, 4, "ACTIVE"));
+    assert_eq!(table["WarmThroughput"], description(3, 4, "ACTIVE"));
 }
 
 #[test]
 fn a_switch_to_on_demand_raises_it_for_good() {
     let mut aws = created(provisioned(2, 2));
     let table = update(&mut aws, json!({"BillingMode": "PAY_PER_REQUEST"}));
-    assert_eq!(table["WarmThroughput"], told(2, 2, "ACTIVE"));
+    assert_eq!(table["WarmThroughput"], description(2, 2, "ACTIVE"));
     aws.settle();
     let table = aws.describe("music");
-    assert_eq!(table["WarmThroughput"], told(12_000, 4_000, "ACTIVE"));
+    assert_eq!(
+        table["WarmThroughput"],
+        description(12_000, 4_000, "ACTIVE")
+    );
     let index = json!({"IndexName": "by-genre", "ProvisionedThroughput": capacity(1, 1)});
     let back = json!({
         "BillingMode": "PROVISIONED",
@@ -124,12 +130,15 @@ fn a_switch_to_on_demand_raises_it_for_good() {
         "GlobalSecondaryIndexUpdates": [{"Update": index}],
     });
     let table = updated(&mut aws, back);
-    assert_eq!(table["WarmThroughput"], told(12_000, 4_000, "ACTIVE"));
-    assert_eq!(*of_index(&table), told(12_000, 4_000, "ACTIVE"));
+    assert_eq!(
+        table["WarmThroughput"],
+        description(12_000, 4_000, "ACTIVE")
+    );
+    assert_eq!(*of_index(&table), description(12_000, 4_000, "ACTIVE"));
 }
 
 #[test]
-fn what_update_table_asks_for_comes_later() {
+fn an_increase_takes_effect_after_a_delay() {
     let mut aws = created(on_demand());
     let index = json!({"IndexName": "by-genre", "WarmThroughput": {"ReadUnitsPerSecond": 14_000}});
     let more = json!({
@@ -137,22 +146,31 @@ fn what_update_table_asks_for_comes_later() {
         "GlobalSecondaryIndexUpdates": [{"Update": index}],
     });
     let table = update(&mut aws, more);
-    assert_eq!(table["WarmThroughput"], told(12_000, 4_000, "UPDATING"));
-    assert_eq!(*of_index(&table), told(12_000, 4_000, "UPDATING"));
+    assert_eq!(
+        table["WarmThroughput"],
+        description(12_000, 4_000, "UPDATING")
+    );
+    assert_eq!(*of_index(&table), description(12_000, 4_000, "UPDATING"));
     aws.settle();
     let table = aws.describe("music");
-    assert_eq!(table["WarmThroughput"], told(13_000, 5_000, "ACTIVE"));
-    assert_eq!(*of_index(&table), told(14_000, 4_000, "ACTIVE"));
+    assert_eq!(
+        table["WarmThroughput"],
+        description(13_000, 5_000, "ACTIVE")
+    );
+    assert_eq!(*of_index(&table), description(14_000, 4_000, "ACTIVE"));
 }
 
 #[test]
-fn a_member_alone_leaves_the_other_as_it_is() {
+fn setting_write_units_keeps_read_units() {
     let mut aws = created(on_demand());
     let table = updated(
         &mut aws,
         json!({"WarmThroughput": {"WriteUnitsPerSecond": 6_000}}),
     );
-    assert_eq!(table["WarmThroughput"], told(12_000, 6_000, "ACTIVE"));
+    assert_eq!(
+        table["WarmThroughput"],
+        description(12_000, 6_000, "ACTIVE")
+    );
 }
 
 #[test]
@@ -173,6 +191,6 @@ fn a_restored_table_has_what_its_own_capacity_gives() {
     aws.settle();
     assert_eq!(
         aws.describe("again")["WarmThroughput"],
-        told(3, 3, "ACTIVE")
+        description(3, 3, "ACTIVE")
     );
 }

@@ -1,4 +1,4 @@
-//! Every body of the backup calls, as it is on the wire.
+//! Snapshots of the responses of backup operations.
 
 use insta::assert_snapshot;
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ fn arn_of(created: &Value) -> String {
 }
 
 #[test]
-fn the_life_of_a_backup() {
+fn the_lifecycle_of_a_backup() {
     let (mut aws, mut script) = (World::exact(), Script::default());
     aws.table("music");
     aws.put("music", json!({"pk": "a", "v": 1}));

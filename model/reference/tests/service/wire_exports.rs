@@ -1,11 +1,11 @@
-//! Every body of exports and imports, at the pace of the live service (records 4.1..4.23, 5.1..5.14).
+//! Snapshots of export and import responses, with the live service's timing (records 4.1..4.23, 5.1..5.14).
 
 use insta::assert_snapshot;
 use lookback_reference::{Choices, Failure};
 use serde_json::{Value, json};
 
 use crate::world::{
-    HOUR_US, SECOND_US, Script, World, imported_table, merged, no_item, period, source_item,
+    HOUR_US, SECOND_US, Script, World, imported_table, invalid_line, merged, period, source_item,
     table_arn, text,
 };
 
@@ -36,7 +36,7 @@ fn import(members: Value) -> Value {
 }
 
 #[test]
-fn the_life_of_an_export() {
+fn the_lifecycle_of_an_export() {
     let (mut script, mut aws) = (Script::default(), world());
     let sent = json!({"S3Prefix": "nightly", "ClientToken": "token-1"});
     let body = script.call(&mut aws, "ExportTableToPointInTime", export(sent));
@@ -52,7 +52,7 @@ fn the_life_of_an_export() {
 }
 
 #[test]
-fn the_life_of_an_incremental_export() {
+fn the_lifecycle_of_an_incremental_export() {
     let (mut script, mut aws) = (Script::default(), world());
     let from_us = aws.now_us - aws.now_us % SECOND_US + SECOND_US;
     aws.now_us = from_us + HOUR_US;
@@ -87,7 +87,7 @@ fn an_export_that_fails() {
 }
 
 #[test]
-fn the_life_of_an_import() {
+fn the_lifecycle_of_an_import() {
     let mut script = Script::default();
     let mut aws = World::served(Choices::typical());
     let body = script.call(&mut aws, "ImportTable", import(json!({})));
@@ -101,7 +101,7 @@ fn the_life_of_an_import() {
     let items = [
         Ok(source_item(json!({"pk": "a", "v": 1}))),
         Ok(source_item(json!({"pk": "b", "v": 2}))),
-        Err(no_item()),
+        Err(invalid_line()),
     ];
     aws.service.import_items(&arn, items);
     aws.service.import_ended(&arn, Ok(123));
@@ -137,7 +137,7 @@ fn an_import_without_a_bucket() {
 }
 
 #[test]
-fn the_recorded_refusals() {
+fn the_recorded_errors() {
     let (mut script, mut aws) = (Script::default(), world());
     aws.table("plain");
     let now_us = aws.now_us;

@@ -1,19 +1,18 @@
-//! Every body of point-in-time recovery: the scenario that was recorded on the live service (records S1..S20), at its
-//! pace, and what a deletion leaves behind.
+//! Snapshots of point-in-time recovery responses: the scenario recorded on the live service (records S1..S20), and
+//! SYSTEM backups.
 
 use insta::assert_snapshot;
+use lookback_protocol::time::SECOND_US;
 use serde_json::{Value, json};
 
 use crate::world::{START_US, Script, World, capacity, global_index, key_schema, text};
-
-const SECOND_US: i64 = 1_000_000;
 
 fn song(pk: &str, v: i64, gpk: &str) -> Value {
     json!({"pk": pk, "v": v, "gpk": gpk})
 }
 
-/// A provisioned table with a global index, three items, and recovery for one day; then at P an update, a deletion,
-/// an insertion and another capacity.
+/// Creates a provisioned table with a global index, three items and one day of recovery. After the returned instant it
+/// changes items and capacity.
 fn recorded(script: &mut Script) -> (World, i64) {
     let mut aws = World::typical();
     aws.table_with(
@@ -123,7 +122,7 @@ fn the_recorded_restores_of_one_source_to_two_times() {
 }
 
 #[test]
-fn the_recorded_refusals() {
+fn the_recorded_errors() {
     let mut script = Script::default();
     let (mut aws, _) = recorded(&mut script);
     aws.now_us = START_US + 387 * SECOND_US + 95_000;

@@ -1,4 +1,4 @@
-//! Every body of a restore, from the request to the settings that are left.
+//! Snapshots of restore responses and of the restored settings.
 
 use insta::assert_snapshot;
 use serde_json::json;

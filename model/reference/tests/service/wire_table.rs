@@ -1,4 +1,4 @@
-//! Every body of the table calls, as it is on the wire.
+//! Snapshots of the responses of table operations.
 
 use insta::assert_snapshot;
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::world::{Script, World, capacity, full_table, global_index, indexed, table_input};
 
 #[test]
-fn the_life_of_a_table() {
+fn the_lifecycle_of_a_table() {
     let (mut aws, mut script) = (World::exact(), Script::default());
     script.call(&mut aws, "CreateTable", table_input("music", json!({})));
     script.note("50 ms later");

@@ -1,4 +1,4 @@
-//! A service, a caller and a clock, with short words for what most tests do.
+//! The test fixture: a service, a caller, a clock and helpers for common calls.
 
 mod exports;
 mod imports;
@@ -13,7 +13,8 @@ use lookback_reference::{Caller, Choices, Service, Settings, Throttling};
 use serde_json::{Value, json};
 
 pub use exports::{Exported, export_at, period, records, table_arn};
-pub use imports::{imported_table, no_item, source_item};
+pub use imports::{imported_table, invalid_line, source_item};
+pub use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 pub use recovery::{at, micros, missing};
 pub use script::Script;
 pub use shapes::{
@@ -26,21 +27,18 @@ pub const ACCOUNT: &str = "111122223333";
 pub const HOME: &str = "us-east-1";
 /// 2023-11-14T22:13:20Z: where every clock starts.
 pub const START_US: i64 = 1_700_000_000_000_000;
-pub const SECOND_US: i64 = 1_000_000;
-pub const HOUR_US: i64 = 3_600 * SECOND_US;
-pub const DAY_US: i64 = 24 * HOUR_US;
 
 /// The items of a table by the text of their keys, as plain values.
 pub type Items = BTreeMap<String, Value>;
 
-/// Why a call was refused.
+/// An error response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     pub code: String,
     pub message: String,
 }
 
-/// A refusal of this code and text.
+/// Builds an expected error.
 pub fn refusal(code: &str, message: impl Into<String>) -> Refusal {
     Refusal {
         code: code.to_owned(),
@@ -57,8 +55,9 @@ pub struct World {
     pub service: Service,
     pub now_us: i64,
     pub caller: Caller,
-    /// Every body that was answered, once a test asks for it.
+    /// Collects all response bodies when set.
     pub transcript: Option<Vec<Vec<u8>>>,
+    calls: usize,
 }
 
 impl World {
@@ -68,6 +67,7 @@ impl World {
             now_us: start_us,
             caller: Caller::new(ACCOUNT, HOME),
             transcript: None,
+            calls: 0,
         }
     }
 
@@ -101,12 +101,17 @@ impl World {
 
     // --- calls
 
-    /// The answer as it is on the wire: status and body.
+    /// The response as it is on the wire: status and body.
     pub fn raw(&mut self, operation: &str, body: &[u8]) -> (u16, Vec<u8>) {
         let target = format!("DynamoDB_20120810.{operation}");
         let answer = self
             .service
             .answer(self.now_us, &self.caller, Some(&target), body);
+        // The check reads all data, so long tests run it only periodically.
+        self.calls += 1;
+        if self.calls <= 64 || self.calls.is_multiple_of(32) {
+            self.service.check_invariants().unwrap();
+        }
         if let Some(transcript) = &mut self.transcript {
             transcript.push(answer.body.clone());
         }
@@ -135,7 +140,7 @@ impl World {
         ))
     }
 
-    /// The answer to a call that must succeed.
+    /// The response to a call that must succeed.
     pub fn ok(&mut self, operation: &str, input: Value) -> Value {
         match self.call(operation, input.clone()) {
             Ok(body) => body,
@@ -143,7 +148,7 @@ impl World {
         }
     }
 
-    /// The refusal of a call that must not succeed.
+    /// Makes a call that must fail, and returns its error.
     pub fn refused(&mut self, operation: &str, input: Value) -> Refusal {
         match self.call(operation, input.clone()) {
             Ok(body) => panic!("{operation} {input} was accepted: {body}"),
@@ -189,7 +194,7 @@ impl World {
         self.table_with(name, json!({}));
     }
 
-    /// The same with other or further members.
+    /// Like `table`, with added or replaced request members.
     pub fn table_with(&mut self, name: &str, members: Value) {
         self.ok("CreateTable", table_input(name, members));
         self.settle();
@@ -204,7 +209,7 @@ impl World {
         self.ok("DescribeTable", json!({"TableName": table}))["Table"].take()
     }
 
-    /// TableStatus, or `gone`. DescribeTable may be late to know a new table: ListTables is not.
+    /// TableStatus, or `gone`. Falls back to ListTables because DescribeTable may miss a new table.
     pub fn status(&mut self, table: &str) -> String {
         match self.call("DescribeTable", json!({"TableName": table})) {
             Ok(body) => body["Table"]["TableStatus"].as_str().unwrap().to_owned(),
@@ -297,7 +302,7 @@ impl World {
 
     // --- backups and restores
 
-    /// CreateBackup; the answer's BackupDetails.
+    /// CreateBackup; the response's BackupDetails.
     pub fn start_backup(&mut self, table: &str) -> Value {
         let input = json!({"TableName": table, "BackupName": "nightly"});
         self.ok("CreateBackup", input)["BackupDetails"].take()
@@ -336,7 +341,7 @@ impl World {
             .collect()
     }
 
-    /// RestoreTableFromBackup; the answer's TableDescription.
+    /// RestoreTableFromBackup; the response's TableDescription.
     pub fn start_restore(&mut self, arn: &str, target: &str, overrides: Value) -> Value {
         self.ok(
             "RestoreTableFromBackup",

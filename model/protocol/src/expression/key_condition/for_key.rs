@@ -1,4 +1,4 @@
-//! Terms held against the key of a table or an index.
+//! Matches key condition terms to the key schema of a table or index.
 
 use super::{KeyCondition, KeyTerms, LeadingCondition};
 use crate::error::ServiceError;
@@ -7,8 +7,8 @@ use crate::key::{
 };
 use crate::value::AttributeValue;
 
-/// What a request asks of one key attribute: nothing, something that no key can be looked up by, or a condition.
-type Asked = Option<Option<RangeCondition>>;
+/// `None` means no condition on the attribute. `Some(None)` is an operator that cannot be used on a key.
+type AttributeCondition = Option<Option<RangeCondition>>;
 
 impl KeyTerms<'_> {
     /// The hash value and the range condition for the key of a table.
@@ -16,7 +16,7 @@ impl KeyTerms<'_> {
     /// # Errors
     /// As [`KeyTerms::for_key`].
     pub fn for_schema(self, schema: &KeySchema) -> Result<KeyCondition, ServiceError> {
-        let LeadingCondition { equal, next } = self.for_key(schema.roles())?;
+        let LeadingCondition { equal, next } = self.for_key(schema.as_attributes())?;
         let hash = equal.into_iter().next();
         Ok(KeyCondition {
             hash: hash.ok_or_else(|| missed(&schema.hash.name))?,
@@ -38,25 +38,26 @@ impl KeyTerms<'_> {
                  ({defined})"
             )));
         }
-        let hash: Vec<Asked> = key.hash.iter().map(|it| self.take(&it.name)).collect();
-        let range: Vec<Asked> = key.range.iter().map(|it| self.take(&it.name)).collect();
+        let hash: Vec<AttributeCondition> = key.hash.iter().map(|it| self.take(&it.name)).collect();
+        let range: Vec<AttributeCondition> =
+            key.range.iter().map(|it| self.take(&it.name)).collect();
         if key.is_wide() {
             check_equalities(key, &hash, &range)?;
         }
         let mut equal = Vec::with_capacity(given);
-        for (attribute, asked) in key.hash.iter().zip(hash) {
-            equal.push(hash_value(attribute, asked)?);
+        for (attribute, requested) in key.hash.iter().zip(hash) {
+            equal.push(hash_value(attribute, requested)?);
         }
         let outside = !self.terms.is_empty();
         let mut next = None;
-        for (attribute, asked) in key.range.iter().zip(range) {
-            let Some(asked) = asked else {
+        for (attribute, requested) in key.range.iter().zip(range) {
+            let Some(requested) = requested else {
                 if outside {
                     return Err(missed(&attribute.name));
                 }
                 break;
             };
-            let condition = asked.ok_or_else(not_indexable)?;
+            let condition = requested.ok_or_else(not_indexable)?;
             check_types(attribute, &condition)?;
             check_not_empty(attribute, &condition)?;
             if let Some(RangeCondition::Equal(value)) = next.replace(condition) {
@@ -69,20 +70,20 @@ impl KeyTerms<'_> {
         Ok(LeadingCondition { equal, next })
     }
 
-    fn take(&mut self, name: &str) -> Asked {
+    fn take(&mut self, name: &str) -> AttributeCondition {
         let index = self.terms.iter().position(|(known, _)| *known == name)?;
         Some(self.terms.swap_remove(index).1)
     }
 }
 
-/// Keys with several attributes of a role name all that lack an equality.
+/// For multi-attribute keys, the error lists every attribute that lacks a required equality.
 fn check_equalities(
     key: KeyAttributes<'_>,
-    hash: &[Asked],
-    range: &[Asked],
+    hash: &[AttributeCondition],
+    range: &[AttributeCondition],
 ) -> Result<(), ServiceError> {
-    let without = |attributes: &[KeyAttribute], asked: &[Asked]| {
-        let pairs = attributes.iter().zip(asked);
+    let without = |attributes: &[KeyAttribute], requested: &[AttributeCondition]| {
+        let pairs = attributes.iter().zip(requested);
         let without = pairs.filter(|(_, it)| !matches!(it, Some(Some(RangeCondition::Equal(_)))));
         let names: Vec<&str> = without
             .map(|(attribute, _)| attribute.name.as_str())
@@ -108,9 +109,12 @@ fn check_equalities(
     }
 }
 
-/// The value of a hash attribute. Its type is looked at before its operator.
-fn hash_value(attribute: &KeyAttribute, asked: Asked) -> Result<AttributeValue, ServiceError> {
-    let condition = asked
+/// The value of a hash attribute. Its type is checked before its operator.
+fn hash_value(
+    attribute: &KeyAttribute,
+    requested: AttributeCondition,
+) -> Result<AttributeValue, ServiceError> {
+    let condition = requested
         .ok_or_else(|| missed(&attribute.name))?
         .ok_or_else(not_indexable)?;
     check_types(attribute, &condition)?;

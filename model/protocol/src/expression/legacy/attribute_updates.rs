@@ -10,10 +10,10 @@ use crate::value::AttributeValue;
 use crate::wire::check_name;
 use crate::wire::legacy::AttributeValueUpdate;
 
-/// What a list starts from that is added to and does not exist.
+/// The initial value when ADD appends to a missing list.
 static NO_ELEMENTS: AttributeValue = AttributeValue::L(Vec::new());
 
-/// Changes of attributes, each of another one.
+/// One change per attribute.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AttributeUpdates {
     changes: Vec<(String, LegacyChange)>,
@@ -41,7 +41,7 @@ impl AttributeUpdates {
         Ok(Self { changes })
     }
 
-    /// The same as an update.
+    /// Converts to an update expression tree.
     pub fn update(&self) -> Update<'_> {
         let actions = self.changes.iter().map(|(name, change)| {
             let path = Path::attribute(name);
@@ -76,7 +76,7 @@ impl LegacyChange {
             ("DELETE", Some(value)) => unsupported("DELETE action with value", &value),
             ("ADD", Some(value @ (N(_) | Ss(_) | Ns(_) | Bs(_) | L(_)))) => Ok(Self::Add(value)),
             ("ADD", Some(value)) => unsupported("ADD action", &value),
-            // The shape admits no other action.
+            // Shape validation has rejected other actions.
             (_, Some(value)) => Ok(Self::Put(value)),
         }
     }
@@ -84,7 +84,7 @@ impl LegacyChange {
     fn of<'a>(&'a self, path: &Path<'a>) -> Change<'a> {
         match self {
             Self::Put(value) => Change::Set(SetValue::Operand(SetOperand::Value(value))),
-            // Undocumented and observed: what ADD does to sets it does to lists too.
+            // ADD also appends to lists. This is undocumented but was observed.
             Self::Add(value @ AttributeValue::L(_)) => {
                 let empty = Box::new(SetOperand::Value(&NO_ELEMENTS));
                 let before = SetOperand::IfNotExists(path.clone(), empty);

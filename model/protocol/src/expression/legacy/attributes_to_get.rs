@@ -3,10 +3,10 @@
 use crate::error::ServiceError;
 use crate::expression::Projection;
 
-/// The projection that a list of names asks for; `None` without a list.
+/// Converts AttributesToGet, if present, to a projection.
 ///
 /// # Errors
-/// A name that stands twice.
+/// An empty or duplicate name.
 pub fn attributes_to_get(names: Option<&[String]>) -> Result<Option<Projection<'_>>, ServiceError> {
     let Some(names) = names else { return Ok(None) };
     if names.iter().any(String::is_empty) {

@@ -2,11 +2,11 @@
 
 use crate::error::ServiceError;
 
-/// Lets a request pass that uses one of the two notations. Both lists name the members in the order in which the refusal
-/// is to name them, and whether each is given.
+/// Checks that a request does not mix legacy and expression parameters. Each list pairs a parameter name with whether
+/// it is present, in the order of the error message.
 ///
 /// # Errors
-/// A ValidationException that names everything that is given.
+/// A ValidationException that lists the parameters present.
 pub fn check_not_mixed(
     legacy: &[(&str, bool)],
     expressions: &[(&str, bool)],

@@ -7,18 +7,18 @@ use crate::error::ServiceError;
 use crate::expression::{Condition, Update};
 use crate::wire::legacy::{AttributeValueUpdate, ExpectedAttributeValue};
 
-/// The parameters of a write of one item as they came. PutItem and DeleteItem have no AttributeUpdates.
+/// The raw legacy parameters of a write. PutItem and DeleteItem have no AttributeUpdates.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct WriteParameters {
-    /// What happens to each attribute.
+    /// The change to each attribute.
     pub attribute_updates: Option<BTreeMap<String, AttributeValueUpdate>>,
-    /// What each attribute must be.
+    /// The condition on each attribute.
     pub expected: Option<BTreeMap<String, ExpectedAttributeValue>>,
     /// Whether all or any of `expected` must hold.
     pub conditional_operator: Option<String>,
 }
 
-/// The parameters of a write of one item, judged.
+/// The validated legacy parameters of a write.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LegacyWrite {
     updates: AttributeUpdates,
@@ -33,10 +33,10 @@ impl WriteParameters {
             || self.conditional_operator.is_some()
     }
 
-    /// Judges them beside the expressions of the same request.
+    /// Validates the parameters.
     ///
     /// # Errors
-    /// Expressions besides; members, values or operators that do not go together.
+    /// The request also has expressions, or its members, values and operators are incompatible.
     pub fn read(
         self,
         update_expression: Option<&str>,
@@ -67,7 +67,7 @@ impl LegacyWrite {
         self.updates.update()
     }
 
-    /// Expected as a condition; `None` when nothing is asked.
+    /// Converts to a condition tree, or `None` if there are no comparisons.
     pub fn condition(&self) -> Option<Condition<'_>> {
         self.expected.condition()
     }

@@ -90,7 +90,7 @@ fn in_looks_for_an_equal_operand() {
 }
 
 #[test]
-fn and_binds_closer_than_or_and_not_closest() {
+fn precedence_is_not_then_and_then_or() {
     all_hold(&[
         "num = :ten OR num = :ten AND num = :one",
         "num = :one AND num = :one OR num = :ten",
@@ -132,7 +132,7 @@ fn existence_looks_at_paths() {
 }
 
 #[test]
-fn types_are_told_by_descriptor() {
+fn attribute_type_compares_descriptors() {
     all_hold(&["attribute_type(word, :S)", "attribute_type(nothing, :NULL)"]);
     none_hold(&["attribute_type(num, :S)", "attribute_type(nowhere, :S)"]);
 }

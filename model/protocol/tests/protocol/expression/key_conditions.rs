@@ -78,7 +78,7 @@ fn begins_with_needs_a_string_or_binary_range() {
 }
 
 #[test]
-fn refusals_have_the_texts_of_the_service() {
+fn errors_have_the_messages_of_dynamodb() {
     let table: String = [
         "num = :ten",
         "pk > :red",

@@ -47,7 +47,7 @@ fn tokens() -> impl Strategy<Value = String> {
     proptest::collection::vec(token, 0..16).prop_map(|tokens| tokens.join(" "))
 }
 
-/// A condition's text, and what it says about three truth values `a`, `b` and `c`.
+/// A condition's text, and what it says about three booleans `a`, `b` and `c`.
 fn formula() -> impl Strategy<Value = (String, [bool; 8])> {
     let worlds = |index: u8| std::array::from_fn(|world: usize| world >> index & 1 == 1);
     let leaf = prop_oneof![

@@ -22,7 +22,7 @@ fn read(request: Value) -> Result<LegacyWrite, ServiceError> {
 }
 
 #[test]
-fn each_parameter_alone_is_given() {
+fn any_legacy_parameter_counts_as_given() {
     assert!(!parameters(json!({})).is_given());
     for request in [
         json!({"AttributeUpdates": {}}),
@@ -49,7 +49,7 @@ fn a_write_has_its_update_and_its_condition() {
 }
 
 #[test]
-fn nothing_given_asks_for_nothing_and_changes_nothing() {
+fn absent_parameters_give_no_condition_and_no_update() {
     for request in [json!({}), json!({"AttributeUpdates": {}, "Expected": {}})] {
         let write = read(request).unwrap();
         assert_eq!(write, LegacyWrite::default());
@@ -59,7 +59,7 @@ fn nothing_given_asks_for_nothing_and_changes_nothing() {
 }
 
 #[test]
-fn expressions_besides_are_refused_by_their_names() {
+fn mixing_with_expressions_is_rejected_and_names_the_parameters() {
     let all = json!({"AttributeUpdates": {}, "ConditionalOperator": "OR"});
     let refused = |update: Option<&str>, condition: Option<&str>| {
         let read = parameters(all.clone()).read(update, condition);
@@ -78,7 +78,7 @@ fn expressions_besides_are_refused_by_their_names() {
 }
 
 #[test]
-fn an_operator_alone_is_refused() {
+fn an_operator_alone_is_rejected() {
     let refused = read(json!({"ConditionalOperator": "AND"})).unwrap_err();
     assert_eq!(
         refused.to_string(),

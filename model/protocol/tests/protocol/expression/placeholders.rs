@@ -5,7 +5,7 @@ use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders};
 use super::{Request, n, refusal};
 
 #[test]
-fn empty_maps_and_unusable_names_are_refused() {
+fn empty_maps_and_unusable_names_are_rejected() {
     let request = Request::default()
         .name("a", "a")
         .value("a", n("1"))
@@ -28,7 +28,7 @@ fn empty_maps_and_unusable_names_are_refused() {
 }
 
 #[test]
-fn unused_placeholders_are_refused() {
+fn unused_placeholders_are_rejected() {
     let request = Request::default()
         .name("#a", "a")
         .name("#b", "b")
@@ -52,7 +52,7 @@ fn unused_placeholders_are_refused() {
 }
 
 #[test]
-fn writes_count_their_refusals() {
+fn write_errors_start_with_the_error_count() {
     let request = Request::default().name("#a", "a");
     assert_eq!(
         refusal(request.placeholders().counted().finish()),
@@ -63,7 +63,7 @@ fn writes_count_their_refusals() {
 #[test]
 fn placeholders_need_an_expression() {
     let request = Request::default().name("#a", "a").value(":v", n("1"));
-    assert!(Placeholders::refuse_without_expression(None, None, "").is_ok());
+    assert!(Placeholders::refuse_unused(None, None).is_ok());
     let refuse = Placeholders::refuse_unused;
     assert_eq!(
         refusal(refuse(Some(&request.names), Some(&request.values))),

@@ -60,7 +60,7 @@ fn a_path_that_leads_nowhere_leaves_nothing() {
 }
 
 #[test]
-fn refusals_have_the_texts_of_the_service() {
+fn errors_have_the_messages_of_dynamodb() {
     let request = request();
     let texts: String = [
         "",

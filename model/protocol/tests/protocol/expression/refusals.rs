@@ -11,7 +11,7 @@ fn refused(text: &str) -> String {
     refused_as(ExpressionKind::Condition, text)
 }
 
-/// One line for each text: the text, then its refusal.
+/// One line for each text: the text, then its error.
 fn table(texts: &[&str]) -> String {
     texts
         .iter()
@@ -48,7 +48,7 @@ fn a_syntax_error_quotes_the_token_and_its_neighbours() {
 }
 
 #[test]
-fn a_refusal_starts_with_the_member_it_is_about() {
+fn an_error_starts_with_the_member_it_is_about() {
     for (kind, name) in [
         (ExpressionKind::Condition, "ConditionExpression"),
         (ExpressionKind::Filter, "FilterExpression"),
@@ -88,7 +88,7 @@ fn an_expression_has_a_text_and_a_largest_size() {
 }
 
 #[test]
-fn problems_behind_the_syntax_are_named() {
+fn semantic_errors_have_specific_messages() {
     insta::assert_snapshot!(table(&[
         "status = :one",
         "num = :undefined",
@@ -125,7 +125,7 @@ fn a_syntax_error_comes_before_every_other_problem() {
 }
 
 #[test]
-fn the_most_severe_class_of_problem_is_told() {
+fn the_most_severe_class_of_problem_is_reported() {
     assert!(refused("num = :undefined AND status = :one").contains("reserved keyword: status"));
     assert!(refused("status = :one AND nofunction(num)").contains("Invalid function name"));
     assert!(refused("nofunction(num) AND ((num = :one))").contains("redundant parentheses"));
@@ -169,7 +169,7 @@ fn an_expression_has_at_most_300_operators() {
 }
 
 #[test]
-fn deep_nesting_ends_in_a_refusal_not_in_a_crash() {
+fn deep_nesting_ends_in_an_error_not_in_a_crash() {
     let nots = format!("{}num = :one", "NOT ".repeat(1000));
     assert!(refused(&nots).contains("too many operators"));
     let parentheses = format!("{}num = :one{}", "(".repeat(2000), ")".repeat(2000));

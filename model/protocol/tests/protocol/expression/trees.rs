@@ -1,4 +1,4 @@
-//! Conditions as trees: what is printed is read back, and holds where a naive evaluator says so.
+//! Property tests: printed condition trees parse back unchanged, and agree with a naive evaluator.
 
 use lookback_protocol::expression::condition::{Comparator, Operand as Parsed};
 use lookback_protocol::expression::{Condition, ExpressionKind, Path};

@@ -15,7 +15,7 @@ fn table(texts: &[&str]) -> String {
 }
 
 #[test]
-fn texts_of_the_service() {
+fn messages_of_dynamodb() {
     insta::assert_snapshot!(table(&[
         "",
         "SET",
@@ -72,7 +72,7 @@ fn an_update_has_at_most_300_operators() {
 }
 
 #[test]
-fn deep_nesting_ends_in_a_refusal_not_in_a_crash() {
+fn deep_nesting_ends_in_an_error_not_in_a_crash() {
     let calls = format!(
         "SET a = {}b{}",
         "if_not_exists(b,".repeat(200),

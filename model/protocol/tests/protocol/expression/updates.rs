@@ -153,7 +153,7 @@ fn sections_combine_in_any_order() {
 }
 
 #[test]
-fn updates_that_do_not_fit_the_item_are_refused() {
+fn updates_that_do_not_fit_the_item_are_rejected() {
     let missing = "The provided expression refers to an attribute that does not exist in the item";
     assert_eq!(refused("SET fresh = nowhere"), missing);
     assert_eq!(refused("SET fresh = nowhere + :one"), missing);
@@ -187,7 +187,7 @@ fn updates_that_do_not_fit_the_item_are_refused() {
 }
 
 #[test]
-fn a_sum_out_of_range_is_refused() {
+fn a_sum_out_of_range_is_rejected() {
     let item = item(&[("num", n("9.9e125"))]);
     assert_eq!(
         refusal(update(item, "SET num = num + num")),

@@ -18,7 +18,7 @@ fn a_put_needs_index_keys_that_are_not_empty() {
 }
 
 #[test]
-fn an_update_whose_text_shows_a_wrong_type_is_refused_like_a_put() {
+fn an_update_whose_text_shows_a_wrong_type_is_rejected_like_a_put() {
     for text in [
         "SET genre = :one",
         "ADD genre :one",
@@ -35,7 +35,7 @@ fn an_update_whose_text_shows_a_wrong_type_is_refused_like_a_put() {
 }
 
 #[test]
-fn an_update_into_an_index_key_is_refused() {
+fn an_update_into_an_index_key_is_rejected() {
     assert_eq!(
         refusal(update(None, "SET genre.a = :red")),
         "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: IndexKey: genre"
@@ -43,7 +43,7 @@ fn an_update_into_an_index_key_is_refused() {
 }
 
 #[test]
-fn an_update_that_turns_out_to_write_a_wrong_index_key_is_refused() {
+fn an_update_that_turns_out_to_write_a_wrong_index_key_is_rejected() {
     let old = item(&[("a", n(1)), ("pk", s("p"))]);
     insta::assert_snapshot!(refusal(update(Some(&old), "SET genre = a")),
         @"The update expression attempted to update the secondary index key to unsupported type");
@@ -54,7 +54,7 @@ fn an_update_that_turns_out_to_write_a_wrong_index_key_is_refused() {
 }
 
 #[test]
-fn an_update_elsewhere_does_not_judge_index_keys_that_were_there() {
+fn an_update_elsewhere_does_not_validate_index_keys_that_were_there() {
     let old = item(&[("genre", n(1)), ("pk", s("p"))]);
     assert!(update(Some(&old), "SET a = :one").is_ok());
     assert!(update(Some(&old), "REMOVE genre").is_ok());

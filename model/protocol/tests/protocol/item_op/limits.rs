@@ -33,9 +33,9 @@ fn an_updated_item_has_at_most_400_kilobytes() {
     );
 }
 
-/// What `SET v = :v` leaves of the limit for the value, and what each other action takes of it.
+/// Measures the space that `SET v = :v` leaves for the value, and the cost of each other action.
 #[test]
-fn an_update_expression_has_bytes_of_its_own() {
+fn an_update_expression_has_its_own_size_limit() {
     const LEFT: usize = 400 * 1024 - 23;
     let refused = |text: &str, bytes: usize| {
         let values = BTreeMap::from([

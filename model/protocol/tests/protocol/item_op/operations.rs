@@ -35,7 +35,7 @@ fn update_creates_an_absent_item_from_its_key() {
 }
 
 #[test]
-fn an_update_that_only_takes_away_creates_nothing() {
+fn an_update_that_only_removes_creates_nothing() {
     assert_eq!(stored(None, "REMOVE a, b"), Ok(None));
     assert_eq!(stored(None, "DELETE a :set"), Ok(None));
     assert_eq!(stored(None, "REMOVE a.b, c[1] DELETE d.e :set"), Ok(None));

@@ -22,7 +22,7 @@ fn old() -> Item {
 }
 
 #[test]
-fn an_update_gives_back_what_was_asked_for() {
+fn an_update_returns_what_was_asked_for() {
     let text = "SET a = :red, doc.x = :red, fresh = :one REMOVE z";
     let of = |selection| of(selection, Some(&old()), text);
     assert_eq!(of(ReturnValues::None), None);
@@ -61,12 +61,12 @@ fn a_created_item_has_no_old_values() {
 }
 
 #[test]
-fn an_update_that_leaves_no_value_gives_back_nothing() {
+fn an_update_that_leaves_no_value_returns_nothing() {
     assert_eq!(of(ReturnValues::UpdatedNew, Some(&old()), "REMOVE a"), None);
 }
 
 #[test]
-fn a_put_or_deletion_gives_back_the_old_item_or_nothing() {
+fn a_put_or_deletion_returns_the_old_item_or_nothing() {
     assert_eq!(ReturnValues::AllOld.of_replaced(Some(&old())), Some(old()));
     assert_eq!(ReturnValues::AllOld.of_replaced(None), None);
     assert_eq!(ReturnValues::None.of_replaced(Some(&old())), None);

@@ -1,4 +1,4 @@
-//! Short words for exports.
+//! Test helpers for exports.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::recovery::seconds;
 use super::{ACCOUNT, HOME, Items, Refusal, START_US, World, merged, plain, text};
 
-/// What a full export holds, or what an incremental one says of each key.
+/// The description and records of a completed export.
 pub struct Exported {
     /// ExportDescription once it is written.
     pub description: Value,
@@ -46,7 +46,7 @@ fn plain_record(record: &ExportRecord) -> Value {
     }
 }
 
-/// The records that were handed out.
+/// The records as plain JSON.
 pub fn records(due: &DueExport) -> Vec<Value> {
     due.records().map(|record| plain_record(&record)).collect()
 }
@@ -98,7 +98,7 @@ fn export_input(table: &str, members: Value) -> Value {
 }
 
 impl World {
-    /// A service whose exports are handed out to be written.
+    /// A service for which the test writes exports and reads imports.
     pub fn served(choices: Choices) -> Self {
         let settings = Settings {
             choices,
@@ -111,7 +111,7 @@ impl World {
         }
     }
 
-    /// ExportTableToPointInTime; the answer's ExportDescription.
+    /// ExportTableToPointInTime; the response's ExportDescription.
     pub fn start_export(&mut self, table: &str, members: Value) -> Value {
         self.ok("ExportTableToPointInTime", export_input(table, members))["ExportDescription"]
             .take()
@@ -153,7 +153,7 @@ impl World {
         }
     }
 
-    /// Exports, reads what is handed out, and says that it was written.
+    /// Runs an export to completion and returns its records.
     pub fn exported(&mut self, table: &str, members: Value) -> Exported {
         let arn = text(&self.start_export(table, members)["ExportArn"]);
         let due = self.until_due();

@@ -1,4 +1,4 @@
-//! Short words for imports.
+//! Test helpers for imports.
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::value::Item;
@@ -30,19 +30,19 @@ fn import_input(table: &str, members: Value) -> Value {
     )
 }
 
-/// An item as a source gives it.
+/// Converts plain JSON to an item to import.
 pub fn source_item(item: Value) -> Item {
     let wire: WireItem = serde_json::from_value(wire_item(&item)).unwrap();
     item_from_wire(wire).unwrap()
 }
 
-/// A line that is no item.
-pub fn no_item() -> ServiceError {
+/// The error for a line that cannot be parsed.
+pub fn invalid_line() -> ServiceError {
     ServiceError::validation("no item")
 }
 
 impl World {
-    /// ImportTable; the answer's ImportTableDescription.
+    /// ImportTable; the response's ImportTableDescription.
     pub fn start_import(&mut self, table: &str, members: Value) -> Value {
         self.ok("ImportTable", import_input(table, members))["ImportTableDescription"].take()
     }

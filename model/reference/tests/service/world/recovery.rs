@@ -1,4 +1,4 @@
-//! Short words for point-in-time recovery and what deleted tables leave behind.
+//! Test helpers for point-in-time recovery and SYSTEM backups.
 
 use serde_json::{Value, json};
 
@@ -14,12 +14,12 @@ pub fn micros(seconds: &Value) -> i64 {
     (seconds.as_f64().unwrap() * 1e3).round() as i64 * 1_000
 }
 
-/// The member that asks for an instant.
+/// The RestoreDateTime parameter.
 pub fn at(us: i64) -> Value {
     json!({"RestoreDateTime": seconds(us)})
 }
 
-/// The refusal of a table that the backup family does not know.
+/// The not-found error of backup operations.
 pub fn missing(name: &str) -> Refusal {
     refusal("TableNotFoundException", format!("Table not found: {name}"))
 }
@@ -33,7 +33,7 @@ fn restore_to_input(source: &str, target: &str, members: Value) -> Value {
 }
 
 impl World {
-    /// The input and the answer of UpdateContinuousBackups: PointInTimeRecoveryDescription.
+    /// Calls UpdateContinuousBackups and returns the PointInTimeRecoveryDescription.
     pub fn switch_recovery(&mut self, table: &str, on: bool, days: Option<i64>) -> Value {
         self.try_switch_recovery(table, on, days).unwrap()
     }
@@ -74,7 +74,7 @@ impl World {
         self.switch_recovery(table, true, None);
     }
 
-    /// RestoreTableToPointInTime; the answer's TableDescription.
+    /// RestoreTableToPointInTime; the response's TableDescription.
     pub fn start_restore_to(&mut self, source: &str, target: &str, members: Value) -> Value {
         let input = restore_to_input(source, target, members);
         self.ok("RestoreTableToPointInTime", input)["TableDescription"].take()
@@ -86,8 +86,8 @@ impl World {
         self.until_status(target, "ACTIVE");
     }
 
-    /// Moves the clock until the table is in this state: not to whatever is pending, because SYSTEM backups are pending
-    /// for 35 days.
+    /// Advances the clock until the table has this status. Unlike `settle`, it does not jump to the expiry of SYSTEM
+    /// backups.
     pub fn until_status(&mut self, table: &str, status: &str) {
         let until_us = self.now_us + 1_000 * SECOND_US;
         while self.status(table) != status {

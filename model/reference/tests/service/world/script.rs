@@ -1,7 +1,6 @@
-//! A scenario written down: each call with its exact answer.
+//! Records calls and responses for snapshot tests.
 //!
-//! What is drawn and means nothing (the ids of tables, the last eight digits of the ids of backups) is replaced by
-//! numbers in the order of appearance, so that a scenario changes only where an answer does.
+//! Random identifiers are replaced by sequence numbers, so that a snapshot changes only when behaviour does.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +8,14 @@ use serde_json::Value;
 
 use super::World;
 
-/// What was called and answered so far.
+/// The transcript so far.
 #[derive(Default)]
 pub struct Script {
     text: String,
 }
 
 impl Script {
-    /// Makes a call and writes it down; gives the body of the answer.
+    /// Makes and records a call, and returns the response body.
     pub fn call(&mut self, aws: &mut World, operation: &str, input: Value) -> Value {
         let (status, body) = aws.raw(operation, input.to_string().as_bytes());
         let value = serde_json::from_slice(&body).unwrap_or(Value::Null);
@@ -24,7 +23,7 @@ impl Script {
         value
     }
 
-    /// The scenario.
+    /// The transcript so far.
     pub fn text(&self) -> String {
         let is_drawn = |c: char| c == '-' || c.is_ascii_hexdigit();
         let mut numbers: BTreeMap<&str, usize> = BTreeMap::new();
@@ -36,7 +35,7 @@ impl Script {
                     let number = *numbers.entry(token).or_insert(next);
                     text = text.replace(token, &format!("00000000-0000-4000-8000-{number:012}"));
                 }
-                // 14 digits of milliseconds, a dash, 8 digits: not drawn are those of SYSTEM backups.
+                // A backup, export or import id. The suffix of SYSTEM backups is not random.
                 23 if !token.ends_with("-00000000") => {
                     let number = *numbers.entry(token).or_insert(next);
                     text = text.replace(token, &format!("{}{number:08}", &token[..15]));
@@ -47,12 +46,12 @@ impl Script {
         text
     }
 
-    /// Says what happens between two calls.
+    /// Adds a remark to the transcript.
     pub fn note(&mut self, text: &str) {
         self.text += &format!("--- {text}\n\n");
     }
 
-    /// Makes a call that is refused, and writes it on three lines.
+    /// Makes a call that must fail, and records it compactly.
     pub fn refused(&mut self, aws: &mut World, operation: &str, input: Value) {
         let (status, body) = aws.raw(operation, input.to_string().as_bytes());
         assert!(status >= 400, "{operation} {input} was accepted");

@@ -15,7 +15,7 @@ pub fn table_input(name: &str, members: Value) -> Value {
     merged(plain, members)
 }
 
-/// What makes an [`World::indexed_table`].
+/// The CreateTable members of [`World::indexed_table`].
 pub fn indexed() -> Value {
     json!({
         "BillingMode": "PROVISIONED",
@@ -69,7 +69,7 @@ pub fn restore_input(arn: &str, target: &str, overrides: Value) -> Value {
     )
 }
 
-/// The members of both; those of `more` win, and null takes one away.
+/// Merges two objects. Members of `more` win, and null removes a member.
 pub fn merged(mut base: Value, more: Value) -> Value {
     for (name, value) in more.as_object().unwrap() {
         base[name] = value.clone();
@@ -80,15 +80,15 @@ pub fn merged(mut base: Value, more: Value) -> Value {
     base
 }
 
-/// A value as the text that a person would write.
+/// Formats a value, without quotes if it is a string.
 pub fn text(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), ToOwned::to_owned)
 }
 
-/// A provisioned table with all that a table can have: both kinds of indexes, a stream, time to live, encryption,
-/// tags, a table class, deletion protection switched off again, point-in-time recovery.
+/// A provisioned table with all that a table can have: both kinds of indexes, a stream, time to live, encryption, tags,
+/// a table class, deletion protection disabled again, point-in-time recovery.
 pub fn full_table(aws: &mut World, name: &str) {
     let everything = json!({
         "StreamSpecification": {"StreamEnabled": true, "StreamViewType": "NEW_AND_OLD_IMAGES"},

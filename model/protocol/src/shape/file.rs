@@ -1,0 +1,80 @@
+//! The format of `corpus/api/shapes.json`, which `corpus/api/README.md` documents.
+
+#![expect(
+    dead_code,
+    reason = "shared by the library and `build.rs`, which read different fields"
+)]
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::marker::PhantomData;
+
+use serde::Deserialize;
+use serde::de::{Deserializer, MapAccess, Visitor};
+
+#[derive(Deserialize)]
+pub(super) struct ApiFile {
+    pub operation_names: Vec<String>,
+    pub operations: OrderedMap<OperationRow>,
+    pub shapes: BTreeMap<String, ShapeRow>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct OperationRow {
+    pub input: String,
+    pub output: Option<String>,
+    /// Whether the released `Operation`, `Request` and `Response` enums have a variant for it.
+    #[serde(default)]
+    pub in_enums: bool,
+}
+
+#[derive(Deserialize)]
+pub(super) struct ShapeRow {
+    pub r#type: String,
+    #[serde(default)]
+    pub about: String,
+    /// Maps member names to shape names. A trailing `!` marks a required member.
+    #[serde(default)]
+    pub members: OrderedMap<String>,
+    #[serde(default)]
+    pub written_first: Vec<String>,
+    pub member: Option<String>,
+    pub key: Option<String>,
+    pub value: Option<String>,
+    pub min: Option<i64>,
+    pub max: Option<i64>,
+    pub pattern: Option<String>,
+    #[serde(default, rename = "enum")]
+    pub values: Vec<String>,
+    pub bare: Option<String>,
+    #[serde(default)]
+    pub preface: String,
+}
+
+/// The entries of a JSON object in file order.
+#[derive(Default)]
+pub(super) struct OrderedMap<T>(pub Vec<(String, T)>);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for OrderedMap<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(EntryVisitor(PhantomData))
+    }
+}
+
+struct EntryVisitor<T>(PhantomData<T>);
+
+impl<'de, T: Deserialize<'de>> Visitor<'de> for EntryVisitor<T> {
+    type Value = OrderedMap<T>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        let mut entries = Vec::new();
+        while let Some(entry) = map.next_entry()? {
+            entries.push(entry);
+        }
+        Ok(OrderedMap(entries))
+    }
+}

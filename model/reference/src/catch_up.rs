@@ -1,0 +1,81 @@
+//! Applies the effects of elapsed time. The model has no timers, so this happens before each request.
+
+use std::collections::BTreeSet;
+use std::ops::Bound::{Excluded, Unbounded};
+
+use crate::caller::Caller;
+use crate::promises::{survival, system_backup};
+use crate::service::Service;
+use crate::storage::{Position, Storage};
+use crate::tenant::Tenant;
+
+impl Service {
+    /// Brings one account and region up to the current time.
+    pub(crate) fn catch_up(&mut self, caller: &Caller) {
+        let now = self.position();
+        let now_us = now.instant_us;
+        while self.due.first().is_some_and(|due_us| *due_us < now_us) {
+            self.due.pop_first();
+        }
+        let Some(tenant) = self.tenants.get_mut(caller) else {
+            return;
+        };
+        let storage = &mut self.storage;
+        tenant.transaction_tokens.forget(now_us);
+        for import in tenant.imports.take_expired(now_us) {
+            self.imports_waiting
+                .remove(&(import.appears_us, import.arn));
+        }
+        for export in tenant.exports.take_expired(now_us) {
+            if export.holds_content() {
+                storage.unpin(export.store, export.content.pin());
+            }
+            self.exports_running.remove(&(export.ends_us, export.arn));
+        }
+        system_backup::take_due_system_backups(tenant, storage, &mut self.due, now_us);
+        while let Some(name) = pop_due(&mut tenant.deletions, now_us) {
+            survival::remove_table(tenant, storage, &name, now);
+        }
+        while pop_due(&mut tenant.restores, now_us).is_some() {}
+        delete_expired_items(tenant, storage, &mut self.sequence, now_us);
+        system_backup::remove_expired(tenant, storage, now_us);
+    }
+
+    /// Catches up one tenant in round-robin order, so that the expired data of inactive accounts is freed too.
+    pub(crate) fn catch_up_next_tenant(&mut self) {
+        if self.tenants.len() < 2 {
+            return;
+        }
+        let from = self.last_caught_up.as_ref().map_or(Unbounded, Excluded);
+        let next = self.tenants.range((from, Unbounded)).next();
+        self.last_caught_up = next.map(|(caller, _)| caller.clone());
+        if let Some(caller) = self.last_caught_up.clone() {
+            self.catch_up(&caller);
+        }
+    }
+}
+
+/// Commits each TTL deletion at the instant at which it was due. TTL stops once a table is being deleted.
+fn delete_expired_items(tenant: &Tenant, storage: &mut Storage, sequence: &mut u64, now_us: i64) {
+    let tables = tenant
+        .ttl_tables
+        .iter()
+        .filter_map(|name| tenant.tables.get(name));
+    for table in tables.filter(|table| table.deletion.is_none()) {
+        let store = storage.store_mut(table.store);
+        while let Some((instant_us, key)) = store.next_expired(now_us) {
+            let at = Position {
+                instant_us,
+                sequence: *sequence,
+            };
+            *sequence += 1;
+            store.commit(at, &key, None);
+        }
+    }
+}
+
+/// Removes the first entry of a time-ordered queue if it is due.
+pub(crate) fn pop_due<T: Ord>(queue: &mut BTreeSet<(i64, T)>, now_us: i64) -> Option<T> {
+    queue.first().filter(|(due_us, _)| *due_us <= now_us)?;
+    queue.pop_first().map(|(_, entry)| entry)
+}

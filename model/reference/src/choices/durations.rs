@@ -1,0 +1,158 @@
+//! How long asynchronous operations take.
+
+use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
+
+use super::Choices;
+use crate::BAND_US;
+
+/// The milestones of an import, in microseconds after its request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ImportTimes {
+    pub appears_us: i64,
+    pub active_us: i64,
+    pub ends_us: i64,
+}
+
+impl Choices {
+    /// From CreateTable to ACTIVE: about 1 to 8 s on the live service (TABLE-001).
+    pub(crate) fn table_creation_us(&self, subject: u64) -> i64 {
+        self.choose(
+            "create",
+            subject,
+            50 * MILLISECOND_US,
+            3 * SECOND_US,
+            (0, 8 * SECOND_US),
+        )
+    }
+
+    /// The delay until DescribeTable finds a new table. A few seconds are documented but were never observed
+    /// (TABLE-002). ListTables and ListBackups have no such delay (LIST-BACKUPS-020).
+    pub(crate) fn table_visibility_us(&self, subject: u64) -> i64 {
+        self.choose("visible", subject, 0, 0, (0, 3 * SECOND_US))
+    }
+
+    /// From ACTIVE until backups can be taken: 0 to 6.23 s (BACKUP-CREATE-011, record 3.1).
+    pub(crate) fn backups_enabling_us(&self, subject: u64) -> i64 {
+        let legal = (0, 6_230 * MILLISECOND_US);
+        self.choose("enabling", subject, 0, 3 * SECOND_US, legal)
+    }
+
+    /// From UpdateTable to ACTIVE again (TABLE-009).
+    pub(crate) fn table_update_us(&self, subject: u64) -> i64 {
+        self.choose(
+            "update",
+            subject,
+            50 * MILLISECOND_US,
+            2 * SECOND_US,
+            (0, 60 * SECOND_US),
+        )
+    }
+
+    /// From UpdateTable until a table has the warm throughput that was asked for: 2 to 608 s (record 10.24).
+    pub(crate) fn warming_us(&self, subject: u64) -> i64 {
+        let legal = (0, 610 * SECOND_US);
+        self.choose("warm", subject, 50 * MILLISECOND_US, 390 * SECOND_US, legal)
+    }
+
+    /// From the request until a new global index is ACTIVE (TABLE-011).
+    pub(crate) fn index_creation_us(&self, subject: u64) -> i64 {
+        self.choose(
+            "index",
+            subject,
+            100 * MILLISECOND_US,
+            30 * SECOND_US,
+            (0, 300 * SECOND_US),
+        )
+    }
+
+    /// From DeleteTable until the table is gone: 4 to 16 s (TABLE-012, record S20).
+    pub(crate) fn table_deletion_us(&self, subject: u64) -> i64 {
+        self.choose(
+            "delete",
+            subject,
+            100 * MILLISECOND_US,
+            6 * SECOND_US,
+            (MILLISECOND_US, 16 * SECOND_US),
+        )
+    }
+
+    /// How long backup operations still find a table after DeleteTable. 1.0 to 1.63 s were observed, and zero is
+    /// permitted (BACKUP-CREATE-013, SURVIVAL-007, record 2.17).
+    pub(crate) fn deletion_admission_us(&self, subject: u64) -> i64 {
+        self.choose(
+            "admission",
+            subject,
+            50 * MILLISECOND_US,
+            1_300 * MILLISECOND_US,
+            (0, 1_630 * MILLISECOND_US),
+        )
+    }
+
+    /// From a restore request to ACTIVE: 81 to 721 s on the live service, up to 767 s across regions, with no reliable
+    /// lower bound (RESTORE-029).
+    ///
+    /// A restore takes at least a microsecond per item, which leaves time to copy the items in the background. A
+    /// configured duration below one second is used unchanged.
+    pub(crate) fn restore_us(&self, subject: u64, items: u64) -> i64 {
+        let legal = (SECOND_US, 767 * SECOND_US);
+        let drawn_us = self.choose(
+            "restore",
+            subject,
+            self.exact_restore_us,
+            self.typical_restore_us,
+            legal,
+        );
+        match drawn_us {
+            ..SECOND_US => drawn_us,
+            _ => drawn_us.max(items as i64),
+        }
+    }
+
+    /// The duration of an export. The live service took 125 to 155 s for empty tables and 706 to 740 s for three items,
+    /// and clients should allow 30 minutes (EXPORT-FULL-018, record 4.23). It always covers the backup band.
+    pub(crate) fn export_us(&self, subject: u64, empty: bool) -> i64 {
+        let typical_s = if empty { 140 } else { 720 };
+        let legal = (BAND_US, 1_800 * SECOND_US);
+        let exact = self.exact_export_us;
+        self.choose("export", subject, exact, typical_s * SECOND_US, legal)
+    }
+
+    /// On the live service the table appears after about 30 s and is ACTIVE some minutes later. The import ends about 6
+    /// s after that (IMPORT-007, -009, record 5.8).
+    pub(crate) fn import_times(&self, subject: u64) -> ImportTimes {
+        let appears_us = self.choose(
+            "import table",
+            subject,
+            // Not zero, because the name must remain free for a while (IMPORT-038).
+            SECOND_US,
+            30 * SECOND_US,
+            (0, 60 * SECOND_US),
+        );
+        let read_us = self.choose(
+            "import read",
+            subject,
+            SECOND_US,
+            120 * SECOND_US,
+            (SECOND_US, 900 * SECOND_US),
+        );
+        let rest_us = self.choose(
+            "import rest",
+            subject,
+            0,
+            6 * SECOND_US,
+            (0, 10 * SECOND_US),
+        );
+        ImportTimes {
+            appears_us,
+            active_us: appears_us + read_us,
+            ends_us: appears_us + read_us + rest_us,
+        }
+    }
+
+    /// From DeleteTable until the SYSTEM backup is listed: 5 to 10 s on the live service, whether or not the table is
+    /// gone by then (SYSTEM-BACKUP-001). Never while recovery can still be disabled (SYSTEM-BACKUP-010).
+    pub(crate) fn system_backup_us(&self, subject: u64) -> i64 {
+        let legal = (5 * SECOND_US, 10 * SECOND_US);
+        self.choose("system backup", subject, 0, 8 * SECOND_US, legal)
+    }
+}

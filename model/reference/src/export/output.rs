@@ -1,0 +1,277 @@
+//! The interface through which the host, such as the reference server, writes exports to S3.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use lookback_protocol::export::{Change, ExportRecord, ExportRecords};
+use lookback_protocol::key::{Key, KeySchema};
+use lookback_protocol::wire::export::ExportDescription;
+
+use super::content::{Changed, Records};
+use super::{Export, Stage};
+use crate::arn::owner_of;
+use crate::caller::Caller;
+use crate::catch_up::pop_due;
+use crate::failure::Failure;
+use crate::service::{Buckets, Service};
+use crate::tenant::Tenant;
+
+/// A newly started export. The host writes an empty marker object to test its bucket (EXPORT-FORMAT-004).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BegunExport {
+    /// The export's ARN.
+    pub arn: String,
+    /// The bucket.
+    pub bucket: String,
+    /// S3BucketOwner, if the request had one (EXPORT-FULL-012).
+    pub bucket_owner: Option<String>,
+    /// The key of the marker object.
+    pub started: String,
+}
+
+/// An export that is ready to be written.
+#[derive(Debug)]
+pub struct DueExport {
+    /// The final description, including EndTime, ItemCount and ExportManifest.
+    pub description: ExportDescription,
+    /// The key of the exported table.
+    pub key: KeySchema,
+    records: Records,
+}
+
+/// An export whose records are being collected in steps.
+#[derive(Debug)]
+pub struct PartialExport {
+    arn: String,
+    records: Records,
+    /// The last key processed.
+    after: Option<Key>,
+}
+
+/// The result of one step of [`Service::gather_export`].
+#[derive(Debug)]
+pub enum ExportProgress {
+    /// More steps are needed.
+    Part(PartialExport),
+    /// All records have been collected.
+    Whole(Box<DueExport>),
+    /// The export no longer exists.
+    Gone,
+}
+
+impl DueExport {
+    /// The records, in key order.
+    pub fn records(&self) -> Box<dyn Iterator<Item = ExportRecord> + '_> {
+        self.within(0..self.count())
+    }
+
+    fn change(&self, one: &Changed, old_images: bool) -> ExportRecord {
+        ExportRecord::Change(Change {
+            write_timestamp_us: one.last_us,
+            keys: self.key.key_attributes(&one.latest),
+            old_image: one.before.clone().filter(|_| old_images),
+            new_image: one.after.clone(),
+        })
+    }
+}
+
+/// In key order.
+impl ExportRecords for DueExport {
+    fn count(&self) -> usize {
+        match &self.records {
+            Records::Items(items) => items.len(),
+            Records::Changes(changed) => changed.len(),
+        }
+    }
+
+    fn within(&self, range: Range<usize>) -> Box<dyn Iterator<Item = ExportRecord> + '_> {
+        let range = range.start..range.end.min(self.count());
+        match &self.records {
+            Records::Items(items) => {
+                let items = items.get(range).unwrap_or_default().iter();
+                Box::new(items.cloned().map(ExportRecord::Item))
+            }
+            Records::Changes(changed) => {
+                let specification = self.description.incremental_export_specification.as_ref();
+                let view = specification.and_then(|period| period.export_view_type.as_deref());
+                let old_images = view != Some("NEW_IMAGE");
+                let changed = changed.get(range).unwrap_or_default().iter();
+                Box::new(changed.map(move |one| self.change(one, old_images)))
+            }
+        }
+    }
+}
+
+impl Service {
+    /// Keeps new exports from receiving these ids. Ids follow from the seed and the clock, so a service that starts again at
+    /// the same instant would otherwise write over the files of its earlier exports.
+    pub fn reserve_export_ids(&mut self, ids: impl IntoIterator<Item = String>) {
+        self.reserved_export_ids.extend(ids);
+    }
+
+    /// Returns the oldest export whose `_started` marker has to be written. Each export is returned once, and is
+    /// available immediately after its request.
+    pub fn next_begun_export(&mut self) -> Option<BegunExport> {
+        loop {
+            let arn = self.exports_begun.pop_front()?;
+            let Some(export) = self.export_mut(&arn) else {
+                continue;
+            };
+            return Some(BegunExport {
+                bucket: export.request.s3_bucket.clone(),
+                bucket_owner: export.request.s3_bucket_owner.clone(),
+                started: export.layout().started(),
+                arn,
+            });
+        }
+    }
+
+    /// Reports the result of writing `_started`. After a failure the export stays IN_PROGRESS until it is due and then
+    /// becomes FAILED. Only the first failure is kept.
+    pub fn export_begun(&mut self, arn: &str, written: Result<(), Failure>) {
+        if let (Some(export), Err(failure)) = (self.export_mut(arn), written)
+            && export.stage == Stage::Running
+        {
+            export.pending_failure.get_or_insert(failure);
+        }
+    }
+
+    /// Queues the `_started` marker if the host serves buckets.
+    pub(crate) fn note_begun_export(&mut self, arn: &str) {
+        if self.buckets == Buckets::Served {
+            self.exports_begun.push_back(arn.to_owned());
+        }
+    }
+
+    /// Returns the next export to write. Each is returned once, and stays IN_PROGRESS until [`Service::export_written`]
+    /// is called. Always `None` with [`Buckets::Imaginary`]. `now_us` is as for [`Service::apply`].
+    pub fn next_due_export(&mut self, now_us: i64) -> Option<DueExport> {
+        while let Some(gathered) = self.begin_due_export(now_us) {
+            if let ExportProgress::Whole(due) = self.gather_export(gathered, usize::MAX) {
+                return Some(*due);
+            }
+        }
+        None
+    }
+
+    /// Like [`Service::next_due_export`], but [`Service::gather_export`] then collects the records in steps. Other
+    /// requests may run between the steps without affecting the export.
+    pub fn begin_due_export(&mut self, now_us: i64) -> Option<PartialExport> {
+        self.advance_to(now_us);
+        if self.buckets == Buckets::Imaginary {
+            return None;
+        }
+        loop {
+            let arn = self.take_due_export()?;
+            if self.apply_pending_failure(&arn) {
+                continue;
+            }
+            if let Some(export) = self.export_mut(&arn) {
+                return Some(PartialExport {
+                    records: Records::none(export),
+                    after: None,
+                    arn,
+                });
+            }
+        }
+    }
+
+    /// Collects the records of about `keys_max` more keys.
+    pub fn gather_export(
+        &mut self,
+        mut gathered: PartialExport,
+        keys_max: usize,
+    ) -> ExportProgress {
+        if let Some(owner) = owner_of(&gathered.arn) {
+            self.catch_up(&owner);
+        }
+        let Some(export) = exported(&self.tenants, &gathered.arn) else {
+            return ExportProgress::Gone;
+        };
+        let store = self.storage.store(export.store);
+        let (records, after) = (&mut gathered.records, gathered.after.as_ref());
+        gathered.after = records.gather(export, store, after, keys_max);
+        if gathered.after.is_some() {
+            return ExportProgress::Part(gathered);
+        }
+        self.storage.unpin(export.store, export.content.pin());
+        let totals = gathered.records.export_totals(export);
+        let Some(export) = self.export_mut(&gathered.arn) else {
+            return ExportProgress::Gone;
+        };
+        export.stage = Stage::Writing(totals);
+        ExportProgress::Whole(Box::new(DueExport {
+            description: export.describe_completed(totals),
+            key: export.schema.clone(),
+            records: gathered.records,
+        }))
+    }
+
+    /// Marks an export as COMPLETED or FAILED. The call is ignored unless the export is being written, because both
+    /// statuses are final (LIFECYCLE-007).
+    pub fn export_written(&mut self, arn: &str, written: Result<(), Failure>) {
+        let Some(export) = self.export_mut(arn) else {
+            return;
+        };
+        if let Stage::Writing(totals) = export.stage {
+            export.stage = match written {
+                Ok(()) => Stage::Completed(totals),
+                Err(failure) => Stage::Failed(failure),
+            };
+        }
+    }
+
+    /// Completes due exports when there is no host to write them.
+    pub(crate) fn complete_unserved_exports(&mut self) {
+        if self.buckets == Buckets::Served {
+            return;
+        }
+        while let Some(arn) = self.take_due_export() {
+            if !self.apply_pending_failure(&arn)
+                && let Some(records) = self.take_records(&arn)
+                && let Some(export) = self.export_mut(&arn)
+            {
+                export.stage = Stage::Completed(records.export_totals(export));
+            }
+        }
+    }
+
+    /// Dequeues the ARN of the next due export.
+    fn take_due_export(&mut self) -> Option<String> {
+        let now_us = self.position().instant_us;
+        pop_due(&mut self.exports_running, now_us)
+    }
+
+    /// Fails the export and unpins its data if a failure is pending. Returns whether it did.
+    fn apply_pending_failure(&mut self, arn: &str) -> bool {
+        let tenant = owner_of(arn).and_then(|owner| self.tenants.get_mut(&owner));
+        let export = tenant.and_then(|tenant| tenant.exports.get_mut(arn));
+        if let Some(export) = export
+            && let Some(pending_failure) = export.pending_failure.take()
+        {
+            self.storage.unpin(export.store, export.content.pin());
+            export.stage = Stage::Failed(pending_failure);
+            return true;
+        }
+        false
+    }
+
+    /// Collects all records of an export and unpins its data.
+    fn take_records(&mut self, arn: &str) -> Option<Records> {
+        self.catch_up(&owner_of(arn)?);
+        let export = exported(&self.tenants, arn)?;
+        let records = Records::collect(export, self.storage.store(export.store));
+        self.storage.unpin(export.store, export.content.pin());
+        Some(records)
+    }
+
+    fn export_mut(&mut self, arn: &str) -> Option<&mut Export> {
+        self.tenants.get_mut(&owner_of(arn)?)?.exports.get_mut(arn)
+    }
+}
+
+/// Finds an export whose data is still pinned.
+fn exported<'s>(tenants: &'s BTreeMap<Caller, Tenant>, arn: &str) -> Option<&'s Export> {
+    let export = tenants.get(&owner_of(arn)?)?.exports.get(arn)?;
+    Some(export).filter(|export| export.holds_content())
+}

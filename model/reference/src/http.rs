@@ -1,0 +1,97 @@
+//! DynamoDB's HTTP protocol without sockets: turns a target header and a body into a status and a body (WIRE-001, -002,
+//! -006, -008, -014).
+
+mod authorization;
+mod headers;
+
+use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
+use lookback_protocol::wire::error_body;
+
+use crate::caller::Caller;
+use crate::op::{dispatch_json, unknown_operation};
+use crate::service::{Call, Service};
+
+pub use headers::{END_US, answer_headers, request_id};
+
+/// The Content-Type of every response of an operation (WIRE-002).
+pub const CONTENT_TYPE: &str = "application/x-amz-json-1.0";
+
+/// The prefix of X-Amz-Target (WIRE-001).
+const TARGET_PREFIX: &str = "DynamoDB_20120810.";
+
+/// The maximum size of a request body (WIRE-015).
+pub const BODY_BYTES_MAX: usize = 16 * 1024 * 1024;
+
+/// The response to one HTTP request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer {
+    /// The HTTP status.
+    pub status: u16,
+    /// The body: JSON, or nothing (WIRE-014).
+    pub body: Vec<u8>,
+}
+
+impl Answer {
+    /// Builds an error response.
+    pub fn of_error(error: &ServiceError) -> Self {
+        Self {
+            status: error.code.http_status(),
+            body: match error.code {
+                // The service sends the status alone (WIRE-015).
+                ErrorCode::RequestEntityTooLargeException => Vec::new(),
+                _ => error_body(error),
+            },
+        }
+    }
+}
+
+impl Service {
+    /// Answers one request: `target` is the X-Amz-Target header, `now_us` microseconds since the Unix epoch.
+    pub fn answer(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+        target: Option<&str>,
+        body: &[u8],
+    ) -> Answer {
+        match self.respond(now_us, caller, target, body) {
+            Ok(body) => Answer { status: 200, body },
+            Err(ApiError::Service(error)) => Answer::of_error(&error),
+            Err(error) => Answer {
+                status: error.http_status(),
+                body: error.to_json(),
+            },
+        }
+    }
+
+    /// Like [`Service::answer`], but returns the second half of a batch as unprocessed, as a throttled service might.
+    pub fn answer_in_part(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+        target: Option<&str>,
+        body: &[u8],
+    ) -> Answer {
+        self.leaves_unprocessed = true;
+        let answer = self.answer(now_us, caller, target, body);
+        self.leaves_unprocessed = false;
+        answer
+    }
+
+    fn respond(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+        target: Option<&str>,
+        body: &[u8],
+    ) -> Result<Vec<u8>, ApiError> {
+        if body.len() > BODY_BYTES_MAX {
+            let code = ErrorCode::RequestEntityTooLargeException;
+            return Err(ServiceError::new(code, "Request body is too large: at most 16 MB").into());
+        }
+        let operation = target
+            .and_then(|target| target.strip_prefix(TARGET_PREFIX))
+            .ok_or_else(unknown_operation)?;
+        dispatch_json(self, &Call { now_us, caller }, operation, body)
+    }
+}

@@ -1,0 +1,117 @@
+//! Cross-checks the model's redundant state.
+
+use std::collections::BTreeMap;
+
+use crate::backup::BackupKind;
+use crate::listing::Listing;
+use crate::promises::system_backup;
+use crate::service::Service;
+use crate::storage::{Pin, StoreId, StoreReferences};
+use crate::tenant::Tenant;
+
+/// An inconsistency in the model's own state. It always indicates a bug in the model.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("model invariant violated: {0}")]
+pub struct InvariantViolation(pub(crate) String);
+
+/// Returns an [`InvariantViolation`] with the formatted message unless the condition holds.
+macro_rules! ensure {
+    ($condition:expr, $($message:tt)+) => {
+        if !$condition {
+            return Err($crate::invariants::InvariantViolation(format!($($message)+)));
+        }
+    };
+}
+pub(crate) use ensure;
+
+impl Service {
+    /// Checks the model's internal consistency. It can be called between any two calls, and takes time proportional to
+    /// the stored data.
+    ///
+    /// - The data of every table, backup, export and running restore is protected from garbage collection, and no
+    ///   other data is pinned.
+    /// - The versions of each live item are in commit order. Item counts, sizes and indexes match the items.
+    /// - Exactly the existing backups are listed. Only SYSTEM backups expire, after 35 days.
+    /// - Pending deletions and TTL processing match the tables' states.
+    ///
+    /// # Errors
+    /// The first violation found.
+    pub fn check_invariants(&self) -> Result<(), InvariantViolation> {
+        let mut references = BTreeMap::new();
+        for tenant in self.tenants.values() {
+            check_tables(tenant)?;
+            check_backups(tenant)?;
+            collect_references(tenant, &mut references);
+        }
+        self.storage.check_invariants(references)
+    }
+}
+
+fn check_tables(tenant: &Tenant) -> Result<(), InvariantViolation> {
+    let tables = || tenant.tables.values();
+    let mut queued: Vec<_> = tenant.deletions.iter().map(|(_, name)| name).collect();
+    queued.sort_unstable();
+    let deleting = tables().filter(|table| table.deletion.is_some());
+    ensure!(
+        deleting.map(|table| &table.name).eq(queued),
+        "the deletion queue {:?} differs from the DELETING tables",
+        tenant.deletions
+    );
+    let with_ttl = tables().filter(|table| table.ttl.attribute.is_some());
+    ensure!(
+        with_ttl.map(|table| &table.name).eq(&tenant.ttl_tables),
+        "TTL is processed for {:?}, which differs from the tables' settings",
+        tenant.ttl_tables
+    );
+    Ok(())
+}
+
+fn check_backups(tenant: &Tenant) -> Result<(), InvariantViolation> {
+    let mut listing = Listing::default();
+    for (key, backup) in &tenant.backups {
+        listing.insert(backup.kind, key);
+        let expires_us = (backup.kind == BackupKind::System)
+            .then_some(backup.created_us + system_backup::LIFETIME_US);
+        ensure!(
+            backup.expires_us == expires_us,
+            "{} has the wrong expiry time",
+            backup.arn()
+        );
+    }
+    ensure!(
+        listing == tenant.listing,
+        "the ListBackups index differs from the backups"
+    );
+    Ok(())
+}
+
+fn collect_references(tenant: &Tenant, references: &mut BTreeMap<StoreId, StoreReferences>) {
+    for table in tenant.tables.values() {
+        let store = references.entry(table.store).or_default();
+        store.tables += 1;
+        let pending = table
+            .deletion
+            .filter(|deletion| !deletion.system_backup_handled);
+        store
+            .pins
+            .extend(pending.map(|deletion| Pin::Cut(deletion.cut())));
+    }
+    for backup in tenant.backups.values() {
+        references
+            .entry(backup.store)
+            .or_default()
+            .pins
+            .push(Pin::Cut(backup.cut));
+    }
+    for export in tenant
+        .exports
+        .before(None, None)
+        .filter(|export| export.holds_content())
+    {
+        references
+            .entry(export.store)
+            .or_default()
+            .pins
+            .push(export.content.pin());
+    }
+}

@@ -1,0 +1,96 @@
+//! The key range of a Query, with its rules for start keys and continuation (ITEM-022).
+
+use lookback_protocol::error::ServiceError;
+use lookback_protocol::expression::key_condition::LeadingCondition;
+use lookback_protocol::key::{KeyRange, RangeCondition};
+use lookback_protocol::value::Item;
+
+use super::cursor::Cursor;
+use super::page::Source;
+
+/// A key range and the direction in which it is read.
+pub(super) struct QueryRange<'a> {
+    source: Source<'a>,
+    pub range: KeyRange,
+    forward: bool,
+}
+
+impl<'a> QueryRange<'a> {
+    /// The keys that fulfil a condition.
+    pub fn new(
+        source: Source<'a>,
+        condition: &LeadingCondition,
+        forward: bool,
+    ) -> Result<Self, ServiceError> {
+        let range = source
+            .schema()
+            .key_range(&condition.equal, condition.next.as_ref())?;
+        Ok(Self {
+            source,
+            range,
+            forward,
+        })
+    }
+
+    /// Whether another item may follow the last one of a page. In an index many entries can have the same key.
+    pub fn continues_after(&self, last: &Item) -> bool {
+        let schema = &self.source.definition.schema;
+        if self.source.index.is_some() {
+            return true;
+        }
+        let key = schema.key_of_argument(last);
+        schema.range.is_some()
+            && key.is_ok_and(|key| self.has_keys_beyond(&self.range, key.as_bytes()))
+    }
+
+    fn has_keys_beyond(&self, range: &KeyRange, key: &[u8]) -> bool {
+        let rest = if self.forward {
+            range.clone().after(key)
+        } else {
+            range.clone().before(key)
+        };
+        rest.end().is_none_or(|end| rest.start() < end)
+    }
+
+    /// Rejects a start key that the query could not have ended with. The hash attributes but the last are checked
+    /// first, then the conditions on range attributes, then the last hash attribute (records 10.25, 14.8).
+    pub fn admit(&self, cursor: &Cursor, condition: &LeadingCondition) -> Result<(), ServiceError> {
+        let rejected = |text: &str| Err(ServiceError::validation(text));
+        let restarted = "The query can return at most one row and cannot be restarted";
+        let outside =
+            "The provided starting key is outside query boundaries based on provided conditions";
+        let invalid = "The provided exclusive start key is invalid";
+        let schema = self.source.schema();
+        let mut start = cursor.values(schema.hash);
+        let (hash, range) = condition
+            .equal
+            .split_at(schema.hash.len().min(condition.equal.len()));
+        let is_same = start == hash;
+        if !is_same && start.split_last().map(|(_, it)| it) != hash.split_last().map(|(_, it)| it) {
+            return rejected(restarted);
+        }
+        // A table without a sort key has nothing after the only item of a partition (record 17.6).
+        if is_same && self.source.index.is_none() && self.source.definition.schema.range.is_none() {
+            return rejected(invalid);
+        }
+        let Some(next) = &condition.next else {
+            return if is_same { Ok(()) } else { rejected(outside) };
+        };
+        start.extend_from_slice(range);
+        let requested = schema.key_range(&start, Some(next))?;
+        let position = cursor.position().as_bytes();
+        let mismatch = "The provided starting key does not match the range key predicate";
+        if !requested.contains(position) {
+            return rejected(mismatch);
+        }
+        if self.source.index.is_none() && !self.has_keys_beyond(&requested, position) {
+            return rejected(match (next, is_same) {
+                (RangeCondition::Equal(_), true) => invalid,
+                (RangeCondition::BeginsWith(_), true) => outside,
+                (RangeCondition::Equal(_) | RangeCondition::BeginsWith(_), false) => restarted,
+                _ => mismatch,
+            });
+        }
+        if is_same { Ok(()) } else { rejected(restarted) }
+    }
+}

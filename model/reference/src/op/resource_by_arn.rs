@@ -1,0 +1,123 @@
+//! Validates and resolves the ARNs in export and import requests (VALIDATION-007..009, -011, EXPORT-API-009,
+//! IMPORT-042).
+
+use lookback_protocol::error::{ErrorCode, ServiceError};
+
+use crate::arn::{Arn, is_resource_id, is_resource_name};
+use crate::caller::Caller;
+use crate::service::{Call, Service};
+use crate::table::Table;
+use crate::tenant::access_denied;
+
+/// A table reference in an export or import request, which must be an ARN.
+pub(super) struct NamedTable<'a> {
+    arn: &'a str,
+    pub name: &'a str,
+    /// Whether the ARN names the region of the endpoint.
+    pub in_caller_region: bool,
+}
+
+impl<'a> NamedTable<'a> {
+    /// Reads a table's ARN (VALIDATION-008, -009).
+    pub fn read(text: &'a str, caller: &Caller) -> Result<Self, ServiceError> {
+        let arn = Arn::parse(text)
+            .filter(|arn| arn.service == "dynamodb" && is_resource_name(arn.table))
+            .ok_or_else(|| ServiceError::invalid_parameter("tableArn is not a valid ARN"))?;
+        if arn.child.is_some() {
+            return Err(ServiceError::validation(
+                "Invalid Request: Table ARN is invalid.",
+            ));
+        }
+        if arn.account != caller.account {
+            return Err(access_denied());
+        }
+        Ok(Self {
+            arn: text,
+            name: arn.table,
+            in_caller_region: arn.region == caller.region,
+        })
+    }
+
+    /// Looks the table up as backup operations do. An ARN of another region is not found (VALIDATION-011).
+    pub fn find<'s>(
+        &self,
+        service: &'s mut Service,
+        call: &Call<'_>,
+    ) -> Result<&'s mut Table, ServiceError> {
+        let not_found = || {
+            ServiceError::new(
+                ErrorCode::TableNotFoundException,
+                format!("Table not found: {}", self.arn),
+            )
+        };
+        if !self.in_caller_region {
+            return Err(not_found());
+        }
+        let tenant = service.tenant(call.caller);
+        let table = tenant.backup_table(self.name, call.now_us);
+        table.map_err(|_| not_found())
+    }
+}
+
+/// The differences between exports and imports in ARNs and error messages.
+pub(super) struct ResourceKind {
+    /// The resource type in the ARN.
+    kind: &'static str,
+    /// The name in error messages.
+    title: &'static str,
+    code: ErrorCode,
+    /// The text before and after the ARN in the not-found message (ERRORS-012).
+    around: (&'static str, &'static str),
+}
+
+pub(super) const EXPORTS: ResourceKind = ResourceKind {
+    kind: "export",
+    title: "Export",
+    code: ErrorCode::ExportNotFoundException,
+    around: ("Export not found: ", ""),
+};
+
+pub(super) const IMPORTS: ResourceKind = ResourceKind {
+    kind: "import",
+    title: "Import",
+    code: ErrorCode::ImportNotFoundException,
+    around: ("Import with arn: ", " doesn't exist"),
+};
+
+impl ResourceKind {
+    /// `Export not found: Export not found: <arn>`, `Import not found: Import with arn: <arn> doesn't exist`.
+    pub fn not_found(&self, arn: &str) -> ServiceError {
+        let title = self.title;
+        let (before, after) = self.around;
+        ServiceError::new(
+            self.code,
+            format!("{title} not found: {before}{arn}{after}"),
+        )
+    }
+}
+
+/// Checks that an export or import ARN is well formed and in the caller's account and region (record 4.20, IMPORT-042).
+pub(super) fn check_resource_arn(
+    resource_kind: &ResourceKind,
+    text: &str,
+    caller: &Caller,
+) -> Result<(), ServiceError> {
+    let ResourceKind { kind, title, .. } = resource_kind;
+    let arn = Arn::parse(text)
+        .filter(|arn| {
+            let id = arn.child.filter(|(child, _)| child == kind);
+            is_resource_name(arn.table)
+                && id.is_some_and(|(_, id)| is_resource_id(&id.to_ascii_lowercase()))
+        })
+        .ok_or_else(|| ServiceError::validation(format!("Invalid {title} ARN")))?;
+    if arn.account != caller.account || !arn.is_valid_for(caller) {
+        return Err(access_denied());
+    }
+    if arn.region != caller.region {
+        return Err(ServiceError::new(
+            resource_kind.code,
+            format!("{title} not found: Invalid {kind} arn"),
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,190 @@
+//! The rules for GlobalSecondaryIndexUpdates in UpdateTable (TABLE-010, -011).
+
+use std::collections::BTreeSet;
+
+use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::wire::index::GlobalSecondaryIndexUpdate;
+use lookback_protocol::wire::table::{AttributeDefinition, UpdateTableInput};
+
+use crate::storage::IndexStore;
+use crate::table::{
+    Billing, Definition, GLOBAL_INDEXES_MAX, GlobalIndex, Table, attribute_kinds,
+    global_key_schema, index, index_throughput, on_demand_maxima,
+};
+
+/// Each entry must have exactly one action, and each index at most one entry.
+pub(super) fn check_one_change_each(
+    updates: &[GlobalSecondaryIndexUpdate],
+) -> Result<(), ServiceError> {
+    let mut names = BTreeSet::new();
+    for update in updates {
+        let updated = update.update.as_ref().map(|it| &it.index_name);
+        let created = update.create.as_ref().map(|it| &it.index_name);
+        let deleted = update.delete.as_ref().map(|it| &it.index_name);
+        let mut requested = [updated, created, deleted].into_iter().flatten();
+        let (Some(name), None) = (requested.next(), requested.next()) else {
+            return Err(ServiceError::invalid_parameter(
+                "Each GlobalSecondaryIndexUpdate must have exactly one of Update, Create and Delete",
+            ));
+        };
+        if !names.insert(name) {
+            return Err(ServiceError::invalid_parameter(format_args!(
+                "Only one global secondary index update per index is allowed simultaneously. Index: {name}"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// One call may create or delete at most one index (TABLE-010).
+pub(super) fn check_one_online(updates: &[GlobalSecondaryIndexUpdate]) -> Result<(), ServiceError> {
+    let online =
+        |update: &&GlobalSecondaryIndexUpdate| update.create.is_some() || update.delete.is_some();
+    match updates.iter().filter(online).count() {
+        0 | 1 => Ok(()),
+        _ => Err(too_many_online()),
+    }
+}
+
+/// Whether the updates are allowed while the table is UPDATING. The only such update is deleting the index that is
+/// being created (TABLE-010).
+pub(super) fn admit_online_change(
+    table: &Table,
+    updates: &[GlobalSecondaryIndexUpdate],
+    now_us: i64,
+) -> Result<bool, ServiceError> {
+    let Some(changing) = table.changing_index(now_us) else {
+        return Ok(false);
+    };
+    let deletes = |update: &GlobalSecondaryIndexUpdate| {
+        let name = update.delete.as_ref().map(|delete| &delete.index_name);
+        changing.removed_us.is_none() && name == Some(&changing.index.name)
+    };
+    if updates.iter().any(deletes) {
+        return Ok(true);
+    }
+    let online =
+        |update: &GlobalSecondaryIndexUpdate| update.create.is_some() || update.delete.is_some();
+    match updates.iter().any(online) {
+        true => Err(too_many_online()),
+        false => Ok(false),
+    }
+}
+
+/// Creates, updates and deletes global indexes. Returns the new indexes, which need a backfill.
+pub(super) fn change_indexes(
+    definition: &mut Definition,
+    input: &UpdateTableInput,
+    updates: &[GlobalSecondaryIndexUpdate],
+    done_us: i64,
+) -> Result<Vec<IndexStore>, ServiceError> {
+    let mut added = Vec::new();
+    for update in updates {
+        if let Some(create) = &update.create {
+            // The request must define all key attributes of a new index, even those that the table already defines.
+            let given = input.attribute_definitions.as_deref().unwrap_or_default();
+            let kinds = attribute_kinds(given)?;
+            let redefines = |known: &AttributeDefinition| {
+                let mut given = given.iter();
+                given.any(|given| given.attribute_name == known.attribute_name && given != known)
+            };
+            if definition.attribute_definitions().iter().any(redefines) {
+                return Err(ServiceError::invalid_parameter(
+                    "Attributes cannot be redefined. Please check that your attribute has the same type as previously \
+                     defined.",
+                ));
+            }
+            let schema = global_key_schema(&create.key_schema, &kinds)?;
+            let index = index(&create.index_name, schema, &create.projection)?;
+            if definition.indexes().any(|known| known.name == index.name) {
+                return Err(ServiceError::validation(
+                    "Attempting to create an index which already exists",
+                ));
+            }
+            if definition.kept_global_indexes().count() >= GLOBAL_INDEXES_MAX {
+                return Err(ServiceError::new(
+                    ErrorCode::LimitExceededException,
+                    format!(
+                        "Subscriber limit exceeded: Number of global secondary indexes exceeds per-table limit of \
+                         {GLOBAL_INDEXES_MAX}"
+                    ),
+                ));
+            }
+            let given = create.provisioned_throughput.as_ref();
+            if definition.billing == Billing::Provisioned && given.is_none() {
+                return Err(ServiceError::invalid_parameter(format_args!(
+                    "Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: {}",
+                    index.name
+                )));
+            }
+            added.push(definition.index_store(&index));
+            definition.global_indexes.push(GlobalIndex {
+                throughput: index_throughput(&index.name, definition.billing, given)?,
+                on_demand: on_demand_maxima(
+                    Some(&format!("index {}", index.name)),
+                    definition.billing,
+                    create.on_demand_throughput.as_ref(),
+                )?,
+                active_us: done_us,
+                removed_us: None,
+                index,
+            });
+        }
+        if let Some(delete) = &update.delete {
+            let name = &delete.index_name;
+            if definition
+                .local_indexes
+                .iter()
+                .any(|local| local.name == *name)
+            {
+                return Err(ServiceError::validation(format!(
+                    "Cannot delete an index that is not a GlobalSecondaryIndex: {name}"
+                )));
+            }
+            index_mut(definition, name, &input.table_name)?.removed_us = Some(done_us);
+        }
+        if let Some(change) = &update.update {
+            let billing = definition.billing;
+            let global = index_mut(definition, &change.index_name, &input.table_name)?;
+            if change.provisioned_throughput.is_some() {
+                global.throughput = index_throughput(
+                    &change.index_name,
+                    billing,
+                    change.provisioned_throughput.as_ref(),
+                )?;
+            }
+            if change.on_demand_throughput.is_some() {
+                global.on_demand = on_demand_maxima(
+                    Some(&format!("index {}", change.index_name)),
+                    billing,
+                    change.on_demand_throughput.as_ref(),
+                )?;
+            }
+        }
+    }
+    Ok(added)
+}
+
+fn too_many_online() -> ServiceError {
+    ServiceError::new(
+        ErrorCode::LimitExceededException,
+        "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table",
+    )
+}
+
+fn index_mut<'a>(
+    definition: &'a mut Definition,
+    name: &str,
+    table: &str,
+) -> Result<&'a mut GlobalIndex, ServiceError> {
+    definition
+        .global_indexes
+        .iter_mut()
+        .find(|global| global.index.name == name && global.removed_us.is_none())
+        .ok_or_else(|| {
+            ServiceError::new(
+                ErrorCode::ResourceNotFoundException,
+                format!("Requested resource not found: Index {name} for table {table}"),
+            )
+        })
+}

@@ -1,0 +1,56 @@
+//! An on-demand backup is accurate to one minute on either side of its request (CONSISTENCY-001..006).
+//!
+//! - A write committed a minute or more before the request is in the backup.
+//! - A write committed more than a minute after the request is not.
+//! - Inside this band each item is read at its own instant. A backup can therefore contain a later write without an
+//!   earlier one, or a part of a transaction.
+//!
+//! The same applies to an export without an ExportTime (EXPORT-FULL-009). Only [`Mode::Adversarial`] uses the freedom;
+//! the other modes take an exact snapshot. Tested in `tests/service/adversarial.rs`.
+
+use lookback_protocol::time::{MILLISECOND_US, MINUTE_US};
+
+use crate::choices::{Choices, Mode};
+use crate::draw::draw;
+use crate::service::{Call, Service};
+use crate::storage::Cut;
+
+/// How long before or after a backup request an item may be read (CONSISTENCY-001).
+pub const BAND_US: i64 = MINUTE_US;
+
+/// Selects the item versions for a backup that is requested now. `serial` identifies the backup.
+pub(crate) fn backup_cut(service: &Service, call: &Call<'_>, serial: u64) -> Cut {
+    match service.choices.band_us() {
+        0 => Cut::Before {
+            first_excluded: service.position(),
+        },
+        band_us => Cut::Spread {
+            anchor_us: call.now_us,
+            band_us,
+            seed: draw(service.choices.seed, &serial.to_le_bytes()),
+        },
+    }
+}
+
+impl Choices {
+    /// How much of the permitted band this service uses on each side of a request.
+    pub(crate) fn band_us(&self) -> i64 {
+        match self.mode {
+            Mode::Exact | Mode::Typical => 0,
+            Mode::Adversarial => BAND_US,
+        }
+    }
+
+    /// The time from CreateBackup to AVAILABLE: milliseconds to minutes (LIFECYCLE-002). It covers the band, so the
+    /// contents of an AVAILABLE backup never change.
+    pub(crate) fn backup_creation_us(&self, subject: u64) -> i64 {
+        let legal = (BAND_US, 5 * BAND_US);
+        self.choose(
+            "backup",
+            subject,
+            self.exact_backup_us,
+            50 * MILLISECOND_US,
+            legal,
+        )
+    }
+}

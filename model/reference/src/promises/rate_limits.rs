@@ -1,0 +1,189 @@
+//! Backup operations have rate limits (RATE-001..006, RATE-013, RATE-015).
+//!
+//! - The documented limits per second are 50 for CreateBackup, 5 for ListBackups, and 10 for the other backup and
+//!   restore operations.
+//! - Each account, region and operation has its own token bucket.
+//! - A call above the limit fails with ThrottlingException and has no effect.
+//!
+//! [`Throttling`] selects the documented or the observed limits. Limits on counts are in `quotas.rs`. Tested in
+//! `tests/service/throttling.rs`.
+
+use std::collections::BTreeMap;
+
+use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::time::SECOND_US;
+
+use crate::caller::Caller;
+
+/// Selects the rate limits and quotas to enforce. Quotas that are both documented and observed always apply, such as 50
+/// concurrent restores (RATE-007).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Throttling {
+    /// None: emulators need not throttle.
+    #[default]
+    Off,
+    /// The documented ceilings per second, and the quotas that are documented and were never seen to be enforced:
+    /// table operations in progress, tables, decreases of capacity.
+    Documented,
+    /// Only the limits observed on the live service: its burst sizes, and 15 seconds between changes of deletion
+    /// protection.
+    Observed,
+}
+
+/// The capacity and refill rate of a token bucket.
+#[derive(Clone, Copy, Debug)]
+struct Rate {
+    burst: i64,
+    per_minute: i64,
+}
+
+impl Rate {
+    /// A rate whose burst equals one second of calls.
+    const fn per_second(calls: i64) -> Self {
+        Self {
+            burst: calls,
+            per_minute: 60 * calls,
+        }
+    }
+
+    /// Overrides the burst size.
+    const fn with_burst(self, burst: i64) -> Self {
+        Self { burst, ..self }
+    }
+}
+
+/// The token buckets of a service.
+#[derive(Debug, Default)]
+pub(crate) struct Throttle {
+    throttling: Throttling,
+    /// Each bucket's tokens (see [`CALL`]) and the time of its last refill.
+    buckets: BTreeMap<(Caller, &'static str), (i64, i64)>,
+}
+
+/// The tokens that one call costs. A rate of one call per minute adds one token per microsecond.
+const CALL: i64 = 60 * SECOND_US;
+
+impl Throttle {
+    pub fn new(throttling: Throttling) -> Self {
+        Self {
+            throttling,
+            buckets: BTreeMap::new(),
+        }
+    }
+
+    /// Which rates and quotas are enforced.
+    pub fn throttling(&self) -> Throttling {
+        self.throttling
+    }
+
+    /// Takes one call out of its bucket, or rejects it (ERRORS-015).
+    pub fn admit(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+        operation: &'static str,
+    ) -> Result<(), ServiceError> {
+        let Some(rate) = rate(self.throttling, operation) else {
+            return Ok(());
+        };
+        let full = rate.burst * CALL;
+        let (fill, refilled_us) = self
+            .buckets
+            .entry((caller.clone(), operation))
+            .or_insert((full, now_us));
+        let gained = (now_us - *refilled_us)
+            .min(full)
+            .saturating_mul(rate.per_minute);
+        *fill = fill.saturating_add(gained).min(full);
+        *refilled_us = now_us;
+        if *fill < CALL {
+            return Err(ServiceError::new(
+                ErrorCode::ThrottlingException,
+                "Rate exceeded",
+            ));
+        }
+        *fill -= CALL;
+        Ok(())
+    }
+}
+
+/// The rate of an operation; `None`: not limited. Where records and documents disagree, both are here.
+fn rate(throttling: Throttling, operation: &str) -> Option<Rate> {
+    match throttling {
+        Throttling::Off => None,
+        Throttling::Documented => documented(operation),
+        Throttling::Observed => observed(operation),
+    }
+}
+
+/// The documented ceilings (RATE-001..006, RATE-015).
+fn documented(operation: &str) -> Option<Rate> {
+    match operation {
+        "CreateBackup" => Some(Rate::per_second(50)),
+        "DeleteBackup"
+        | "DescribeBackup"
+        | "RestoreTableFromBackup"
+        | "RestoreTableToPointInTime"
+        | "DescribeContinuousBackups"
+        | "UpdateContinuousBackups"
+        | "ListTagsOfResource" => Some(Rate::per_second(10)),
+        "ListBackups" | "TagResource" | "UntagResource" => Some(Rate::per_second(5)),
+        "DescribeLimits" => Some(Rate {
+            burst: 1,
+            per_minute: 1,
+        }),
+        _ => None,
+    }
+}
+
+/// The bursts observed on the live service (RATE-002..004, RATE-011, RATE-015). The refill rate of DescribeTimeToLive
+/// is an assumption. ExportTableToPointInTime accepted about twenty calls and then one every 1.5 s (RATE-011).
+fn observed(operation: &str) -> Option<Rate> {
+    match operation {
+        "DeleteBackup" | "DescribeBackup" => Some(Rate::per_second(10).with_burst(13)),
+        "ListBackups" => Some(Rate::per_second(5)),
+        "DescribeTimeToLive" => Some(Rate::per_second(4)),
+        "ExportTableToPointInTime" => Some(Rate {
+            burst: 20,
+            per_minute: 40,
+        }),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn caller() -> Caller {
+        Caller::new("111122223333", "us-east-1")
+    }
+
+    fn admitted(throttle: &mut Throttle, now_us: i64, calls: usize) -> usize {
+        (0..calls)
+            .filter(|_| throttle.admit(now_us, &caller(), "ListBackups").is_ok())
+            .count()
+    }
+
+    #[test]
+    fn a_burst_passes_up_to_the_bucket_and_refills_with_time() {
+        let mut throttle = Throttle::new(Throttling::Documented);
+        assert_eq!(admitted(&mut throttle, 0, 8), 5);
+        assert_eq!(admitted(&mut throttle, SECOND_US / 5, 8), 1);
+        assert_eq!(admitted(&mut throttle, 100 * SECOND_US, 8), 5);
+    }
+
+    #[test]
+    fn buckets_are_per_operation_and_per_caller() {
+        let mut throttle = Throttle::new(Throttling::Documented);
+        assert_eq!(admitted(&mut throttle, 0, 8), 5);
+        assert!(throttle.admit(0, &caller(), "DescribeBackup").is_ok());
+        let other = Caller::new("444455556666", "us-east-1");
+        assert!(throttle.admit(0, &other, "ListBackups").is_ok());
+    }
+
+    #[test]
+    fn nothing_is_throttled_unless_asked_for() {
+        assert_eq!(admitted(&mut Throttle::default(), 0, 1_000), 1_000);
+    }
+}

@@ -1,0 +1,94 @@
+//! Deleting a table with point-in-time recovery leaves a SYSTEM backup for 35 days.
+//!
+//! - It contains exactly the writes committed before DeleteTable, and is listed within seconds
+//!   (SYSTEM-BACKUP-001, -009).
+//! - Disabling recovery in the first moments of the deletion prevents it (SYSTEM-BACKUP-010).
+//! - It cannot be deleted. It expires after 35 days regardless of the recovery period (SYSTEM-BACKUP-004..006).
+//!
+//! Tested in `tests/service/staleness.rs` and `tests/service/pitr_property.rs`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use lookback_protocol::error::ServiceError;
+use lookback_protocol::time::{DAY_US, MILLISECOND_US};
+
+use super::survival::{add_backup, remove_backup};
+use crate::backup::{Backup, BackupKind, SourceTable};
+use crate::calendar::{iso_8601_shortest, whole_milliseconds};
+use crate::catch_up::pop_due;
+use crate::storage::{ItemTotals, Pin, Storage};
+use crate::table::{Deletion, Table};
+use crate::tenant::Tenant;
+
+pub(crate) const LIFETIME_US: i64 = 35 * DAY_US;
+
+/// Appended to the table name. Names chosen by users cannot contain `$` (SYSTEM-BACKUP-002).
+const NAME_SUFFIX: &str = "$DeletedTableBackup";
+
+/// Creates the backups that are due, and adds the times at which they appear and expire to `schedule`.
+pub(crate) fn take_due_system_backups(
+    tenant: &mut Tenant,
+    storage: &mut Storage,
+    schedule: &mut BTreeSet<i64>,
+    now_us: i64,
+) {
+    while let Some(name) = pop_due(&mut tenant.pending_system_backups, now_us) {
+        let Some(table) = tenant.tables.get_mut(&name) else {
+            unreachable!("table {name} was removed before its SYSTEM backup")
+        };
+        let Some(deletion) = &mut table.deletion else {
+            unreachable!("table {name} is not being deleted")
+        };
+        deletion.system_backup_handled = true;
+        let (deletion, store) = (*deletion, table.store);
+        if table.pitr.window().is_some() {
+            let backup = system_backup(table, deletion, storage.store(store).statistics(now_us));
+            schedule.insert(backup.visible_us);
+            schedule.extend(backup.expires_us);
+            add_backup(tenant, storage, backup);
+        }
+        // DeleteTable pinned this cut in case a backup would need it.
+        storage.unpin(store, Pin::Cut(deletion.cut()));
+    }
+}
+
+fn system_backup(table: &Table, deletion: Deletion, totals: ItemTotals) -> Backup {
+    let created_us = whole_milliseconds(deletion.requested_us);
+    let mut source = SourceTable::freeze(table, Arc::clone(&table.definition), totals);
+    source.features_recorded = false;
+    Backup {
+        // The creation time, followed by eight zeros (SYSTEM-BACKUP-003).
+        id: format!("{:014}-00000000", created_us / MILLISECOND_US),
+        name: format!("{}{NAME_SUFFIX}", table.name),
+        kind: BackupKind::System,
+        created_us,
+        visible_us: deletion.system_backup_us,
+        available_us: i64::MIN,
+        expires_us: Some(created_us + LIFETIME_US),
+        source,
+        store: table.store,
+        cut: deletion.cut(),
+        restoring_until_us: i64::MIN,
+    }
+}
+
+/// Rejects DeleteBackup for a SYSTEM backup.
+pub(crate) fn check_deletable(backup: &Backup, arn: &str) -> Result<(), ServiceError> {
+    if let (BackupKind::System, Some(expires_us)) = (backup.kind, backup.expires_us) {
+        return Err(ServiceError::validation(format!(
+            "Invalid Request: User is not allowed to delete the system backup with arn {arn}. It will automatically \
+             expire on {}",
+            iso_8601_shortest(expires_us)
+        )));
+    }
+    Ok(())
+}
+
+/// Removes the backups whose 35 days are over.
+pub(crate) fn remove_expired(tenant: &mut Tenant, storage: &mut Storage, now_us: i64) {
+    while let Some(key) = pop_due(&mut tenant.backup_expiries, now_us) {
+        let removed = remove_backup(tenant, storage, &key);
+        assert!(removed.is_some(), "{key:?} vanished before its expiry");
+    }
+}

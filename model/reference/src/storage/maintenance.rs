@@ -1,0 +1,59 @@
+//! Schedules the incremental work of all stores: garbage collection, restores and index backfills.
+
+use std::ops::Bound;
+
+use super::{Storage, StoreId};
+
+/// Versions of unreferenced stores that one step frees.
+const FREED_PER_CALL: usize = 64;
+/// Stores that each request sweeps for garbage, in round-robin order so that idle tables shrink too.
+const SWEPT_STORES_PER_CALL: usize = 2;
+const SWEPT_VERSIONS_PER_STORE: usize = 4;
+
+impl Storage {
+    /// Completes the restores that are due, unless the host does that, and collects a bounded amount of garbage.
+    pub fn before_request(&mut self, now_us: i64, defers_restores: bool) {
+        if !defers_restores {
+            self.finish_restores(now_us);
+        }
+        for _ in 0..SWEPT_STORES_PER_CALL {
+            let from = self.last_swept.map_or(Bound::Unbounded, Bound::Excluded);
+            let next = self.stores.range_mut((from, Bound::Unbounded)).next();
+            self.last_swept = next.map(|(id, store)| {
+                store.sweep(now_us, SWEPT_VERSIONS_PER_STORE);
+                *id
+            });
+        }
+        self.free_garbage();
+    }
+
+    /// Does one short step of pending work. Returns whether more remains.
+    pub fn background_step(&mut self) -> bool {
+        self.restore_some()
+            || self.stores.values_mut().any(|store| store.fill_indexes())
+            || self.free_garbage()
+    }
+
+    /// Does one step of a store's due restore or index backfills. Returns `false` once they are complete.
+    pub fn prepare_step(&mut self, id: StoreId, now_us: i64) -> bool {
+        self.continue_due_restore(id, now_us) || self.store_mut(id).fill_indexes()
+    }
+
+    /// Completes any pending work that the store's statistics would otherwise miss.
+    pub fn prepare_statistics(&mut self, id: StoreId, now_us: i64) {
+        if self.store(id).is_refresh_due(now_us) {
+            self.finish_restore(id);
+        }
+        self.store_mut(id).finish_due_indexes(now_us);
+    }
+
+    /// Frees a part of the unreferenced stores. Returns whether more remains.
+    fn free_garbage(&mut self) -> bool {
+        if let Some(store) = self.garbage.last_mut()
+            && store.free_some(FREED_PER_CALL)
+        {
+            self.garbage.pop();
+        }
+        !self.garbage.is_empty()
+    }
+}

@@ -1,0 +1,112 @@
+//! Copies the items of a restore in small steps.
+//!
+//! This is not observable: the copy is completed before the table becomes ACTIVE or its statistics are read.
+
+use std::sync::Arc;
+
+use lookback_protocol::key::Key;
+
+use super::{Cut, Pin, Position, Storage, StoreId};
+
+/// Items copied per step, which takes under a millisecond. Unit tests use 1 so that small tables need several steps.
+const ITEMS_PER_STEP: usize = if cfg!(test) { 1 } else { 1_000 };
+
+/// A copy of a source store, at a cut, into a new store.
+#[derive(Debug)]
+pub(crate) struct Restore {
+    /// The new table, which is not readable yet.
+    pub target: StoreId,
+    /// The table to copy from.
+    pub source: StoreId,
+    /// The versions to copy.
+    pub cut: Cut,
+    /// The position of the restore request.
+    pub at: Position,
+    /// When the new table turns ACTIVE.
+    pub active_us: i64,
+    /// The last key processed.
+    pub up_to: Option<Key>,
+}
+
+impl Storage {
+    /// Starts a restore. If future commits could still fall inside the cut, everything is copied immediately so that
+    /// they do not.
+    pub fn restore(&mut self, mut restore: Restore) {
+        if restore.cut.edges().0 > restore.at {
+            // A restore to the present instant. Excluding later commits allows it to be copied in batches.
+            restore.cut = Cut::Before {
+                first_excluded: restore.at,
+            };
+        }
+        let is_over = restore.cut.edges().1 <= restore.at;
+        self.pin(restore.source, Pin::Cut(restore.cut));
+        self.restoring.push(restore);
+        let newest = self.restoring.len() - 1;
+        self.advance_restore(newest, if is_over { ITEMS_PER_STEP } else { usize::MAX });
+    }
+
+    /// Advances one restore by a step. Returns whether more remains.
+    pub(super) fn restore_some(&mut self) -> bool {
+        if !self.restoring.is_empty() {
+            self.advance_restore(0, ITEMS_PER_STEP);
+        }
+        !self.restoring.is_empty()
+    }
+
+    /// Completes the restores whose tables are ACTIVE by now.
+    pub(super) fn finish_restores(&mut self, now_us: i64) {
+        self.finish(|restore| restore.active_us <= now_us);
+    }
+
+    /// Completes the restore into `target`, if there is one.
+    pub(super) fn finish_restore(&mut self, target: StoreId) {
+        self.finish(|restore| restore.target == target);
+    }
+
+    /// Whether a table is ACTIVE at `now_us` but still lacks items.
+    pub fn has_due_restores(&self, now_us: i64) -> bool {
+        self.restoring
+            .iter()
+            .any(|restore| restore.active_us <= now_us)
+    }
+
+    /// Copies one batch into `target` if it is ACTIVE and incomplete. Returns whether it did.
+    pub(super) fn continue_due_restore(&mut self, target: StoreId, now_us: i64) -> bool {
+        let is_due = |restore: &Restore| restore.target == target && restore.active_us <= now_us;
+        let Some(index) = self.restoring.iter().position(is_due) else {
+            return false;
+        };
+        self.advance_restore(index, ITEMS_PER_STEP);
+        true
+    }
+
+    fn finish(&mut self, which: impl Fn(&Restore) -> bool) {
+        while let Some(index) = self.restoring.iter().position(&which) {
+            self.advance_restore(index, usize::MAX);
+        }
+    }
+
+    fn advance_restore(&mut self, index: usize, items_max: usize) {
+        let mut restore = self.restoring.swap_remove(index);
+        if self.copy_items(&mut restore, items_max) {
+            self.restoring.push(restore);
+            return;
+        }
+        self.unpin(restore.source, Pin::Cut(restore.cut));
+    }
+
+    /// Copies the next page of items. Returns whether more remain.
+    fn copy_items(&mut self, restore: &mut Restore, items_max: usize) -> bool {
+        let source = self.store(restore.source);
+        let (items, last) = source.page_at(&restore.cut, restore.up_to.as_ref(), items_max);
+        // Keys and values are shared.
+        let items = items.map(|(key, item)| (key.clone(), Arc::clone(item)));
+        let items: Vec<_> = items.collect();
+        restore.up_to = last.cloned();
+        let target = self.store_mut(restore.target);
+        for (key, item) in items {
+            target.load(restore.at, key, item);
+        }
+        restore.up_to.is_some()
+    }
+}

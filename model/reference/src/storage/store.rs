@@ -1,0 +1,330 @@
+//! The version history of one table's items.
+//!
+//! A write appends a version. A deletion moves the key's versions to the deleted items. A backup is a [`Cut`] through
+//! this history, so later writes cannot change it. Versions that neither a pin nor the recovery window needs are freed
+//! incrementally (`gc`).
+
+mod backfill;
+mod chain;
+mod changes;
+mod cut;
+mod deleted;
+mod expiry;
+mod gc;
+mod gc_queue;
+mod index;
+mod invariants;
+mod lag;
+mod retention;
+mod search;
+mod statistics;
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::{Bound, RangeBounds as _};
+use std::sync::Arc;
+
+use lookback_protocol::key::{Key, KeyRange};
+use lookback_protocol::value::{Item, item_size_bytes};
+
+pub(crate) use chain::Position;
+pub(crate) use cut::Cut;
+pub(crate) use index::{EntryKey, IndexStore};
+pub(crate) use lag::Lag;
+use retention::Retention;
+pub(crate) use statistics::{ItemTotals, RefreshSchedule};
+
+use chain::{Version, VersionChain};
+use deleted::DeletedItems;
+use expiry::Expiry;
+use gc::{Discarded, RetiredMark};
+use gc_queue::GcQueue;
+use search::search_all;
+use statistics::Statistics;
+
+use crate::table::Window;
+
+/// Versions that each write examines for garbage. It exceeds the one that a write adds, so collection keeps up.
+const SWEPT_PER_WRITE: usize = 2;
+
+/// The versions of all items of one table.
+#[derive(Debug, Default)]
+pub(crate) struct Store {
+    /// The live items with their older versions.
+    present: BTreeMap<Key, VersionChain>,
+    /// The versions of deleted items.
+    deleted: DeletedItems,
+    /// Garbage candidates among live keys: each key's oldest unexamined version, and every version that only a pin
+    /// keeps.
+    superseded: GcQueue<Key>,
+    indexes: Vec<IndexStore>,
+    /// Dropped indexes and TTL queues that are being freed.
+    discarded: Vec<Discarded>,
+    created_us: i64,
+    live: ItemTotals,
+    statistics: Statistics,
+    retention: Retention,
+    /// The TTL queue, if TTL is enabled.
+    expiry: Option<Expiry>,
+    /// Set once the table is deleted. Only pinned data is readable afterwards.
+    retired: Option<RetiredMark>,
+}
+
+impl Store {
+    /// Creates an empty store. Future backups may read up to `reach_us` into the past.
+    pub fn new(created_us: i64, reach_us: i64) -> Self {
+        Self {
+            created_us,
+            statistics: Statistics::new(created_us, RefreshSchedule::default()),
+            retention: Retention::new(reach_us),
+            ..Self::default()
+        }
+    }
+
+    /// Sets when statistics are refreshed. Call this before the first write.
+    pub fn set_refresh_schedule(&mut self, refresh: RefreshSchedule) {
+        self.statistics = Statistics::new(self.created_us, refresh);
+        for index in &mut self.indexes {
+            index.start_statistics(self.statistics);
+        }
+    }
+
+    /// The current version of the item.
+    pub fn get(&self, key: &Key) -> Option<&Arc<Item>> {
+        self.present.get(key).and_then(VersionChain::latest)
+    }
+
+    /// The live items whose keys lie in a range, in key order from either end.
+    pub fn range<'s>(
+        &'s self,
+        range: &KeyRange,
+    ) -> impl DoubleEndedIterator<Item = (&'s Key, &'s Arc<Item>)> + use<'s> {
+        let items = self.present.range::<[u8], _>(range.bounds());
+        items.filter_map(|(key, chain)| Some((key, chain.latest()?)))
+    }
+
+    /// Reads one page of the items at a cut, in key order, covering about `keys_max` live keys after `after`. Also
+    /// returns the key to continue from, or `None` at the end.
+    pub fn page_at<'a>(
+        &'a self,
+        cut: &'a Cut,
+        after: Option<&'a Key>,
+        keys_max: usize,
+    ) -> (
+        impl Iterator<Item = (&'a Key, &'a Arc<Item>)>,
+        Option<&'a Key>,
+    ) {
+        let deleted = self.deleted.at(cut);
+        let (keys, last) = self.next_keys(after, keys_max, deleted.len());
+        (self.at_between(cut, deleted, keys), last)
+    }
+
+    /// The key range of the next page and its continuation key. Each page scans all `gone` deleted keys, so it covers
+    /// at least as many live keys to keep the total work linear.
+    fn next_keys<'a>(
+        &'a self,
+        after: Option<&'a Key>,
+        keys_max: usize,
+        gone: usize,
+    ) -> ((Bound<&'a Key>, Bound<&'a Key>), Option<&'a Key>) {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let rest = self.present.range::<Key, _>((from, Bound::Unbounded));
+        let last = rest
+            .map(|(key, _)| key)
+            .nth(keys_max.max(gone).saturating_sub(1));
+        let to = last.map_or(Bound::Unbounded, Bound::Included);
+        ((from, to), last)
+    }
+
+    fn at_between<'a>(
+        &'a self,
+        cut: &'a Cut,
+        deleted: Vec<(&'a Key, &'a Arc<Item>)>,
+        keys: (Bound<&'a Key>, Bound<&'a Key>),
+    ) -> impl Iterator<Item = (&'a Key, &'a Arc<Item>)> {
+        let mut present = search_all(self.present.range::<Key, _>(keys), cut).peekable();
+        let mut deleted = deleted
+            .into_iter()
+            .filter(move |(key, _)| keys.contains(*key))
+            .peekable();
+        std::iter::from_fn(move || {
+            let deleted_is_next = match (present.peek(), deleted.peek()) {
+                (Some((present, _)), Some((deleted, _))) => deleted < present,
+                (None, _) => true,
+                (Some(_), None) => false,
+            };
+            if deleted_is_next {
+                deleted.next()
+            } else {
+                present.next()
+            }
+        })
+    }
+
+    /// Writes an item, or deletes it if `item` is `None`. If an index lags, returns the time at which all indexes will
+    /// show the write.
+    pub fn commit(&mut self, at: Position, key: &Key, item: Option<Arc<Item>>) -> Option<i64> {
+        assert!(self.retired.is_none(), "write to a deleted table");
+        self.finish_due_indexes(at.instant_us);
+        self.statistics.before_write(at.instant_us, self.live);
+        let chain = self.present.get_mut(key);
+        let before = chain.as_deref().and_then(VersionChain::latest).cloned();
+        if let Some(expiry) = &mut self.expiry {
+            if let (Some(chain), Some(old)) = (&chain, &before) {
+                expiry.leave(key, chain.latest_at(), old);
+            }
+            if let Some(new) = &item {
+                expiry.enter(key, at, new);
+            }
+        }
+        let mut shown_us = None;
+        for index in &mut self.indexes {
+            index.before_write(at.instant_us);
+            shown_us = shown_us.max(index.follow(at, key, before.as_ref(), item.as_ref()));
+        }
+        if let Some(old) = &before {
+            self.live.remove(item_size_bytes(old));
+        }
+        if let Some(new) = &item {
+            self.live.add(item_size_bytes(new));
+        }
+        match (chain, item) {
+            (Some(chain), Some(item)) => {
+                let kept_previous = chain.push(Version { at, item }, &self.retention);
+                let is_queued = chain
+                    .superseded_before_last()
+                    .is_some_and(|until| !self.superseded.was_scanned(until));
+                if kept_previous && !is_queued {
+                    self.superseded.insert(at, key.clone());
+                }
+            }
+            (None, Some(item)) => {
+                self.present
+                    .insert(key.clone(), VersionChain::new(at, item));
+            }
+            (Some(_), None) => {
+                let floor_us = self.retention.floor_us(at.instant_us);
+                if let Some((key, chain)) = self.present.remove_entry(key)
+                    && (chain.len() > 1 || self.retention.needs(floor_us, chain.first_at(), at))
+                {
+                    self.deleted.insert(key, chain, at);
+                }
+            }
+            (None, None) => {}
+        }
+        self.sweep(at.instant_us, SWEPT_PER_WRITE);
+        shown_us
+    }
+
+    /// How many items are live.
+    pub fn items(&self) -> u64 {
+        self.live.items
+    }
+
+    /// Whether nothing is live.
+    pub fn is_empty(&self) -> bool {
+        self.live == ItemTotals::default()
+    }
+
+    /// Loads an item during a restore or import, replacing any item with that key.
+    ///
+    /// The item counts as having always existed. Otherwise a backup taken just afterwards could read from before the
+    /// load and miss it (CONSISTENCY-001).
+    pub fn load(&mut self, at: Position, key: Key, item: Arc<Item>) {
+        let always = Position {
+            instant_us: i64::MIN,
+            ..at
+        };
+        let entry = self.present.entry(key);
+        let before = match &entry {
+            Entry::Occupied(chain) => chain.get().latest().cloned(),
+            Entry::Vacant(_) => None,
+        };
+        for index in &mut self.indexes {
+            index.replace(entry.key(), before.as_ref(), Some(&item));
+        }
+        if let Some(old) = &before {
+            self.live.remove(item_size_bytes(old));
+        }
+        self.live.add(item_size_bytes(&item));
+        entry.insert_entry(VersionChain::new(always, item));
+    }
+
+    /// The pins and the recovery window.
+    pub(super) fn retention_mut(&mut self) -> &mut Retention {
+        &mut self.retention
+    }
+
+    /// Keeps every version inside the recovery window readable. `None` disables this.
+    pub fn set_recovery_window(&mut self, window: Option<Window>) {
+        self.retention.set_window(window);
+    }
+
+    /// Whether the table is deleted and nothing is pinned.
+    pub(super) fn is_unreferenced(&self) -> bool {
+        self.retired.is_some() && self.retention.has_exactly(&[])
+    }
+
+    /// Enables TTL. An item is deleted `lag` after the time in its `attribute`.
+    pub fn enable_ttl(&mut self, attribute: String, since_us: i64, lag: Lag) {
+        let mut expiry = Expiry::new(attribute, since_us, lag);
+        for (key, chain) in &self.present {
+            if let Some(item) = chain.latest() {
+                expiry.enter(key, chain.latest_at(), item);
+            }
+        }
+        self.disable_ttl();
+        self.expiry = Some(expiry);
+    }
+
+    /// Disables TTL.
+    pub fn disable_ttl(&mut self) {
+        self.discarded
+            .extend(self.expiry.take().map(Discarded::Expiry));
+    }
+
+    /// The next key that is due for deletion, with its due time.
+    pub fn next_expired(&self, now_us: i64) -> Option<(i64, Key)> {
+        self.expiry.as_ref()?.next_expired(now_us)
+    }
+
+    /// The number of items and their bytes, as of the last refresh of the statistics (TABLE-019).
+    pub fn statistics(&self, now_us: i64) -> ItemTotals {
+        self.statistics.read(now_us, self.live)
+    }
+
+    /// Whether a statistics refresh is due and has not been recorded yet.
+    pub(super) fn is_refresh_due(&self, now_us: i64) -> bool {
+        self.statistics.is_due(now_us)
+    }
+
+    /// Prepares an index for reading: completes its backfill and applies the writes that are due.
+    pub fn catch_up_index(&mut self, name: &str, now_us: i64) {
+        self.finish_index(name);
+        if let Some(index) = self.indexes.iter_mut().find(|index| index.name() == name) {
+            index.apply_pending(now_us);
+        }
+    }
+
+    /// A secondary index.
+    pub fn index(&self, name: &str) -> Option<&IndexStore> {
+        self.indexes.iter().find(|index| index.name() == name)
+    }
+
+    /// Drops an index.
+    pub fn remove_index(&mut self, name: &str) {
+        if let Some(position) = self.indexes.iter().position(|index| index.name() == name) {
+            let index = self.indexes.swap_remove(position);
+            self.discarded.push(Discarded::Index(index));
+        }
+    }
+
+    /// The number of stored versions, for garbage collection tests.
+    #[cfg(test)]
+    pub fn versions(&self) -> usize {
+        self.present.values().map(VersionChain::len).sum::<usize>() + self.deleted.versions()
+    }
+}
+
+#[cfg(test)]
+mod tests;

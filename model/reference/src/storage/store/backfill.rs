@@ -1,0 +1,89 @@
+//! Backfills a new index in small steps.
+//!
+//! This is not observable: a query or a statistics refresh completes the backfill first.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+use lookback_protocol::key::Key;
+
+use super::Store;
+use super::chain::VersionChain;
+use super::index::IndexStore;
+
+/// Items copied per step, which takes under a millisecond. Unit tests use 1 so that small tables need several steps.
+const ITEMS_PER_STEP: usize = if cfg!(test) { 1 } else { 1_000 };
+
+/// The progress of a backfill.
+#[derive(Debug, Default)]
+pub(super) struct Backfill {
+    /// The last table key that was copied.
+    up_to: Option<Key>,
+    /// Later keys that were written during the backfill and are therefore already indexed.
+    ahead: BTreeSet<Key>,
+}
+
+impl Backfill {
+    /// Marks a key as indexed. Returns `true` if it was not indexed before.
+    pub fn claim_unvisited(&mut self, key: &Key) -> bool {
+        self.up_to.as_ref().is_none_or(|up_to| key > up_to) && self.ahead.insert(key.clone())
+    }
+}
+
+impl IndexStore {
+    /// Indexes up to `items_max` more items.
+    fn copy_items(&mut self, present: &BTreeMap<Key, VersionChain>, items_max: usize) {
+        let Some(mut backfill) = self.backfill.take() else {
+            return;
+        };
+        let from = backfill.up_to.as_ref();
+        let from = from.map_or(Bound::Unbounded, Bound::Excluded);
+        let mut rest = present.range::<Key, _>((from, Bound::Unbounded));
+        let mut last = None;
+        for (key, chain) in rest.by_ref().take(items_max) {
+            if !backfill.ahead.remove(key) {
+                self.replace(key, None, chain.latest());
+            }
+            last = Some(key);
+        }
+        if rest.next().is_some() {
+            backfill.up_to = last.cloned();
+            self.backfill = Some(backfill);
+        }
+    }
+}
+
+impl Store {
+    /// Adds an index and starts its backfill.
+    pub fn add_index(&mut self, mut index: IndexStore) {
+        index.start_statistics(self.statistics);
+        index.backfill = Some(Backfill::default());
+        index.copy_items(&self.present, ITEMS_PER_STEP);
+        self.indexes.push(index);
+    }
+
+    /// Advances each backfill by one step. Returns whether more remains.
+    pub(in crate::storage) fn fill_indexes(&mut self) -> bool {
+        for index in &mut self.indexes {
+            index.copy_items(&self.present, ITEMS_PER_STEP);
+        }
+        self.indexes.iter().any(|index| index.backfill.is_some())
+    }
+
+    /// Finishes an index that is about to be read.
+    pub(super) fn finish_index(&mut self, name: &str) {
+        let mut indexes = self.indexes.iter_mut();
+        if let Some(index) = indexes.find(|index| index.name() == name) {
+            index.copy_items(&self.present, usize::MAX);
+        }
+    }
+
+    /// Completes the backfills whose statistics are due, so that they count every item.
+    pub(in crate::storage) fn finish_due_indexes(&mut self, now_us: i64) {
+        for index in &mut self.indexes {
+            if index.backfill.is_some() && index.is_refresh_due(now_us) {
+                index.copy_items(&self.present, usize::MAX);
+            }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! A cut selects the item versions that a backup, export or restore contains.
+
+use lookback_protocol::key::Key;
+
+use super::chain::Position;
+use crate::draw::draw_between;
+
+/// Selects one version of each key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cut {
+    /// An exact snapshot of all commits before a position.
+    Before {
+        /// The first commit that is not included.
+        first_excluded: Position,
+    },
+    /// Every commit up to and including this instant: a point in time.
+    At {
+        /// Microseconds since the Unix epoch.
+        instant_us: i64,
+    },
+    /// Each key is read at its own instant within `band_us` of the request, without causal consistency
+    /// (CONSISTENCY-001, CONSISTENCY-003).
+    Spread {
+        /// The instant of the request.
+        anchor_us: i64,
+        /// Half the width of the band.
+        band_us: i64,
+        /// The seed for the per-key offsets.
+        seed: u64,
+    },
+}
+
+impl Cut {
+    /// The first position that is excluded for this key.
+    pub(super) fn edge(&self, key: &Key) -> Position {
+        match *self {
+            Self::Before { first_excluded } => first_excluded,
+            Self::At { instant_us } => Position::end_of(instant_us),
+            Self::Spread {
+                anchor_us,
+                band_us,
+                seed,
+            } => {
+                let offset_us = draw_between(seed, key.as_bytes(), -band_us, band_us);
+                Position::end_of(anchor_us + offset_us)
+            }
+        }
+    }
+
+    /// The earliest and the latest of all keys' edges.
+    pub fn edges(&self) -> (Position, Position) {
+        match *self {
+            Self::Before { first_excluded } => (first_excluded, first_excluded),
+            Self::At { instant_us } => (Position::end_of(instant_us), Position::end_of(instant_us)),
+            Self::Spread {
+                anchor_us, band_us, ..
+            } => (
+                Position::end_of(anchor_us - band_us),
+                Position::end_of(anchor_us + band_us),
+            ),
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! The history of deleted items. A table used as a queue has far more of these than live items.
+//!
+//! An item's lifetime is the number of commits from its creation to its deletion. Items with similar lifetimes share a
+//! level, ordered by deletion. To find the items that existed at a cut, each level is scanned only from the cut up to
+//! its maximum lifetime.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use lookback_protocol::key::Key;
+use lookback_protocol::value::Item;
+
+use super::Retention;
+use super::chain::{GcOutcome, Position, VersionChain};
+use super::cut::Cut;
+use super::gc_queue::GcQueue;
+
+/// The versions of an item from its creation to its deletion.
+#[derive(Debug)]
+struct DeletedItem {
+    key: Key,
+    chain: VersionChain,
+}
+
+/// Deleted items with similar lifetimes.
+#[derive(Debug, Default)]
+struct Level {
+    deleted_items: GcQueue<DeletedItem>,
+    /// How many versions of the item under examination have been kept.
+    kept: usize,
+}
+
+/// The deleted items that have not been collected yet.
+#[derive(Debug, Default)]
+pub(super) struct DeletedItems {
+    /// Level n contains lifetimes below 4^(n+1) commits.
+    levels: BTreeMap<u32, Level>,
+    /// A lower bound on the deletion time of every unexamined item.
+    next_us: Option<i64>,
+}
+
+/// The level for a lifetime of this many commits.
+fn level_of(commits: u64) -> u32 {
+    commits.max(1).ilog2() / 2
+}
+
+/// The exclusive upper bound of a level's lifetimes.
+fn commits_below(level: u32) -> u64 {
+    4_u64.checked_pow(level + 1).unwrap_or(u64::MAX)
+}
+
+impl DeletedItems {
+    /// Adds an item that was deleted at `end`.
+    pub fn insert(&mut self, key: Key, chain: VersionChain, end: Position) {
+        let commits = end.sequence.saturating_sub(chain.first_at().sequence);
+        let level = self.levels.entry(level_of(commits)).or_default();
+        level.deleted_items.insert(end, DeletedItem { key, chain });
+        self.next_us = self.next_us.map(|next_us| next_us.min(end.instant_us));
+    }
+
+    /// The deleted items that existed at a cut, in key order.
+    pub fn at(&self, cut: &Cut) -> Vec<(&Key, &Arc<Item>)> {
+        let (earliest, latest) = cut.edges();
+        let mut found: Vec<_> = self
+            .alive_between(earliest, latest)
+            .filter_map(|(key, end, chain)| {
+                let edge = cut.edge(key);
+                Some((key, chain.last_before(edge).filter(|_| end >= edge)?))
+            })
+            .collect();
+        found.sort_unstable_by_key(|(key, _)| *key);
+        found
+    }
+
+    /// A superset of the items that existed between two positions, each with its deletion position.
+    pub fn alive_between(
+        &self,
+        earliest: Position,
+        latest: Position,
+    ) -> impl Iterator<Item = (&Key, Position, &VersionChain)> {
+        self.levels.iter().flat_map(move |(number, level)| {
+            // An item that existed at `latest` was created before the first later deletion. It was therefore deleted
+            // within the level's maximum lifetime after that deletion.
+            let next_end = level.deleted_items.from(latest).next();
+            let ended_by = next_end.map_or(u64::MAX, |(end, _)| {
+                end.sequence.saturating_add(commits_below(*number))
+            });
+            let deleted_items = level.deleted_items.from(earliest);
+            deleted_items
+                .take_while(move |(end, _)| end.sequence < ended_by)
+                .map(|(end, deleted_item)| (&deleted_item.key, *end, &deleted_item.chain))
+        })
+    }
+
+    /// Examines one version of an item deleted by `floor_us`. Returns `false` if there is none.
+    pub fn collect_one(&mut self, retention: &Retention, floor_us: i64) -> bool {
+        if self.next_us.is_some_and(|next_us| next_us > floor_us) {
+            return false;
+        }
+        for level in self.levels.values_mut() {
+            if level.collect_one(retention, floor_us) {
+                return true;
+            }
+        }
+        self.levels
+            .retain(|_, level| !level.deleted_items.is_empty());
+        let next_us = self
+            .levels
+            .values()
+            .map(|level| level.deleted_items.next_us());
+        self.next_us = Some(next_us.min().unwrap_or(i64::MAX));
+        false
+    }
+
+    /// Examines the items deleted since this instant again, because a pin was released.
+    pub fn rescan_from(&mut self, since_us: i64) {
+        self.next_us = None;
+        for level in self.levels.values_mut() {
+            level.kept = 0;
+            level.deleted_items.rescan_from(since_us);
+        }
+    }
+
+    /// Frees one version; `false` when nothing is left.
+    pub fn free_one(&mut self) -> bool {
+        let Some(mut level) = self.levels.first_entry() else {
+            return false;
+        };
+        match level.get_mut().deleted_items.first() {
+            Some(mut deleted_item) => {
+                deleted_item.get_mut().chain.drop_oldest();
+                if deleted_item.get().chain.len() == 0 {
+                    deleted_item.remove();
+                }
+            }
+            None => {
+                level.remove();
+            }
+        }
+        true
+    }
+
+    /// The number of stored versions, for garbage collection tests.
+    #[cfg(test)]
+    pub fn versions(&self) -> usize {
+        let deleted_items = self
+            .levels
+            .values()
+            .flat_map(|level| level.deleted_items.values());
+        deleted_items
+            .map(|deleted_item| deleted_item.chain.len())
+            .sum()
+    }
+}
+
+impl Level {
+    fn collect_one(&mut self, retention: &Retention, floor_us: i64) -> bool {
+        let Some((end, deleted_item)) = self.deleted_items.due(floor_us) else {
+            return false;
+        };
+        let outcome = deleted_item
+            .chain
+            .collect_version(self.kept, Some(end), retention, floor_us);
+        self.kept += usize::from(outcome == GcOutcome::Kept);
+        if deleted_item.chain.len() == 0 {
+            self.deleted_items.remove(end);
+            self.kept = 0;
+        } else if self.kept >= deleted_item.chain.len() {
+            self.deleted_items.keep(end);
+            self.kept = 0;
+        }
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lifetime_bounds_grow_fourfold_per_level() {
+        for commits in [1, 2, 3, 4, 5, 15, 16, 17, 1 << 40, u64::MAX] {
+            let level = level_of(commits);
+            assert!(commits < commits_below(level) || commits == u64::MAX);
+            assert!(level == 0 || commits >= commits_below(level - 1));
+        }
+    }
+}

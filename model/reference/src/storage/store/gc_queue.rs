@@ -1,0 +1,157 @@
+//! The queue of garbage candidates, ordered by when they were superseded.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::OccupiedEntry;
+use std::ops::Bound;
+
+use super::chain::Position;
+
+/// Each entry is examined once it leaves the recovery window. A pinned entry stays in the queue, before the scan
+/// position, until releasing a pin moves that position back.
+#[derive(Debug)]
+pub(super) struct GcQueue<T> {
+    entries: BTreeMap<Position, T>,
+    /// Entries up to and including this position have been examined.
+    scanned_through: Position,
+    /// A lower bound on the time of every unexamined entry.
+    next_us: i64,
+}
+
+impl<T> Default for GcQueue<T> {
+    fn default() -> Self {
+        Self {
+            entries: BTreeMap::new(),
+            scanned_through: Position::BEGINNING,
+            next_us: i64::MAX,
+        }
+    }
+}
+
+impl<T> GcQueue<T> {
+    /// Queues an entry that was superseded at `until`.
+    pub fn insert(&mut self, until: Position, entry: T) {
+        if until > self.scanned_through {
+            self.next_us = self.next_us.min(until.instant_us);
+        }
+        self.entries.insert(until, entry);
+    }
+
+    /// Whether the scan has passed this position.
+    pub fn was_scanned(&self, until: Position) -> bool {
+        until <= self.scanned_through
+    }
+
+    /// A lower bound on the time of every unexamined entry.
+    pub fn next_us(&self) -> i64 {
+        self.next_us
+    }
+
+    /// The first unexamined entry, if it was superseded by `floor_us`.
+    pub fn due(&mut self, floor_us: i64) -> Option<(Position, &mut T)> {
+        if self.next_us > floor_us {
+            return None;
+        }
+        let from = (Bound::Excluded(self.scanned_through), Bound::Unbounded);
+        let Some((until, entry)) = self.entries.range_mut(from).next() else {
+            self.next_us = i64::MAX;
+            return None;
+        };
+        self.next_us = until.instant_us;
+        (until.instant_us <= floor_us).then_some((*until, entry))
+    }
+
+    /// Moves the scan past an entry and keeps it.
+    pub fn keep(&mut self, until: Position) {
+        self.scanned_through = self.scanned_through.max(until);
+    }
+
+    /// Moves the scan past an entry and removes it.
+    pub fn remove(&mut self, until: Position) {
+        self.keep(until);
+        self.entries.remove(&until);
+    }
+
+    /// Schedules everything superseded at or after this instant to be examined again.
+    pub fn rescan_from(&mut self, since_us: i64) {
+        let before = Position::end_of(since_us.saturating_sub(1));
+        self.scanned_through = self.scanned_through.min(before);
+        let from = (Bound::Excluded(self.scanned_through), Bound::Unbounded);
+        let first = self.entries.range(from).next();
+        self.next_us = first.map_or(i64::MAX, |(until, _)| until.instant_us);
+    }
+
+    /// The entries at or after a position, in order.
+    pub fn from(&self, position: Position) -> impl Iterator<Item = (&Position, &T)> {
+        self.entries.range(position..)
+    }
+
+    /// The first entry, whether examined or not.
+    pub fn first(&mut self) -> Option<OccupiedEntry<'_, Position, T>> {
+        self.entries.first_entry()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    #[cfg(test)]
+    pub fn values(&self) -> impl Iterator<Item = &T> {
+        self.entries.values()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(instant_us: i64) -> Position {
+        Position {
+            instant_us,
+            sequence: instant_us.unsigned_abs(),
+        }
+    }
+
+    fn queue_of(instants_us: &[i64]) -> GcQueue<i64> {
+        let mut queue = GcQueue::default();
+        for instant_us in instants_us {
+            queue.insert(at(*instant_us), *instant_us);
+        }
+        queue
+    }
+
+    /// Returns and keeps all due entries.
+    fn pass(queue: &mut GcQueue<i64>, floor_us: i64) -> Vec<i64> {
+        let mut seen = Vec::new();
+        while let Some((until, entry)) = queue.due(floor_us) {
+            seen.push(*entry);
+            queue.keep(until);
+        }
+        seen
+    }
+
+    #[test]
+    fn entries_are_due_in_order_up_to_the_floor() {
+        let mut queue = queue_of(&[3, 1, 2, 9]);
+        assert_eq!(pass(&mut queue, 3), [1, 2, 3]);
+        assert_eq!(pass(&mut queue, 8), Vec::<i64>::new());
+        assert_eq!(pass(&mut queue, 9), [9]);
+    }
+
+    #[test]
+    fn kept_entries_are_due_again_after_a_rescan() {
+        let mut queue = queue_of(&[1, 2]);
+        assert_eq!(pass(&mut queue, 5), [1, 2]);
+        queue.insert(at(4), 4);
+        queue.rescan_from(0);
+        assert_eq!(pass(&mut queue, 5), [1, 2, 4]);
+        queue.rescan_from(2);
+        assert_eq!(pass(&mut queue, 5), [2, 4]);
+    }
+
+    #[test]
+    fn what_was_removed_is_never_due() {
+        let mut queue = queue_of(&[1, 2]);
+        queue.remove(at(1));
+        assert_eq!(pass(&mut queue, 5), [2]);
+    }
+}

@@ -1,0 +1,241 @@
+//! A secondary index: the live items that have its key attributes, in index-key order.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use lookback_protocol::key::{IndexKeySchema, Key, KeyRange};
+use lookback_protocol::value::Item;
+
+use super::backfill::Backfill;
+use super::chain::Position;
+use super::lag::Lag;
+use super::statistics::{ItemTotals, Statistics};
+
+/// The sort key of an index entry: the index key, then the primary key.
+pub(crate) type EntryKey = (Key, Key);
+
+/// An item and its index key.
+type Entry<'i> = (Key, &'i Arc<Item>);
+
+/// The entries of one index. Items are shared with the table; projections are applied when read.
+#[derive(Debug)]
+pub(crate) struct IndexStore {
+    name: String,
+    schema: IndexKeySchema,
+    /// The names of the projected attributes, or `None` for all.
+    projected: Option<Vec<String>>,
+    entries: BTreeMap<EntryKey, Arc<Item>>,
+    /// The propagation delay. It is constant per key, so the changes to one item stay in order.
+    lag: Lag,
+    /// Changes that are still propagating, by the time at which they become visible.
+    pending: BTreeMap<(i64, u64), Change>,
+    live: ItemTotals,
+    statistics: Statistics,
+    /// Set while the backfill is running.
+    pub(super) backfill: Option<Backfill>,
+}
+
+/// What a write does to an index.
+#[derive(Debug)]
+struct Change {
+    key: Key,
+    before: Option<Arc<Item>>,
+    after: Option<Arc<Item>>,
+}
+
+impl IndexStore {
+    /// An empty index that holds these attributes, or all.
+    pub fn new(name: String, schema: IndexKeySchema, projected: Option<Vec<String>>) -> Self {
+        Self {
+            name,
+            schema,
+            projected,
+            entries: BTreeMap::new(),
+            lag: Lag::default(),
+            pending: BTreeMap::new(),
+            live: ItemTotals::default(),
+            statistics: Statistics::default(),
+            backfill: None,
+        }
+    }
+
+    /// Sets the propagation delay.
+    #[must_use]
+    pub fn lagging(self, lag: Lag) -> Self {
+        Self { lag, ..self }
+    }
+
+    /// Statistics are refreshed together with those of the table.
+    pub(super) fn start_statistics(&mut self, of_table: Statistics) {
+        self.statistics = of_table.reset();
+    }
+
+    /// Records a due statistics refresh before the totals change.
+    pub(super) fn before_write(&mut self, now_us: i64) {
+        self.statistics.before_write(now_us, self.live);
+    }
+
+    /// The number of entries and their bytes, as of the last refresh of the statistics (TABLE-019).
+    pub fn statistics(&self, now_us: i64) -> ItemTotals {
+        self.statistics.read(now_us, self.live)
+    }
+
+    /// Whether a statistics refresh is due and has not been recorded yet.
+    pub(super) fn is_refresh_due(&self, now_us: i64) -> bool {
+        self.statistics.is_due(now_us)
+    }
+
+    /// The size of an item's projected attributes.
+    fn bytes_of(&self, item: &Item) -> usize {
+        let is_projected = |name: &str| {
+            let projected = self.projected.as_ref();
+            projected.is_none_or(|projected| projected.iter().any(|projected| projected == name))
+        };
+        item.iter()
+            .filter(|(name, _)| is_projected(name))
+            .map(|(name, value)| name.len() + value.size_bytes())
+            .sum()
+    }
+
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Whether the index matches the table's items. During a backfill nothing can be compared, and while writes are
+    /// propagating only the totals can.
+    pub(super) fn is_consistent_with<'a>(
+        &self,
+        items: impl Iterator<Item = (&'a Key, &'a Arc<Item>)>,
+    ) -> bool {
+        if self.backfill.is_some() {
+            return true;
+        }
+        let mut expected = Self::new(String::new(), self.schema.clone(), self.projected.clone());
+        for (key, item) in items {
+            expected.replace(key, None, Some(item));
+        }
+        self.live == expected.live && (!self.pending.is_empty() || self.entries == expected.entries)
+    }
+
+    /// Frees one entry; `true` when nothing is left.
+    pub(super) fn free_one(&mut self) -> bool {
+        self.pending.pop_first().is_none() && self.entries.pop_first().is_none()
+    }
+
+    /// Applies a table write to the index. If the index lags, queues the write and returns when it becomes visible.
+    pub(super) fn follow(
+        &mut self,
+        at: Position,
+        key: &Key,
+        before: Option<&Arc<Item>>,
+        after: Option<&Arc<Item>>,
+    ) -> Option<i64> {
+        if let Some(backfill) = &mut self.backfill
+            && backfill.claim_unvisited(key)
+        {
+            self.replace(key, None, before);
+        }
+        if self.lag.max_us == 0 {
+            self.replace(key, before, after);
+            return None;
+        }
+        self.count(self.entry(before).as_ref(), self.entry(after).as_ref());
+        self.apply_pending(at.instant_us);
+        let shown_us = at.instant_us.saturating_add(self.lag.of(key.as_bytes()));
+        let change = Change {
+            key: key.clone(),
+            before: before.cloned(),
+            after: after.cloned(),
+        };
+        self.pending.insert((shown_us, at.sequence), change);
+        Some(shown_us)
+    }
+
+    /// Applies the queued changes that are due.
+    pub(super) fn apply_pending(&mut self, now_us: i64) {
+        while let Some(first) = self.pending.first_entry()
+            && first.key().0 <= now_us
+        {
+            let Change { key, before, after } = first.remove();
+            let (old, new) = (self.entry(before.as_ref()), self.entry(after.as_ref()));
+            self.show(&key, old, new);
+        }
+    }
+
+    /// Replaces an item's entry immediately. Items without the index's key attributes have no entry.
+    pub(super) fn replace(
+        &mut self,
+        key: &Key,
+        before: Option<&Arc<Item>>,
+        after: Option<&Arc<Item>>,
+    ) {
+        let (old, new) = (self.entry(before), self.entry(after));
+        self.count(old.as_ref(), new.as_ref());
+        self.show(key, old, new);
+    }
+
+    /// The entry of an item, under its index key.
+    fn entry<'i>(&self, item: Option<&'i Arc<Item>>) -> Option<Entry<'i>> {
+        let item = item?;
+        Some((self.schema.as_attributes().index_key_of_item(item)?, item))
+    }
+
+    /// Statistics include the writes that are still propagating.
+    fn count(&mut self, old: Option<&Entry<'_>>, new: Option<&Entry<'_>>) {
+        if let Some((_, item)) = old {
+            self.live.remove(self.bytes_of(item));
+        }
+        if let Some((_, item)) = new {
+            self.live.add(self.bytes_of(item));
+        }
+    }
+
+    fn show(&mut self, key: &Key, old: Option<Entry<'_>>, new: Option<Entry<'_>>) {
+        if let Some((index_key, _)) = old {
+            self.entries.remove(&(index_key, key.clone()));
+        }
+        if let Some((index_key, item)) = new {
+            self.entries
+                .insert((index_key, key.clone()), Arc::clone(item));
+        }
+    }
+
+    /// Iterates over a range of index keys in either direction, resuming beyond `after` if given.
+    pub fn range<'a>(
+        &'a self,
+        range: &KeyRange,
+        after: Option<&EntryKey>,
+        forward: bool,
+    ) -> Box<dyn Iterator<Item = &'a Arc<Item>> + 'a> {
+        let edge = |bytes: &[u8]| (Key::from_encoded(bytes), Key::from_encoded([]));
+        let mut start = Bound::Included(edge(range.start()));
+        let mut end = range
+            .end()
+            .map_or(Bound::Unbounded, |end| Bound::Excluded(edge(end)));
+        if let Some(after) = after {
+            let inside = range.contains(after.0.as_bytes());
+            match forward {
+                true if inside => start = Bound::Excluded(after.clone()),
+                false if inside => end = Bound::Excluded(after.clone()),
+                // A cursor before the range has no effect. One beyond it leaves no entries.
+                _ if (after.0.as_bytes() < range.start()) != forward => {
+                    return Box::new(std::iter::empty());
+                }
+                _ => {}
+            }
+        }
+        if let (Bound::Included(first) | Bound::Excluded(first), Bound::Excluded(last)) =
+            (&start, &end)
+            && first >= last
+        {
+            return Box::new(std::iter::empty());
+        }
+        let items = self.entries.range((start, end)).map(|(_, item)| item);
+        if forward {
+            Box::new(items)
+        } else {
+            Box::new(items.rev())
+        }
+    }
+}

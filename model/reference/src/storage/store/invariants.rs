@@ -1,0 +1,54 @@
+//! The consistency check of one store.
+
+use lookback_protocol::value::item_size_bytes;
+
+use super::{ItemTotals, Store};
+use crate::invariants::{InvariantViolation, ensure};
+use crate::storage::{StoreId, StoreReferences};
+
+impl Store {
+    /// Recomputes the incrementally maintained state and compares it with the stored state.
+    pub(in crate::storage) fn check_invariants(
+        &self,
+        id: StoreId,
+        references: &StoreReferences,
+    ) -> Result<(), InvariantViolation> {
+        let StoreReferences { tables, pins } = references;
+        let is_live = self.retired.is_none();
+        ensure!(
+            *tables == usize::from(is_live),
+            "{id:?} belongs to {tables} tables (live: {is_live})"
+        );
+        ensure!(
+            self.retention.has_exactly(pins),
+            "the pins of {id:?} should be {pins:?}"
+        );
+        let mut totals = ItemTotals::default();
+        for (key, chain) in &self.present {
+            let positions = (0..chain.len()).filter_map(|index| Some(chain.get(index)?.at));
+            ensure!(
+                chain.len() > 0 && positions.is_sorted_by(|earlier, later| earlier < later),
+                "the versions of {key:?} in {id:?} are missing or out of order"
+            );
+            totals.add(chain.latest().map_or(0, |item| item_size_bytes(item)));
+        }
+        // The totals of a deleted table are not updated as its items are collected.
+        ensure!(
+            !is_live || totals == self.live,
+            "{id:?} contains {totals:?} but counts {:?}",
+            self.live
+        );
+        for index in &self.indexes {
+            let items = self
+                .present
+                .iter()
+                .filter_map(|(key, chain)| Some((key, chain.latest()?)));
+            ensure!(
+                index.is_consistent_with(items),
+                "index {} of {id:?} differs from its table",
+                index.name()
+            );
+        }
+        Ok(())
+    }
+}
