@@ -82,10 +82,6 @@ async fn dispatch(mut cli: Cli) -> ExitCode {
         Some(Command::Check(args)) => settle(&mut args.at, &args.aws).await,
         Some(Command::Sweep(args)) => settle(&mut args.at, &args.aws).await,
         Some(Command::Soak(args)) => args.at.settle(false, None).await,
-        Some(Command::Explore(args)) => {
-            let urls = args.endpoint.iter().chain([&args.against]);
-            trust_for(urls).await
-        }
         Some(Command::Health(args)) => trust_for([&args.endpoint]).await,
         Some(Command::Serve(args)) => {
             let speaks_tls = matches!(&args.s3, Place::Endpoint(url) if url.scheme() == "https");

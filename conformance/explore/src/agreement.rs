@@ -1,4 +1,4 @@
-//! What several targets answer alike and the model does not: the first place to look for a fault of the model.
+//! Answers on which several targets agree against the model: the first place to look for a defect of the model.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,25 +6,25 @@ use std::fmt::Write as _;
 
 use super::campaign::Example;
 use super::difference::Cause;
-use super::known::{Class, Known, Matchers};
+use super::known::{Class, KnownCauses, Matchers};
 use super::report::{Report, cut};
 
-/// How many sides have to agree, where there are so many.
+/// How many targets have to agree, if that many are compared.
 pub const SIDES: usize = 3;
 
 /// One answer that several targets give to the same request of the same program, and the model does not.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Agreement {
-    /// What differs, and what all of them answer.
+    /// The difference, with their common answer.
     pub cause: Cause,
-    /// As what it was judged for each of them, each once; `None`: not classified.
+    /// Its distinct classifications among those targets; `None` is unclassified.
     pub sides: BTreeMap<String, Vec<Option<Class>>>,
-    /// The requests that enough of them answered so, in the order of their programs.
+    /// The requests on which they agree, in program order.
     pub requests: Vec<Example>,
 }
 
 impl Agreement {
-    /// Whether it is decided for one target at least: what a record or a document says holds for all.
+    /// Whether evidence decides it for at least one target. That evidence then holds for all.
     pub fn is_decided(&self) -> bool {
         let classes = self.sides.values().flatten().flatten();
         classes
@@ -33,17 +33,17 @@ impl Agreement {
     }
 }
 
-/// Who answered a request in one way, and as what that was judged.
-type Answered = BTreeMap<String, Option<Class>>;
+/// The targets that gave one answer to a request, with their classifications.
+type Respondents = BTreeMap<String, Option<Class>>;
 
-/// What at least `sides` targets answer alike to one request: undecided causes first, then those that were seen most often.
-/// Each report is judged once more by what is known of its target.
+/// The answers on which at least `sides` targets agree: undecided causes first, then the most frequent.
+/// Each report is classified again by the known causes of its target.
 ///
 /// # Errors
 /// The programs of the reports are not the same, or a regular expression of `known` cannot be read.
 pub fn agreements(
     reports: Vec<Report>,
-    known: &[Known],
+    known: &[KnownCauses],
     sides: usize,
 ) -> Result<Vec<Agreement>, String> {
     let seeds: BTreeSet<u64> = reports.iter().map(|report| report.seed).collect();
@@ -52,8 +52,8 @@ pub fn agreements(
             "the reports are of other programs, from the seeds {seeds:?}; explore each target with the same --seed"
         ));
     }
-    let nothing = Known::default();
-    let mut found: BTreeMap<Cause, BTreeMap<(u64, String), Answered>> = BTreeMap::new();
+    let nothing = KnownCauses::default();
+    let mut found: BTreeMap<Cause, BTreeMap<(u64, String), Respondents>> = BTreeMap::new();
     for mut report in reports {
         let of_target = known.iter().find(|known| known.target == report.target);
         let of_target = of_target.unwrap_or(&nothing);
@@ -76,7 +76,11 @@ pub fn agreements(
     Ok(found)
 }
 
-fn of_cause(cause: Cause, requests: BTreeMap<(u64, String), Answered>, sides: usize) -> Agreement {
+fn of_cause(
+    cause: Cause,
+    requests: BTreeMap<(u64, String), Respondents>,
+    sides: usize,
+) -> Agreement {
     let mut agreement = Agreement {
         cause,
         sides: BTreeMap::new(),
@@ -97,7 +101,7 @@ fn of_cause(cause: Cause, requests: BTreeMap<(u64, String), Answered>, sides: us
     agreement
 }
 
-/// For a person.
+/// The agreements as text for a terminal.
 pub fn text(found: &[Agreement], sides: usize, reports: usize) -> String {
     let open = found.iter().filter(|one| !one.is_decided()).count();
     let mut text = format!(
@@ -144,12 +148,12 @@ mod tests {
     use super::*;
     use crate::coverage::Coverage;
     use crate::difference::Kind;
-    use crate::known::Judged;
-    use crate::report::Line;
+    use crate::known::Classification;
+    use crate::report::CauseReport;
 
-    /// In programs 1 to this number.
+    /// A report in which each answer occurs in programs 1 to the given number.
     fn report(target: &str, answers: &[(&str, u64)]) -> Report {
-        let line = |(found, count): &(&str, u64)| Line {
+        let line = |(found, count): &(&str, u64)| CauseReport {
             cause: Cause {
                 operation: "Query".to_owned(),
                 kind: Kind::Message,
@@ -197,10 +201,10 @@ mod tests {
         ]
     }
 
-    fn decided(text: &str) -> Known {
-        Known {
+    fn decided(text: &str) -> KnownCauses {
+        KnownCauses {
             target: "b".to_owned(),
-            causes: vec![Judged {
+            causes: vec![Classification {
                 about: "a text".to_owned(),
                 class: Class::RecordSaysModel,
                 cite: vec!["7.1".to_owned()],
@@ -212,7 +216,7 @@ mod tests {
                 request: None,
                 seen: 0,
             }],
-            ..Known::default()
+            ..KnownCauses::default()
         }
     }
 
@@ -224,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_enough_sides_answer_alike_is_told_those_seen_most_often_first() {
+    fn agreements_are_sorted_by_frequency() {
         let found = agreements(three(), &[], 3).unwrap();
         assert_eq!(answers(&found), ["three", "two"]);
         let found = agreements(three(), &[], 1).unwrap();
@@ -258,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_reads_who_answers_so_and_how_it_was_judged() {
+    fn the_text_names_targets_and_classes() {
         let found = agreements(three(), &[decided("three")], 3).unwrap();
         insta::assert_snapshot!(text(&found, 3, 3));
     }

@@ -1,4 +1,4 @@
-//! Many programs, side by side.
+//! Runs item programs concurrently on two services.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,39 +13,42 @@ use serde_json::json;
 
 use super::coverage::Coverage;
 use super::difference::Cause;
-use super::execute::{Difference, Executed, execute};
+use super::execute::{Difference, ProgramResult, execute};
 use super::known::Matchers;
-use super::message::Permitted;
+use super::message::EquivalentMessages;
 use super::side::Side;
+#[allow(deprecated)]
+pub use crate::compat::{Found, Make, Seen, Watch};
+use crate::shard::Shard;
 use lookback_runner::target::{Request, Target};
 
-/// How often a target that has gone is looked for, and how long it is given each time.
+/// The number of reconnection attempts, and the pause between them.
 const TRIES: u32 = 20;
 const BETWEEN_TRIES: Duration = Duration::from_millis(500);
 
 /// Makes the target that one program runs on: a model of its own, or one endpoint for all.
-pub type Make = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;
+pub type TargetFactory = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;
 
 /// Two services and how they are compared.
 #[derive(Clone)]
 pub struct Pair {
-    /// What is explored.
-    pub target: Make,
-    /// What it is held against.
-    pub reference: Make,
-    /// Texts that say the same.
-    pub permitted: Arc<Permitted>,
+    /// The explored service.
+    pub target: TargetFactory,
+    /// The service that it is compared with.
+    pub reference: TargetFactory,
+    /// Equivalent error messages.
+    pub permitted: Arc<EquivalentMessages>,
     /// Causes that are known.
     pub matchers: Arc<Matchers>,
-    /// What the names of all tables start with.
+    /// The prefix of all table names.
     pub prefix: String,
-    /// Whether tables are to be deleted: not where each program has services of its own.
+    /// Whether to delete the tables. That is needless where each program has its own services.
     pub tears_down: bool,
 }
 
 impl Pair {
     /// Runs one program under a name of its own.
-    pub async fn run(&self, program: &Program, name: &str) -> Executed {
+    pub async fn run(&self, program: &Program, name: &str) -> ProgramResult {
         let prefix = format!("{}-{name}", self.prefix);
         let mut reference = Side::new((self.reference)(), &prefix);
         let mut target = Side::new((self.target)(), &prefix);
@@ -57,7 +60,7 @@ impl Pair {
     }
 
     /// Whether the target answers again, within some seconds.
-    async fn comes_back(&self) -> bool {
+    async fn reconnects(&self) -> bool {
         let target = (self.target)();
         let harmless = Request::of("ListTables", &json!({ "Limit": 1 }));
         for _ in 0..TRIES {
@@ -69,39 +72,39 @@ impl Pair {
         false
     }
 
-    /// Whether a difference is known, and as what.
+    /// The index of a difference's known cause.
     pub fn known(&self, difference: &Difference) -> Option<usize> {
         self.matchers.find(&difference.cause, &difference.request)
     }
 }
 
-/// What is to be explored.
+/// The settings of a campaign.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// What programs are drawn from.
+    /// The seed of the programs.
     pub seed: u64,
     /// How many calls are compared at least.
     pub steps: u64,
-    /// Programs side by side.
+    /// The number of concurrent programs.
     pub jobs: usize,
-    /// Whether to go on after a difference that nobody has judged.
+    /// Whether to continue after an unclassified difference.
     pub keeps_going: bool,
-    /// What programs look like.
+    /// The generator.
     pub programs: Programs,
 }
 
-/// A run under way, seen and ended from outside.
+/// The progress and the stop flag of a running campaign.
 #[derive(Debug, Default)]
-pub struct Watch {
+pub struct CampaignControl {
     /// Calls that were compared so far.
     pub steps: AtomicU64,
-    /// No program is begun any more; those under way run to their end.
+    /// Set this to start no further program. Running ones finish.
     pub ended: AtomicBool,
 }
 
 /// A cause, and where it was seen.
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub struct Occurrences {
     /// The first difference.
     pub first: Difference,
     /// Every request that showed it and the number of its program, in order.
@@ -113,43 +116,53 @@ pub struct Seen {
 pub struct Example {
     /// The number of the program.
     pub program: u64,
-    /// The request, with what stands for the names of tables.
+    /// The request, with placeholders for table names.
     pub request: String,
 }
 
 /// What a campaign found.
 #[derive(Debug, Default)]
-pub struct Found {
+pub struct CampaignResult {
     /// Calls that were compared.
     pub steps: u64,
     /// Programs that were run.
     pub programs: u64,
     /// Calls that were answered differently.
     pub different: u64,
-    /// What was reached.
+    /// The operations and parameters that were used.
     pub coverage: Coverage,
-    /// What differs, by what it was judged as (its place in the file of the target) and by cause.
-    pub causes: BTreeMap<(Option<usize>, Cause), Seen>,
+    /// The differences, by the index of their classification and by cause.
+    pub causes: BTreeMap<(Option<usize>, Cause), Occurrences>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
-    /// Calls without behaviour.
+    /// Calls that were throttled or timed out.
     pub indeterminate: u64,
     /// How often the target was gone and came back.
     pub deaths: u64,
     /// Why it ended early.
     pub lost: Option<String>,
-    /// Whether it was ended from outside.
+    /// Whether it was interrupted.
     pub interrupted: bool,
 }
 
 /// Runs programs until enough calls are compared, or until something new differs.
-pub async fn explore(pair: &Pair, plan: &Plan, watch: &Watch) -> Found {
-    let mut found = Found::default();
-    let mut programs = futures::stream::iter(0_u64..)
+pub async fn explore(pair: &Pair, plan: &Plan, watch: &CampaignControl) -> CampaignResult {
+    explore_shard(pair, plan, Shard::default(), watch).await
+}
+
+/// The same for a part of the programs and its share of the steps.
+pub async fn explore_shard(
+    pair: &Pair,
+    plan: &Plan,
+    shard: Shard,
+    watch: &CampaignControl,
+) -> CampaignResult {
+    let mut found = CampaignResult::default();
+    let mut programs = futures::stream::iter((0_u64..).filter(|number| shard.contains(*number)))
         .take_while(|_| std::future::ready(!watch.ended.load(Ordering::Relaxed)))
         .map(|number| {
             let (pair, plan) = (pair.clone(), plan.clone());
-            // Growing a program costs as much as running it: both are done beside the others.
+            // Drawing a program costs as much as running it, so both happen in the task.
             let run = tokio::spawn(async move {
                 let drawn = program(plan.programs, plan.seed, number).current();
                 pair.run(&drawn, &number.to_string()).await
@@ -158,7 +171,7 @@ pub async fn explore(pair: &Pair, plan: &Plan, watch: &Watch) -> Found {
         })
         // In the order of their numbers, so that the first difference is the first one in every run.
         .buffered(plan.jobs.max(1));
-    while found.steps < plan.steps {
+    while found.steps < shard.share(plan.steps) {
         let (number, executed) = match programs.next().await {
             Some((number, Ok(executed))) => (number, executed),
             Some((_, Err(_))) => {
@@ -172,8 +185,8 @@ pub async fn explore(pair: &Pair, plan: &Plan, watch: &Watch) -> Found {
         };
         found.add(pair, number, executed);
         watch.steps.store(found.steps, Ordering::Relaxed);
-        // A service that died of a request and is started again by somebody is explored further.
-        if found.lost.is_some() && pair.comes_back().await {
+        // If a supervisor restarts a crashed service, the campaign continues.
+        if found.lost.is_some() && pair.reconnects().await {
             found.lost = None;
             found.deaths += 1;
         }
@@ -184,8 +197,8 @@ pub async fn explore(pair: &Pair, plan: &Plan, watch: &Watch) -> Found {
     found
 }
 
-impl Found {
-    fn add(&mut self, pair: &Pair, number: u64, executed: Executed) {
+impl CampaignResult {
+    fn add(&mut self, pair: &Pair, number: u64, executed: ProgramResult) {
         self.programs += 1;
         self.steps += executed.steps;
         self.coverage.merge(executed.coverage);
@@ -199,7 +212,7 @@ impl Found {
                 program: number,
                 request: difference.request.clone(),
             };
-            let seen = self.causes.entry(key).or_insert_with(|| Seen {
+            let seen = self.causes.entry(key).or_insert_with(|| Occurrences {
                 first: difference,
                 examples: Vec::new(),
             });
@@ -207,8 +220,8 @@ impl Found {
         }
     }
 
-    /// The causes that nobody has judged.
-    pub fn unjudged(&self) -> impl Iterator<Item = (&Cause, &Seen)> {
+    /// The unclassified causes.
+    pub fn unjudged(&self) -> impl Iterator<Item = (&Cause, &Occurrences)> {
         let causes = self.causes.iter();
         causes.filter_map(|((judged, cause), seen)| judged.is_none().then_some((cause, seen)))
     }

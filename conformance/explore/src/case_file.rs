@@ -1,4 +1,4 @@
-//! A program as a case file (docs/cases.md): any target can run it, and it gates nothing before somebody has judged it.
+//! An item program as a case (docs/cases.md) that records answers and fails no target.
 
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
@@ -74,7 +74,7 @@ fn called(step: &ProgramStep) -> Value {
     }
 }
 
-/// A table that stands ready, from its CreateTable request.
+/// The entry of `tables` for a CreateTable request.
 fn spec(table: &Value) -> Value {
     let mut with = table.as_object().cloned().unwrap_or_default();
     with.remove("TableName");
@@ -131,7 +131,7 @@ fn clause(operation: &str) -> &'static str {
     }
 }
 
-/// A name for the file: what differs, and a number that tells causes apart.
+/// A file name: the target, the operation and a hash of the cause.
 pub fn name(target: &str, shrunk: &Shrunk) -> String {
     let cause = &shrunk.difference.cause;
     let whole = format!("{cause:?}");

@@ -1,4 +1,4 @@
-//! Whether a run reached anything: what was called with which parameters, and what came of it.
+//! Counts the operations, parameters and errors that item programs reach.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,10 @@ use serde_json::Value;
 
 use super::side::Outcome;
 
-/// The operations of the surface.
+#[allow(deprecated)]
+pub use crate::compat::Counted;
+
+/// The operations that item programs call.
 pub const OPERATIONS: [&str; 21] = [
     "BatchGetItem",
     "BatchWriteItem",
@@ -54,17 +57,17 @@ const LEFT_OUT: [&str; 15] = [
     "Unknown",
 ];
 
-/// The least share of accepted calls, in percent: below it a run tests refusals only.
+/// The least share of accepted calls. Below it, a run mostly tests validation.
 pub const ACCEPTED_PERCENT_MIN: u64 = 25;
-/// From so many steps on a run is long enough to have reached everything.
+/// The number of steps from which a run has to reach everything.
 pub const STEPS_JUDGED_MIN: u64 = 10_000;
 
-/// Sent so often, and accepted so often.
+/// The numbers of sent and accepted calls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Counted {
+pub struct CallCounts {
     /// Calls that were made.
     pub sent: u64,
-    /// Calls that were accepted by the side that the target is held against.
+    /// Calls that the reference side accepted.
     pub accepted: u64,
 }
 
@@ -72,9 +75,9 @@ pub struct Counted {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Coverage {
     /// By operation.
-    pub operations: BTreeMap<String, Counted>,
+    pub operations: BTreeMap<String, CallCounts>,
     /// By operation and parameter, `PutItem.Item`.
-    pub parameters: BTreeMap<String, Counted>,
+    pub parameters: BTreeMap<String, CallCounts>,
     /// By operation and error, `PutItem ValidationException`: how often.
     pub errors: BTreeMap<String, u64>,
 }
@@ -83,7 +86,7 @@ impl Coverage {
     /// Counts one call.
     pub fn add(&mut self, step: &ProgramStep, outcome: &Outcome) {
         let accepted = u64::from(outcome.is_ok());
-        let count = |counted: &mut Counted| {
+        let count = |counted: &mut CallCounts| {
             counted.sent += 1;
             counted.accepted += accepted;
         };
@@ -108,7 +111,7 @@ impl Coverage {
         }
     }
 
-    /// Takes over what another part of the run reached.
+    /// Adds the counts of another part of the run.
     pub fn merge(&mut self, other: Self) {
         let pairs = [
             (&mut self.operations, other.operations),
@@ -127,8 +130,8 @@ impl Coverage {
     }
 
     /// Calls altogether.
-    pub fn total(&self) -> Counted {
-        let mut total = Counted::default();
+    pub fn total(&self) -> CallCounts {
+        let mut total = CallCounts::default();
         for counted in self.operations.values() {
             total.sent += counted.sent;
             total.accepted += counted.accepted;
@@ -136,8 +139,7 @@ impl Coverage {
         total
     }
 
-    /// What is too little, in words; nothing where the run is too short to be judged. `missing` operations are those that
-    /// the target does not have.
+    /// Describes what the run did not reach, except for the `missing` operations. A short run has no gaps.
     pub fn gaps(&self, missing: &BTreeSet<String>) -> Vec<String> {
         let total = self.total();
         if total.sent < STEPS_JUDGED_MIN {

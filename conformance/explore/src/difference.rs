@@ -1,12 +1,13 @@
-//! What two services answer differently, and the cause under which it is counted.
+//! Compares two answers, and reduces their differences to causes.
 
 use std::collections::BTreeSet;
 
+use lookback_runner::tier::Tier;
 use lookback_traffic::program::{Program, ProgramStep, Reading};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::message::{Permitted, template};
+use super::message::{EquivalentMessages, template};
 use super::normalise;
 use super::side::{Outcome, raw};
 
@@ -14,41 +15,72 @@ use super::side::{Outcome, raw};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// The target accepts what the other side refuses.
+    /// The target accepts what the reference side rejects.
     Accepted,
-    /// The target refuses what the other side accepts.
+    /// The target rejects what the reference side accepts.
     Refused,
-    /// Both refuse, with different errors.
+    /// Both reject, with different error types.
     Error,
-    /// Both refuse with the same error and different texts.
+    /// Both reject with the same error type and different messages.
     Message,
-    /// Both accept, or refuse alike, and answer different bodies.
+    /// The outcome is the same, and the bodies differ.
     Body,
     /// One of them does not answer at all.
     Unanswered,
 }
 
-/// What is counted as one: the same operation, differing in the same way.
+/// A class of differences: the same operation, differing in the same way.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cause {
     /// The operation.
     pub operation: String,
-    /// In what way.
+    /// The kind of difference.
     pub kind: Kind,
     /// Where in the body.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub at: String,
-    /// What the side that is held against the target answers, without what it quotes.
+    /// The answer of the reference side, without quoted names and values.
     pub expected: String,
-    /// What the target answers, without what it quotes.
+    /// The answer of the target, without quoted names and values.
     pub found: String,
 }
 
-/// How two answers to one step differ: in a refusal, or at every place of their bodies.
+impl Cause {
+    /// How much the difference matters.
+    pub fn tier(&self) -> Tier {
+        let member = self.at.split('/').nth(1).unwrap_or_default();
+        match (self.kind, member) {
+            (Kind::Body, "Item" | "Items" | "Responses" | "Count" | "(order of the index)") => {
+                Tier::Data
+            }
+            // An empty map in place of none loses nothing.
+            (Kind::Body, "Attributes") if (&*self.expected, &*self.found) != ("nothing", "{}") => {
+                Tier::Data
+            }
+            (Kind::Message, _) => Tier::Wording,
+            (Kind::Body, _) if self.at.ends_with("/Message") => Tier::Wording,
+            _ => Tier::Behaviour,
+        }
+    }
+}
+
+/// The text that identifies a cause in a file of expectations.
+impl std::fmt::Display for Cause {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let at = if self.at.is_empty() { "" } else { " at " };
+        write!(
+            out,
+            "{}{at}{}: expected {}, got {}",
+            self.operation, self.at, self.expected, self.found
+        )
+    }
+}
+
+/// The differences between two answers to a step: one for the outcome, or one for each path in the bodies.
 pub fn between(
     program: &Program,
     step: &ProgramStep,
-    permitted: &Permitted,
+    permitted: &EquivalentMessages,
     expected: &Outcome,
     found: &Outcome,
 ) -> Vec<Cause> {
@@ -103,14 +135,24 @@ pub fn between(
             }
         },
     };
-    vec![cause(kind, String::new(), told(expected), told(found))]
+    vec![cause(
+        kind,
+        String::new(),
+        outline(expected),
+        outline(found),
+    )]
 }
 
-/// A place of a body, and what is there on either side.
-type Place = (String, String, String);
+/// A path in a body, and the shape of the value on each side.
+type BodyDifference = (String, String, String);
 
-/// Where two bodies differ by value; if nowhere, whether numbers are written in another way. Each place once.
-fn bodies(program: &Program, step: &ProgramStep, one: Value, other: Value) -> BTreeSet<Place> {
+/// The paths at which two bodies differ by value. If there is none, the spelling of numbers is compared.
+fn bodies(
+    program: &Program,
+    step: &ProgramStep,
+    one: Value,
+    other: Value,
+) -> BTreeSet<BodyDifference> {
     let normal =
         |value: &Value, by_value| normalise::answer(program, step, value.clone(), by_value);
     let mut found = places(&normal(&one, true), &normal(&other, true));
@@ -147,8 +189,8 @@ fn text(outcome: &Outcome) -> String {
     }
 }
 
-/// An answer as a cause names it.
-fn told(outcome: &Outcome) -> String {
+/// The outcome of a call, as it appears in a cause.
+fn outline(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Nothing(why) => template(&why.to_string()),
         Outcome::Answer(answer) if !answer.is_ok() => {
@@ -169,7 +211,7 @@ fn told(outcome: &Outcome) -> String {
 }
 
 /// The places at which two bodies differ, and what is there.
-fn places(one: &Value, other: &Value) -> BTreeSet<Place> {
+fn places(one: &Value, other: &Value) -> BTreeSet<BodyDifference> {
     let mut found = BTreeSet::new();
     walk(one, other, &mut Vec::new(), &mut |at, one, other| {
         found.insert((place(at), shape(one), shape(other)));
@@ -177,11 +219,11 @@ fn places(one: &Value, other: &Value) -> BTreeSet<Place> {
     found
 }
 
-/// Told of a place, and of what either side has there.
-type Tell<'t> = dyn FnMut(&[String], Option<&Value>, Option<&Value>) + 't;
+/// Receives a path and the value on each side.
+type Visitor<'t> = dyn FnMut(&[String], Option<&Value>, Option<&Value>) + 't;
 
-/// Tells every place at which two values differ, and what either side has there.
-fn walk(one: &Value, other: &Value, at: &mut Vec<String>, tell: &mut Tell<'_>) {
+/// Visits every path at which two values differ.
+fn walk(one: &Value, other: &Value, at: &mut Vec<String>, visit: &mut Visitor<'_>) {
     if one == other {
         return;
     }
@@ -193,8 +235,8 @@ fn walk(one: &Value, other: &Value, at: &mut Vec<String>, tell: &mut Tell<'_>) {
             for name in names {
                 at.push(name.clone());
                 match (ones.get(name), others.get(name)) {
-                    (Some(one), Some(other)) => walk(one, other, at, tell),
-                    (one, other) => tell(at, one, other),
+                    (Some(one), Some(other)) => walk(one, other, at, visit),
+                    (one, other) => visit(at, one, other),
                 }
                 at.pop();
             }
@@ -202,15 +244,15 @@ fn walk(one: &Value, other: &Value, at: &mut Vec<String>, tell: &mut Tell<'_>) {
         (Value::Array(ones), Value::Array(others)) if ones.len() == others.len() => {
             at.push("*".to_owned());
             for (one, other) in ones.iter().zip(others) {
-                walk(one, other, at, tell);
+                walk(one, other, at, visit);
             }
             at.pop();
         }
-        _ => tell(at, Some(one), Some(other)),
+        _ => visit(at, Some(one), Some(other)),
     }
 }
 
-/// A place without the names of attributes: what is inside an item is any attribute.
+/// A path without attribute names, so that all attributes of an item share a cause.
 fn place(at: &[String]) -> String {
     let mut place = String::new();
     for name in at {
@@ -247,7 +289,7 @@ fn is_type(name: &str) -> bool {
     .contains(&name)
 }
 
-/// What is at a place, without its content.
+/// The JSON type of a value.
 fn shape(value: Option<&Value>) -> String {
     match value {
         None => "nothing".to_owned(),
@@ -270,7 +312,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_place_at_which_bodies_differ_is_told_once() {
+    fn each_differing_path_is_reported_once() {
         let one = json!({ "Count": 1, "Items": [{ "a": { "S": "x" } }, { "b": { "S": "x" } }], "Table": { "Id": "1" } });
         let other = json!({ "Count": 2, "Items": [{ "a": { "S": "y" } }, { "b": { "S": "y" } }], "Table": {} });
         let found: Vec<String> = places(&one, &other)

@@ -7,18 +7,24 @@ use serde_json::{Value, json};
 
 use super::coverage::Coverage;
 use super::difference::{Cause, Kind, between};
-use super::message::Permitted;
+use super::message::EquivalentMessages;
 use super::side::{Outcome, Side};
 use lookback_runner::target::Unreachable;
+
+#[allow(deprecated)]
+pub use crate::compat::Executed;
+
+/// Marks a difference that showed when an updated item was read back.
+pub(crate) const STORED: &str = "(stored)";
 
 /// One step that was answered differently.
 #[derive(Clone, Debug)]
 pub struct Difference {
-    /// The number of the step; what creates a table has the numbers before the first step's.
+    /// The index of the step, counting the CreateTable requests first.
     pub step: usize,
-    /// What was asked, with what stands for the names of tables.
+    /// The request, with placeholders for table names.
     pub request: String,
-    /// What it is counted as.
+    /// Its cause.
     pub cause: Cause,
     /// What the other side answered.
     pub expected: String,
@@ -26,20 +32,20 @@ pub struct Difference {
     pub found: String,
 }
 
-/// What came of one program.
+/// The result of one program.
 #[derive(Debug, Default)]
-pub struct Executed {
+pub struct ProgramResult {
     /// How many calls were compared.
     pub steps: u64,
-    /// What was reached.
+    /// The operations and parameters that were used.
     pub coverage: Coverage,
     /// How many calls were answered differently.
     pub different: u64,
-    /// In what they were: one answer may differ in several things.
+    /// Their differences. One answer may have several.
     pub differences: Vec<Difference>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
-    /// Calls that a service would not answer yet, or not in time: no behaviour.
+    /// Calls that were throttled or timed out.
     pub indeterminate: u64,
     /// Why the target cannot be reached any more.
     pub lost: Option<String>,
@@ -48,11 +54,11 @@ pub struct Executed {
 /// Runs a program on both sides, up to the first difference after which their states may differ.
 pub async fn execute(
     program: &Program,
-    permitted: &Permitted,
+    permitted: &EquivalentMessages,
     reference: &mut Side,
     target: &mut Side,
-) -> Executed {
-    let mut executed = Executed::default();
+) -> ProgramResult {
+    let mut executed = ProgramResult::default();
     let (expected, found) = futures::join!(reference.prepare(program), target.prepare(program));
     let creations = program.tables.iter().map(|table| ProgramStep {
         gap_s: 0,
@@ -60,11 +66,11 @@ pub async fn execute(
         body: Body::Json(table.clone()),
         reading: Reading::Whole,
     });
-    let mut together = true;
+    let mut in_sync = true;
     for (number, (step, (expected, found))) in
         creations.zip(expected.into_iter().zip(found)).enumerate()
     {
-        together &= executed.compare(
+        in_sync &= executed.compare(
             program,
             number,
             &step,
@@ -73,7 +79,7 @@ pub async fn execute(
             target,
         );
     }
-    if together {
+    if in_sync {
         for (number, step) in program.steps.iter().enumerate() {
             let (expected, found) = futures::join!(reference.call(step), target.call(step));
             let number = number + program.tables.len();
@@ -85,18 +91,18 @@ pub async fn execute(
             if !(expected.is_ok() && found.is_ok()) {
                 continue;
             }
-            let mut together = true;
-            let told = executed.differences.len() > before;
-            for look in stored(step) {
-                let (expected, found) = futures::join!(reference.call(&look), target.call(&look));
-                for cause in between(program, &look, permitted, &expected, &found) {
-                    together &= !parts(&cause);
+            let mut in_sync = true;
+            let has_differed = executed.differences.len() > before;
+            for read in read_backs(step) {
+                let (expected, found) = futures::join!(reference.call(&read), target.call(&read));
+                for cause in between(program, &read, permitted, &expected, &found) {
+                    in_sync &= !diverges(&cause);
                     executed.differences.push(Difference {
                         step: number,
                         request: step.text(),
                         cause: Cause {
                             operation: step.operation.clone(),
-                            at: format!("(stored){}", cause.at),
+                            at: format!("{STORED}{}", cause.at),
                             ..cause
                         },
                         expected: target.unnamed(&expected.shown()),
@@ -104,10 +110,10 @@ pub async fn execute(
                     });
                 }
             }
-            if !told && executed.differences.len() > before {
+            if !has_differed && executed.differences.len() > before {
                 executed.different += 1;
             }
-            if !together {
+            if !in_sync {
                 break;
             }
         }
@@ -115,8 +121,8 @@ pub async fn execute(
     executed
 }
 
-/// Reads what updates have stored: what two services make of them shows nowhere else at once.
-fn stored(step: &ProgramStep) -> Vec<ProgramStep> {
+/// The reads of the items that a step updates. They show a wrong result at the step that caused it.
+pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
     let Body::Json(body) = &step.body else {
         return Vec::new();
     };
@@ -129,8 +135,8 @@ fn stored(step: &ProgramStep) -> Vec<ProgramStep> {
         }
         _ => Vec::new(),
     };
-    let looks = updates.into_iter().filter_map(|update| {
-        let look = json!({
+    let reads = updates.into_iter().filter_map(|update| {
+        let read = json!({
             "TableName": update.get("TableName")?,
             "Key": update.get("Key")?,
             "ConsistentRead": true,
@@ -138,29 +144,28 @@ fn stored(step: &ProgramStep) -> Vec<ProgramStep> {
         Some(ProgramStep {
             gap_s: 0,
             operation: "GetItem".to_owned(),
-            body: Body::Json(look),
+            body: Body::Json(read),
             reading: Reading::Whole,
         })
     });
-    looks.collect()
+    reads.collect()
 }
 
-/// Whether two services hold different items after they differed so in a write that both accepted. What they tell of
-/// capacity, of collections and of tables has no effect on items.
-fn parts(cause: &Cause) -> bool {
+/// Whether this difference in an accepted write means that the two sides now hold different items.
+fn diverges(cause: &Cause) -> bool {
     ["/Item", "/Attributes", "/Unprocessed"]
         .iter()
         .any(|place| cause.at.starts_with(place))
 }
 
-impl Executed {
-    /// Counts and compares one step; whether both sides are still in one state.
+impl ProgramResult {
+    /// Counts and compares one step. Returns whether both sides still hold the same items.
     fn compare(
         &mut self,
         program: &Program,
         number: usize,
         step: &ProgramStep,
-        permitted: &Permitted,
+        permitted: &EquivalentMessages,
         (expected, found): (&Outcome, &Outcome),
         target: &Side,
     ) -> bool {
@@ -183,11 +188,11 @@ impl Executed {
         }
         let causes = between(program, step, permitted, expected, found);
         self.different += u64::from(!causes.is_empty());
-        let mut together = true;
+        let mut in_sync = true;
         for cause in causes {
-            together &= match cause.kind {
+            in_sync &= match cause.kind {
                 Kind::Message | Kind::Error => true,
-                Kind::Body => !(writes(&step.operation) && parts(&cause)),
+                Kind::Body => !(writes(&step.operation) && diverges(&cause)),
                 Kind::Accepted | Kind::Refused | Kind::Unanswered => !writes(&step.operation),
             };
             self.differences.push(Difference {
@@ -198,7 +203,7 @@ impl Executed {
                 found: target.unnamed(&found.shown()),
             });
         }
-        together
+        in_sync
     }
 }
 

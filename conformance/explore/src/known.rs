@@ -1,4 +1,4 @@
-//! Causes that somebody has judged: `corpus/exploration/NAME.json`.
+//! Causes that are classified by evidence: `corpus/exploration/NAME.json`.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,11 @@ use regex::Regex;
 use serde::{Deserialize, Serialize};
 
 use super::difference::{Cause, Kind};
+use super::expectations::Gate;
 use lookback_runner::corpus::{CorpusError, Source};
+
+#[allow(deprecated)]
+pub use crate::compat::{Judged, Known, Measured};
 
 /// Who is right where a target and the model differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -16,12 +20,12 @@ pub enum Class {
     RecordSaysModel,
     /// The documentation says so.
     DocumentSaysModel,
-    /// The documents leave it open and no record tells: nobody is failed.
+    /// Neither the documentation nor a record decides it.
     Undecided,
 }
 
 impl Class {
-    /// In words.
+    /// The class as text for reports.
     pub fn words(self) -> &'static str {
         match self {
             Self::RecordSaysModel => "a record says the model is right",
@@ -31,30 +35,30 @@ impl Class {
     }
 }
 
-/// What is known of one target.
+/// The classified causes of one target.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Known {
+pub struct KnownCauses {
     /// The target's name, also the file's.
     pub target: String,
     /// What was measured, with exact versions.
     #[serde(default)]
     pub versions: Vec<String>,
-    /// The run that the figures are of.
+    /// The run that the counts come from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub measured: Option<Measured>,
+    pub measured: Option<Measurement>,
     /// Causes in the order in which they are tried: the first that matches counts.
     #[serde(default)]
-    pub causes: Vec<Judged>,
+    pub causes: Vec<Classification>,
 }
 
-/// The run that figures are of.
+/// The run that counts come from.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Measured {
+pub struct Measurement {
     /// The day, `YYYY-MM-DD`.
     pub on: String,
-    /// What the programs were drawn from.
+    /// The seed of the programs.
     pub seed: u64,
     /// How many calls were compared.
     pub steps: u64,
@@ -64,10 +68,10 @@ pub struct Measured {
     pub differences: u64,
 }
 
-/// A cause that was judged.
+/// A pattern of causes, with its classification.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Judged {
+pub struct Classification {
     /// What differs, in a sentence.
     pub about: String,
     /// Who is right.
@@ -98,7 +102,7 @@ pub struct Judged {
     pub seen: u64,
 }
 
-impl Known {
+impl KnownCauses {
     /// The file of a target, below the corpus.
     pub fn path(name: &str) -> String {
         format!("exploration/{name}.json")
@@ -144,8 +148,8 @@ impl Known {
         text
     }
 
-    /// Takes over the figures of a run.
-    pub fn update(&mut self, measured: Measured, seen: &BTreeMap<usize, u64>) {
+    /// Records the counts of a run.
+    pub fn update(&mut self, measured: Measurement, seen: &BTreeMap<usize, u64>) {
         self.measured = Some(measured);
         for (place, judged) in self.causes.iter_mut().enumerate() {
             judged.seen = seen.get(&place).copied().unwrap_or(0);
@@ -155,7 +159,10 @@ impl Known {
 
 /// The causes of one target, ready to be looked up.
 #[derive(Debug, Default)]
-pub struct Matchers(Vec<Matcher>);
+pub struct Matchers {
+    patterns: Vec<Matcher>,
+    pub(crate) gate: Gate,
+}
 
 #[derive(Debug)]
 struct Matcher {
@@ -168,11 +175,11 @@ struct Matcher {
 }
 
 impl Matchers {
-    /// Of these causes.
+    /// Compiles the patterns.
     ///
     /// # Errors
     /// A regular expression that cannot be read: which cause, and why.
-    pub fn new(known: &Known) -> Result<Self, String> {
+    pub fn new(known: &KnownCauses) -> Result<Self, String> {
         let mut matchers = Vec::new();
         for judged in &known.causes {
             let read = |text: &Option<String>| {
@@ -193,23 +200,37 @@ impl Matchers {
                 request: read(&judged.request)?,
             });
         }
-        Ok(Self(matchers))
+        Ok(Self {
+            patterns: matchers,
+            gate: Gate::default(),
+        })
     }
 
-    /// The place of the first cause that matches.
+    /// Also matches the causes that the gate lets pass. Their index is the one after the last pattern.
+    #[must_use]
+    pub fn with_gate(self, gate: Gate) -> Self {
+        Self { gate, ..self }
+    }
+
+    /// The index of the first classification that matches.
     pub fn find(&self, cause: &Cause, request: &str) -> Option<usize> {
         let holds = |pattern: &Option<Regex>, text: &str| {
             pattern
                 .as_ref()
                 .is_none_or(|pattern| pattern.is_match(text))
         };
-        self.0.iter().position(|matcher| {
-            (matcher.kinds.is_empty() || matcher.kinds.contains(&cause.kind))
-                && holds(&matcher.operation, &cause.operation)
-                && holds(&matcher.at, &cause.at)
-                && holds(&matcher.model, &cause.expected)
-                && holds(&matcher.found, &cause.found)
-                && holds(&matcher.request, request)
-        })
+        self.patterns
+            .iter()
+            .position(|matcher| {
+                (matcher.kinds.is_empty() || matcher.kinds.contains(&cause.kind))
+                    && holds(&matcher.operation, &cause.operation)
+                    && holds(&matcher.at, &cause.at)
+                    && holds(&matcher.model, &cause.expected)
+                    && holds(&matcher.found, &cause.found)
+                    && holds(&matcher.request, request)
+            })
+            .or_else(|| {
+                (!self.gate.fails(cause.tier(), &cause.to_string())).then_some(self.patterns.len())
+            })
     }
 }

@@ -1,33 +1,28 @@
-//! Exploration: random programs on two services, and whatever they answer differently.
+//! Runs random programs against a service, and reports where it differs from the model.
 //!
-//! ```text
-//! traffic::program ── execute ──┬── side (the target)      ─┐
-//!                               └── side (the reference)   ─┤
-//!            normalise: what may differ is made equal ──────┴── difference ── known (classified causes)
-//! campaign: many programs side by side ── coverage, tally ── shrink ── case_file, report
-//! ```
-//!
-//! - [`side`]: one service running one program, with its tables;
-//! - [`normalise`]: identifiers, times, statuses in flight and orders that are not promised; [`message`]: error
-//!   messages without what they quote, and which of them mean the same;
-//! - [`difference`]: what differs, and the cause under which it is counted;
-//! - [`known`]: classified causes, in `corpus/exploration/`;
-//! - [`execute`]: one program on both; [`campaign`]: many; [`coverage`]: whether they reached anything;
-//! - [`shrink`]: the smallest program that still shows a cause; [`case_file`]: that program as a case;
-//! - [`agreement`]: what several targets answer alike and the model does not;
-//! - [`report`]: the outcome for people and tools; [`table`]: the undecided causes, for docs/results.md.
+//! - [`recovery::Explorer`] runs and shrinks programs of backups, restores, exports and imports.
+//! - [`campaign::explore`] runs programs of item operations on two services and compares every answer; [`shrink::shrink`]
+//!   minimises one, and [`assertion`] or [`case_file`] turns it into a case.
+//! - [`exploration::Exploration`] is the report of both. [`expectations`] and [`known`] decide which causes fail a run.
 
 pub mod agreement;
+pub mod assertion;
 pub mod campaign;
 pub mod case_file;
+mod compat;
 pub mod coverage;
 pub mod difference;
+mod essential;
 pub mod execute;
+pub mod expectations;
+pub mod exploration;
 pub mod known;
 pub mod message;
 pub mod normalise;
-mod outcome;
+pub mod recovery;
 pub mod report;
+pub mod sdk;
+pub mod shard;
 pub mod shrink;
 pub mod side;
 pub mod table;

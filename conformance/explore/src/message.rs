@@ -1,7 +1,7 @@
-//! The texts of refusals: what they quote is left out, and some say the same in other words.
+//! Compares error messages.
 //!
-//! Texts differ by region and release (clause VALIDATION-002, records of section 7): what two services say is compared
-//! without quoted parts and without order, and texts of one set in `corpus/exploration/messages.json` are equal.
+//! Messages differ by region and release (VALIDATION-002, records of section 7). They are compared without quoted parts and
+//! without the order of violations. The messages of one set in `corpus/exploration/messages.json` are equal.
 
 use std::sync::LazyLock;
 
@@ -10,9 +10,12 @@ use serde::Deserialize;
 
 use lookback_runner::corpus::{CorpusError, Source};
 
-/// Sets of texts that say the same.
+#[allow(deprecated)]
+pub use crate::compat::Permitted;
+
+/// Sets of messages with the same meaning.
 #[derive(Debug, Default)]
-pub struct Permitted {
+pub struct EquivalentMessages {
     sets: Vec<Vec<Regex>>,
 }
 
@@ -30,11 +33,11 @@ struct Set {
     texts: Vec<String>,
 }
 
-impl Permitted {
+impl EquivalentMessages {
     /// Reads `exploration/messages.json`; no sets if it is not there.
     ///
     /// # Errors
-    /// The file is not what it should be.
+    /// The file is malformed.
     pub fn load(source: &Source) -> Result<Self, CorpusError> {
         let path = "exploration/messages.json";
         let Some(text) = source.file(path)? else {
@@ -55,8 +58,7 @@ impl Permitted {
         Ok(Self { sets })
     }
 
-    /// Whether two templates say the same. That one of them counts the one thing that it tells makes no difference: regions of
-    /// the live service differ in that (record 11.1).
+    /// Whether two templates are equivalent. The count before a single violation is ignored: it varies by region (record 11.1).
     pub fn equal(&self, one: &str, other: &str) -> bool {
         let (one, other) = (uncounted(one), uncounted(other));
         one == other
@@ -67,13 +69,13 @@ impl Permitted {
     }
 }
 
-/// What a template tells, without the count of one.
+/// A template without the count before a single violation.
 fn uncounted(template: &str) -> &str {
     let rest = template.strip_prefix("0 validation error detected: ");
     rest.unwrap_or(template)
 }
 
-/// A text without what it quotes: names, values, numbers; a counted list of violations in one order.
+/// A message without its quoted names, values and numbers, and with its violations sorted.
 pub fn template(text: &str) -> String {
     static QUOTED: LazyLock<Option<Regex>> = LazyLock::new(|| {
         Regex::new(r#"lb-[a-z0-9]+-[A-Za-z0-9!.-]+|'[^']*'|"[^"]*"|\[[^\]]*\]|\{[^}]*\}|[#:][A-Za-z0-9_]+\b|\d+"#).ok()
@@ -133,22 +135,22 @@ mod tests {
     }
 
     #[test]
-    fn one_thing_is_the_same_whether_it_is_counted_or_not() {
+    fn the_count_of_one_violation_is_ignored() {
         let (counted, bare) = (
             template(
                 "1 validation error detected: Invalid UpdateExpression: The expression can not be empty;",
             ),
             template("Invalid UpdateExpression: The expression can not be empty;"),
         );
-        assert!(Permitted::default().equal(&counted, &bare));
+        assert!(EquivalentMessages::default().equal(&counted, &bare));
         let two = template("2 validation errors detected: A; B");
-        assert!(!Permitted::default().equal(&two, "A; B"));
+        assert!(!EquivalentMessages::default().equal(&two, "A; B"));
     }
 
     #[test]
     fn the_texts_of_one_set_are_equal() {
         let set = |texts: &[&str]| texts.iter().map(|text| Regex::new(text).unwrap()).collect();
-        let permitted = Permitted {
+        let permitted = EquivalentMessages {
             sets: vec![set(&["^Start", "^Begin"]), set(&["^End"])],
         };
         assert!(permitted.equal("Start of it", "Begin it"));

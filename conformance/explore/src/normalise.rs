@@ -1,4 +1,4 @@
-//! Makes equal what may differ: identifiers, times, statuses in flight, and orders that nobody promised.
+//! Removes what may legally differ: identifiers, times, transient statuses and unspecified orders.
 
 use lookback_protocol::number::Number;
 use lookback_traffic::program::{Body, Program, ProgramStep};
@@ -33,7 +33,7 @@ pub fn answer(program: &Program, step: &ProgramStep, mut json: Value, by_value: 
         "BatchGetItem" | "BatchWriteItem" | "TransactWriteItems" => {
             each_list(&mut json, &["Responses", "ItemCollectionMetrics"])
         }
-        // Names of others are among them.
+        // The listing includes the tables of other programs.
         "ListTables" => return json!({ "TableNames": "~" }),
         "ListTagsOfResource" => sort(json.get_mut("Tags")),
         _ => table(&mut json),
@@ -45,7 +45,7 @@ pub fn answer(program: &Program, step: &ProgramStep, mut json: Value, by_value: 
     json
 }
 
-/// The order of a Scan is nobody's promise; that of a Query in an index is, but not among equal keys.
+/// Sorts a page. A Scan has no promised order, and a Query of an index has none among equal keys.
 fn page(program: &Program, step: &ProgramStep, json: &mut Value) {
     let Body::Json(request) = &step.body else {
         return;

@@ -1,20 +1,23 @@
-//! The outcome of a run for people and tools.
+//! The report of item programs.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 
-use super::campaign::{Example, Found, Seen};
+use super::campaign::{CampaignResult, Example, Occurrences};
 use super::coverage::Coverage;
 use super::difference::Cause;
-use super::known::{Known, Matchers};
+use super::known::{KnownCauses, Matchers};
+
+#[allow(deprecated)]
+pub use crate::compat::{About, Line};
 
 /// The version of the JSON report.
 pub const VERSION: u32 = 2;
-/// How much of a request or an answer a person is shown, in characters.
+/// The most characters of a request or an answer in the text.
 const SHOWN_CHARS: usize = 600;
-/// How many causes a person is shown.
+/// The most causes in the text.
 const CAUSES_SHOWN: usize = 40;
 
 /// A run of exploration.
@@ -26,7 +29,7 @@ pub struct Report {
     pub target: String,
     /// What it was compared with.
     pub against: String,
-    /// What programs were drawn from.
+    /// The seed of the programs.
     pub seed: u64,
     /// Calls that were compared.
     pub steps: u64,
@@ -36,7 +39,7 @@ pub struct Report {
     pub accepted: u64,
     /// How long it took, in seconds.
     pub took_s: f64,
-    /// Calls without behaviour: throttled, timed out.
+    /// Calls that were throttled or timed out.
     pub indeterminate: u64,
     /// How often the target was gone and came back.
     #[serde(default)]
@@ -45,26 +48,26 @@ pub struct Report {
     pub missing: Vec<String>,
     /// Calls that were answered differently.
     pub differences: u64,
-    /// What they were counted as, those seen most often first.
-    pub causes: Vec<Line>,
-    /// What was reached.
+    /// Their causes: by tier, then the most frequent first.
+    pub causes: Vec<CauseReport>,
+    /// The operations and parameters that were used.
     pub coverage: Coverage,
-    /// What was not reached: the run is red.
+    /// What the run should have reached and did not. Any gap prevents a pass.
     pub gaps: Vec<String>,
     /// Why it ended early.
     pub lost: Option<String>,
     /// Whether it was interrupted.
     pub interrupted: bool,
-    /// The command that does this again.
+    /// The command that repeats the run.
     pub command: String,
 }
 
-/// One cause, as far as it was judged as one.
+/// The occurrences of one cause that share a classification.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Line {
+pub struct CauseReport {
     /// What differs.
     pub cause: Cause,
-    /// The place of what it was judged as, in the file of the target; none: not classified.
+    /// The index of its classification in the target's file; `None` if it is new.
     pub judged: Option<usize>,
     /// What the other side answered to the first request.
     pub expected: String,
@@ -74,24 +77,24 @@ pub struct Line {
     pub examples: Vec<Example>,
 }
 
-/// Who was compared, and how.
+/// The description of a run.
 #[derive(Clone, Copy, Debug)]
-pub struct About<'a> {
+pub struct RunInfo<'a> {
     /// What was explored.
     pub target: &'a str,
     /// What it was compared with.
     pub against: &'a str,
-    /// What programs were drawn from.
+    /// The seed of the programs.
     pub seed: u64,
     /// How long it took, in seconds.
     pub took_s: f64,
-    /// The command that does this again.
+    /// The command that repeats the run.
     pub command: &'a str,
 }
 
 impl Report {
-    /// Of what a campaign found.
-    pub fn new(about: About<'_>, found: Found) -> Self {
+    /// The report of a campaign.
+    pub fn new(about: RunInfo<'_>, found: CampaignResult) -> Self {
         let gaps = found.coverage.gaps(&found.missing);
         let causes = in_order(found.causes.into_iter().map(line).collect());
         Self {
@@ -116,18 +119,18 @@ impl Report {
         }
     }
 
-    /// Judges every example of every cause again, for a file of judgements that was written after the run: a cause whose
-    /// requests are judged differently becomes several.
+    /// Classifies every example again. A cause is split if its requests get different classifications.
     pub fn judge(&mut self, matchers: &Matchers) {
-        let mut lines: BTreeMap<(Option<usize>, Cause), Line> = BTreeMap::new();
+        let mut lines: BTreeMap<(Option<usize>, Cause), CauseReport> = BTreeMap::new();
         for line in std::mem::take(&mut self.causes) {
             for (number, example) in line.examples.into_iter().enumerate() {
                 let judged = matchers.find(&line.cause, &example.request);
                 let key = (judged, line.cause.clone());
                 // Answers are kept of the first request only.
-                let answer =
-                    |text: &String, told: &String| if number == 0 { text } else { told }.clone();
-                let of_key = lines.entry(key).or_insert_with(|| Line {
+                let answer = |text: &String, outline: &String| {
+                    if number == 0 { text } else { outline }.clone()
+                };
+                let of_key = lines.entry(key).or_insert_with(|| CauseReport {
                     cause: line.cause.clone(),
                     judged,
                     expected: answer(&line.expected, &line.cause.expected),
@@ -144,11 +147,11 @@ impl Report {
     }
 
     /// The causes that are not classified.
-    pub fn unjudged(&self) -> impl Iterator<Item = &Line> {
+    pub fn unjudged(&self) -> impl Iterator<Item = &CauseReport> {
         self.causes.iter().filter(|line| line.judged.is_none())
     }
 
-    /// How often each judged cause was seen, by its place in the file.
+    /// The number of occurrences for each classification, by its index.
     pub fn seen(&self) -> BTreeMap<usize, u64> {
         let mut seen = BTreeMap::new();
         for line in &self.causes {
@@ -159,30 +162,11 @@ impl Report {
         seen
     }
 
-    /// As JSON.
-    pub fn json(&self) -> String {
-        #[derive(Serialize)]
-        struct WithOutcome<'a> {
-            #[serde(flatten)]
-            report: &'a Report,
-            outcome: &'a str,
-            not_compared: Vec<String>,
-        }
-        let whole = WithOutcome {
-            report: self,
-            outcome: self.outcome().1,
-            not_compared: self.not_compared(),
-        };
-        let mut text = serde_json::to_string_pretty(&whole).unwrap_or_default();
-        text.push('\n');
-        text
-    }
-
-    /// For a person. `known`: what the causes were judged by.
-    pub fn text(&self, known: &Known) -> String {
+    /// The causes and the coverage, for a terminal.
+    pub(crate) fn details(&self, known: &KnownCauses) -> String {
         let mut text = String::new();
         let seen = self.seen();
-        self.heading(&mut text, seen.len());
+        self.heading(&mut text, self.causes.len() - self.unjudged().count());
         for one in self.unjudged().take(CAUSES_SHOWN) {
             one.write(&mut text);
         }
@@ -192,29 +176,20 @@ impl Report {
             let _ = writeln!(text, "\nand {more} more causes (--json has them all)");
         }
         if !seen.is_empty() {
-            let _ = writeln!(text, "\njudged before:");
+            let _ = writeln!(text, "\nclassified:");
         }
         for (place, count) in seen {
             if let Some(judged) = known.causes.get(place) {
                 let class = judged.class.words();
                 let _ = writeln!(text, "  {count:6}  {} ({class})", judged.about);
+            } else {
+                let _ = writeln!(text, "  {count:6}  expected, or below --tier");
             }
         }
         let _ = writeln!(text, "\n{}", self.reached());
         for gap in &self.gaps {
             let _ = writeln!(text, "  not reached: {gap}");
         }
-        for reason in self.not_compared() {
-            let _ = writeln!(text, "  not compared: {reason}");
-        }
-        if let Some(why) = &self.lost {
-            let _ = writeln!(text, "\nended early: {why}");
-        }
-        if self.interrupted {
-            let _ = writeln!(text, "\nended early: it was interrupted");
-        }
-        let _ = writeln!(text, "\nverdict: {}", self.outcome().1);
-        let _ = writeln!(text, "again: {}", self.command);
         text
     }
 
@@ -222,8 +197,8 @@ impl Report {
         let rate = self.steps as f64 / self.took_s.max(1e-9);
         let _ = writeln!(
             text,
-            "{} against {}, seed {}: {} steps in {} programs, {:.1} s, {rate:.0} steps/s",
-            self.target, self.against, self.seed, self.steps, self.programs, self.took_s
+            "items: {} steps in {} programs, {:.1} s, {rate:.0} steps/s",
+            self.steps, self.programs, self.took_s
         );
         let refused = self.steps.saturating_sub(self.accepted);
         let _ = writeln!(
@@ -281,7 +256,7 @@ impl Report {
     }
 }
 
-impl Line {
+impl CauseReport {
     /// How often it was seen.
     pub fn count(&self) -> u64 {
         self.examples.len() as u64
@@ -304,10 +279,11 @@ impl Line {
         let kind = serde_json::to_string(&cause.kind).unwrap_or_default();
         let _ = writeln!(
             text,
-            "\n{} times: {}, {}{at} (program {program})",
-            self.count(),
+            "\n{}: {}, {}{at} (seen {}, first in program {program})",
+            cause.tier().word().to_uppercase(),
             cause.operation,
             kind.trim_matches('"'),
+            self.count()
         );
         let _ = writeln!(text, "  request   {}", cut(request));
         let _ = writeln!(text, "  expected  {}", cut(&self.expected));
@@ -315,8 +291,8 @@ impl Line {
     }
 }
 
-fn line(((judged, cause), seen): ((Option<usize>, Cause), Seen)) -> Line {
-    Line {
+fn line(((judged, cause), seen): ((Option<usize>, Cause), Occurrences)) -> CauseReport {
+    CauseReport {
         cause,
         judged,
         expected: seen.first.expected,
@@ -325,13 +301,13 @@ fn line(((judged, cause), seen): ((Option<usize>, Cause), Seen)) -> Line {
     }
 }
 
-/// Those seen most often first.
-fn in_order(mut causes: Vec<Line>) -> Vec<Line> {
-    causes.sort_by_key(|line| std::cmp::Reverse(line.count()));
+/// Sorts by tier, then by frequency.
+fn in_order(mut causes: Vec<CauseReport>) -> Vec<CauseReport> {
+    causes.sort_by_key(|line| (line.cause.tier(), std::cmp::Reverse(line.count())));
     causes
 }
 
-/// As much of a text as is shown.
+/// Truncates a text for the terminal.
 pub(super) fn cut(text: &str) -> String {
     match text.char_indices().nth(SHOWN_CHARS) {
         Some((at, _)) => format!("{}...", text.get(..at).unwrap_or_default()),

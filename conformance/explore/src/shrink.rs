@@ -20,8 +20,7 @@ pub struct Shrunk {
     pub tries: u32,
 }
 
-/// Tries smaller programs until there is none that shows the cause, or so many were tried. Nothing if the cause does not
-/// show again.
+/// Tries up to `tries_max` smaller programs. Returns `None` if the cause cannot be reproduced.
 pub async fn shrink(
     pair: &Pair,
     plan: &Plan,
@@ -36,23 +35,23 @@ pub async fn shrink(
         let mut differences = executed.differences.into_iter();
         differences.find(|difference| difference.cause == *cause)
     };
-    let mut sapling = program(plan.programs, plan.seed, number);
-    let mut best = sapling.current();
+    let mut tree = program(plan.programs, plan.seed, number);
+    let mut best = tree.current();
     let mut difference = shows(&best).await?;
     let mut tries = 0;
-    let mut moved = sapling.simplify();
+    let mut moved = tree.simplify();
     while moved && tries < tries_max {
-        let tried = sapling.current();
+        let tried = tree.current();
         tries += 1;
         moved = match shows(&tried).await {
             Some(found) => {
                 (best, difference) = (tried, found);
-                sapling.simplify()
+                tree.simplify()
             }
-            None => sapling.complicate(),
+            None => tree.complicate(),
         };
     }
-    // What comes after the difference tells nothing.
+    // The steps after the difference are irrelevant.
     best.steps
         .truncate((difference.step + 1).saturating_sub(best.tables.len()));
     Some(Shrunk {

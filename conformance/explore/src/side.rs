@@ -18,7 +18,7 @@ const SEGMENTS_MAX: i64 = 8;
 /// How often a table is asked whether it is ready.
 const POLLS_MAX: u32 = 120;
 
-/// What came of a call.
+/// The outcome of a call.
 #[derive(Clone, Debug)]
 pub enum Outcome {
     /// An answer.
@@ -47,7 +47,7 @@ impl Outcome {
         }
     }
 
-    /// In a line.
+    /// The outcome as one line of text.
     pub fn shown(&self) -> String {
         match self {
             Self::Answer(answer) => answer.shown(),
@@ -94,7 +94,7 @@ impl Side {
         outcomes
     }
 
-    /// Makes one call and reads the answer as the step wants it read.
+    /// Sends the step's request, and follows its pages where the step asks for that.
     pub async fn call(&self, step: &ProgramStep) -> Outcome {
         if step.gap_s > 0 {
             let passed = self
@@ -173,7 +173,7 @@ impl Side {
         Outcome::Pages(joined.value())
     }
 
-    /// Waits until a table and its indexes are ACTIVE, or has waited long.
+    /// Polls until a table and its indexes are ACTIVE, at most [`POLLS_MAX`] times.
     async fn settle(&self, name: &str) {
         let described = json!({ "TableName": name }).to_string();
         for poll in 0..POLLS_MAX {
@@ -201,7 +201,7 @@ impl Side {
         }
     }
 
-    /// Deletes what the program has made, and what it may have made if it asked for it.
+    /// Deletes every table that the program may have created.
     pub async fn tear_down(&self, program: &Program) {
         let names = [FIRST_TABLE, SECOND_TABLE];
         let named = names.into_iter().take(program.tables.len());
@@ -226,7 +226,7 @@ impl Side {
         }
     }
 
-    /// A text with the real names.
+    /// Replaces placeholders by table names and ARNs.
     pub fn named(&self, mut text: String) -> String {
         if !text.contains("${") {
             return text;
@@ -240,7 +240,7 @@ impl Side {
         text
     }
 
-    /// A text with what stands for the names.
+    /// Replaces table names and ARNs by placeholders.
     pub fn unnamed(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for (stands, letter) in [(FIRST_TABLE, 't'), (SECOND_TABLE, 'u')] {
@@ -257,7 +257,7 @@ impl Side {
     }
 }
 
-/// A raw answer of a side, for a fast look whether anything differs.
+/// The raw answer, for a quick comparison of bytes.
 pub fn raw(outcome: &Outcome) -> Option<&RawAnswer> {
     match outcome {
         Outcome::Answer(answer) => Some(&answer.raw),
@@ -286,7 +286,7 @@ fn is_active(answer: &Answer) -> bool {
         && indexes.is_none_or(|indexes| indexes.iter().all(|index| active(index, "IndexStatus")))
 }
 
-/// Pages, one after the other.
+/// The concatenation of pages.
 #[derive(Default)]
 struct Joined {
     items: Option<Vec<Value>>,

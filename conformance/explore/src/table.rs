@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
-use super::known::{Class, Known};
+use super::known::{Class, KnownCauses};
 
 /// Between these lines of a Markdown file the section is written.
 pub const MARKS: (&str, &str) = ("<!-- exploration:begin -->\n", "<!-- exploration:end -->");
 
 /// The section.
-pub fn markdown(all: &[Known]) -> String {
+pub fn markdown(all: &[KnownCauses]) -> String {
     let mut text = String::from(
         "| target | steps | accepted by the model | answered differently | a record says the model is right | a document does | undecided |\n\
          | --- | --- | --- | --- | --- | --- | --- |\n",
@@ -51,7 +51,7 @@ pub fn markdown(all: &[Known]) -> String {
 }
 
 /// Causes and calls of a class.
-fn of(known: &Known, class: Class) -> String {
+fn of(known: &KnownCauses, class: Class) -> String {
     let found: Vec<u64> = known
         .causes
         .iter()

@@ -7,16 +7,18 @@
 //! - `strength`: the evidence that a failure rests on.
 
 pub(crate) mod finding;
+mod outline;
 pub(crate) mod path;
 pub(crate) mod strength;
 
 use std::str::FromStr;
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::case::{Case, Expectation, Step};
 use crate::run::Failure;
+pub use outline::StepDifference;
 
 /// The operations that return items.
 const ITEM_READS: [&str; 5] = [
@@ -35,7 +37,9 @@ const EXPORT_MEMBERS: [&str; 3] = ["Items", "items", "records"];
 pub(crate) const NO_SUCH_MEMBER: &str = "no such member";
 
 /// What an expectation compares, the most important first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Tier {

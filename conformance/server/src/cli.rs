@@ -27,6 +27,18 @@ pub enum ChoiceMode {
     Adversarial,
 }
 
+impl ChoiceMode {
+    /// The model's choices in this mode.
+    pub fn choices(self, seed: u64) -> Choices {
+        let choices = match self {
+            Self::Exact => Choices::exact(),
+            Self::Typical => Choices::typical(),
+            Self::Adversarial => Choices::adversarial(seed),
+        };
+        Choices { seed, ..choices }
+    }
+}
+
 /// Which rates the model enforces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum ThrottlingMode {

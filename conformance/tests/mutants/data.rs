@@ -1,6 +1,7 @@
 //! Data mutants: each defect of the data, of a write and of a table's origin, on each path.
 
 mod defects;
+mod exploration;
 mod target;
 
 use std::sync::Arc;
@@ -41,6 +42,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
                    path: &'static str,
                    origin: Option<&'static str>,
                    defect: Defect| {
+        trials.push(exploration::trial(&name, path, origin, defect));
         trials.push(trial(format!("data-{name}-on-{path}"), move || {
             let run = run(cases, &id, Damaged::new(path, origin, defect));
             // A difference in the source table would say nothing about the path.

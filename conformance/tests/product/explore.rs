@@ -4,11 +4,14 @@ use std::sync::Arc;
 
 use lookback_conformance::case::load;
 use lookback_conformance::corpus::Source;
-use lookback_conformance::explore::campaign::{Found, Make, Pair, Plan, Watch, explore};
+use lookback_conformance::explore::assertion::asserting_case;
+use lookback_conformance::explore::campaign::{
+    CampaignControl, CampaignResult, Pair, Plan, TargetFactory, explore,
+};
 use lookback_conformance::explore::case_file;
 use lookback_conformance::explore::difference::Kind;
-use lookback_conformance::explore::known::{Class, Judged, Known, Matchers};
-use lookback_conformance::explore::report::{About, Line, Report};
+use lookback_conformance::explore::known::{Class, Classification, KnownCauses, Matchers};
+use lookback_conformance::explore::report::{CauseReport, Report, RunInfo};
 use lookback_conformance::explore::shrink::shrink;
 use lookback_conformance::server::backend::Backend;
 use lookback_conformance::target::Target;
@@ -42,15 +45,15 @@ fn service() -> Service {
     Service::new(Settings::default()).with_buckets(Buckets::Absent)
 }
 
-fn model() -> Make {
+fn model() -> TargetFactory {
     Arc::new(|| -> Arc<dyn Target> { Arc::new(Model::with(Box::new(service()))) })
 }
 
-fn forward() -> Make {
+fn forward() -> TargetFactory {
     Arc::new(|| -> Arc<dyn Target> { Arc::new(Model::with(Box::new(Forward(service())))) })
 }
 
-fn pair(target: Make, known: &Known) -> Pair {
+fn pair(target: TargetFactory, known: &KnownCauses) -> Pair {
     Pair {
         target,
         reference: model(),
@@ -74,20 +77,20 @@ fn plan(steps: u64, keeps_going: bool) -> Plan {
     }
 }
 
-async fn explored(pair: &Pair, plan: &Plan) -> Found {
-    explore(pair, plan, &Watch::default()).await
+async fn explored(pair: &Pair, plan: &Plan) -> CampaignResult {
+    explore(pair, plan, &CampaignControl::default()).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_model_does_what_the_model_does_and_everything_is_reached() {
-    let found = explored(&pair(model(), &Known::default()), &plan(12_000, true)).await;
+    let found = explored(&pair(model(), &KnownCauses::default()), &plan(12_000, true)).await;
     assert!(found.causes.is_empty(), "{:?}", found.causes);
     assert_eq!(found.coverage.gaps(&found.missing), Vec::<String>::new());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bug_is_found_shrunk_and_told_as_a_case() {
-    let pair = pair(forward(), &Known::default());
+async fn a_bug_is_found_shrunk_and_saved_as_a_case() {
+    let pair = pair(forward(), &KnownCauses::default());
     let plan = plan(50_000, false);
     let found = explored(&pair, &plan).await;
     let (cause, seen) = found.unjudged().next().expect("the bug is found");
@@ -109,29 +112,34 @@ async fn a_bug_is_found_shrunk_and_told_as_a_case() {
     let text = case_file::text(&small, "forward", "lookback explore");
     let case = load::parse("traces/x", "x.json", &text)
         .unwrap_or_else(|error| panic!("{error:?}\n{text}"));
+    assert!(case.unspecified.is_some(), "an observation fails no target");
+    let text = asserting_case(&pair, &small, "lookback explore")
+        .await
+        .expect("a clause backs the order of a Query");
     assert!(
-        case.unspecified.is_some(),
-        "nothing gates before it is judged"
+        text.contains("$item") && !text.contains("unspecified"),
+        "{text}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_difference_is_the_same_in_every_run() {
-    let pair = pair(forward(), &Known::default());
+    let pair = pair(forward(), &KnownCauses::default());
     let (one, other) = (
         explored(&pair, &plan(50_000, false)).await,
         explored(&pair, &plan(50_000, false)).await,
     );
-    let told = |found: &Found| format!("{:?}", found.unjudged().next().unwrap().1.first);
-    assert_eq!(told(&one), told(&other));
+    let summary =
+        |found: &CampaignResult| format!("{:?}", found.unjudged().next().unwrap().1.first);
+    assert_eq!(summary(&one), summary(&other));
     assert_eq!(one.steps, other.steps);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_judged_cause_is_no_news() {
-    let known = Known {
+async fn a_classified_cause_is_not_new() {
+    let known = KnownCauses {
         target: "forward".to_owned(),
-        causes: vec![Judged {
+        causes: vec![Classification {
             about: "Everything is read forward".to_owned(),
             class: Class::DocumentSaysModel,
             cite: vec!["ITEM-020".to_owned()],
@@ -143,11 +151,11 @@ async fn a_judged_cause_is_no_news() {
             request: Some("\"ScanIndexForward\":false".to_owned()),
             seen: 0,
         }],
-        ..Known::default()
+        ..KnownCauses::default()
     };
     let found = explored(&pair(forward(), &known), &plan(4_000, true)).await;
     assert!(found.unjudged().next().is_none(), "{:?}", found.causes);
-    let about = About {
+    let about = RunInfo {
         target: "forward",
         against: "model",
         seed: 7,
@@ -157,12 +165,12 @@ async fn a_judged_cause_is_no_news() {
     let mut report = Report::new(about, found);
     let seen = report.seen()[&0];
     assert!(seen > 0 && seen >= report.differences);
-    let told = "Everything is read forward (a document says the model is right)";
-    assert!(report.text(&known).contains(told));
+    let summary = "Everything is read forward (a document says the model is right)";
+    assert!(report.text(&known).contains(summary));
     // Every request is judged, not the first of its cause alone.
-    let all: u64 = report.causes.iter().map(Line::count).sum();
-    let strong = Known {
-        causes: vec![Judged {
+    let all: u64 = report.causes.iter().map(CauseReport::count).sum();
+    let strong = KnownCauses {
+        causes: vec![Classification {
             request: Some("\"ConsistentRead\":true".to_owned()),
             ..known.causes[0].clone()
         }],
@@ -176,7 +184,10 @@ async fn a_judged_cause_is_no_news() {
             assert_eq!(line.judged.is_some(), is_strong(&example.request));
         }
     }
-    assert_eq!(report.causes.iter().map(Line::count).sum::<u64>(), all);
+    assert_eq!(
+        report.causes.iter().map(CauseReport::count).sum::<u64>(),
+        all
+    );
     // By a file that knows nothing, nothing is judged.
     report.judge(&Matchers::default());
     assert!(report.unjudged().next().is_some() && report.seen().is_empty());
@@ -208,14 +219,14 @@ impl Backend for Reads {
 }
 
 async fn with_reads(status: u16, body: Value) -> Report {
-    let target: Make = Arc::new(move || -> Arc<dyn Target> {
+    let target: TargetFactory = Arc::new(move || -> Arc<dyn Target> {
         Arc::new(Model::with(Box::new(Reads(
             service(),
             status,
             body.clone(),
         ))))
     });
-    let about = About {
+    let about = RunInfo {
         target: "broken",
         against: "model",
         seed: 7,
@@ -224,7 +235,7 @@ async fn with_reads(status: u16, body: Value) -> Report {
     };
     Report::new(
         about,
-        explored(&pair(target, &Known::default()), &plan(300, true)).await,
+        explored(&pair(target, &KnownCauses::default()), &plan(300, true)).await,
     )
 }
 
@@ -238,7 +249,7 @@ async fn no_known_cause_excuses_reads_that_return_nothing() {
         (500, json!({ "__type": "x#InternalFailure" })),
     ] {
         let mut report = with_reads(status, body.clone()).await;
-        for known in Known::all(&Source::find(None).unwrap()).unwrap() {
+        for known in KnownCauses::all(&Source::find(None).unwrap()).unwrap() {
             report.judge(&Matchers::new(&known).unwrap());
             assert_ne!(report.exit_status(), 0, "{}: {body}", known.target);
             assert!(!report.text(&known).contains("verdict: pass"));

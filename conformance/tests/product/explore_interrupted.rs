@@ -1,4 +1,4 @@
-//! `lookback explore` as a process that is sent SIGINT: it tells what it has found.
+//! `lookback explore` as a process that is sent SIGINT: it reports its findings.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -22,6 +22,8 @@ async fn the_first_signal_ends_the_run_and_what_was_found_is_written() {
     command
         .args([
             "explore",
+            "--focus",
+            "items",
             "--seed",
             "7",
             "--steps",
@@ -50,11 +52,14 @@ async fn the_first_signal_ends_the_run_and_what_was_found_is_written() {
     let ended = tokio::task::spawn_blocking(|| process.output())
         .await
         .unwrap();
-    let told = String::from_utf8_lossy(&ended.stdout).into_owned();
-    assert_eq!(ended.status.code(), Some(130), "{told}");
-    assert!(told.contains("ended early: it was interrupted"), "{told}");
+    let summary = String::from_utf8_lossy(&ended.stdout).into_owned();
+    assert_eq!(ended.status.code(), Some(130), "{summary}");
+    assert!(
+        summary.contains("ended early: it was interrupted"),
+        "{summary}"
+    );
     let report: Report = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     assert!(report.interrupted && report.steps > 0);
-    assert_eq!(report.causes.len(), 0, "{told}");
+    assert_eq!(report.causes.len(), 0, "{summary}");
     started.running.shutdown().await;
 }

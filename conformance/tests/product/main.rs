@@ -14,6 +14,7 @@ mod docs;
 mod explore;
 #[cfg(unix)]
 mod explore_interrupted;
+mod explore_recovery;
 mod golden;
 #[path = "../process/guarded.rs"]
 mod guarded;

@@ -25,6 +25,7 @@
 
 pub mod artefact;
 mod client;
+mod compat;
 pub mod dataset;
 mod deed;
 mod draws;

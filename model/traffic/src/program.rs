@@ -1,23 +1,18 @@
-//! Sequential programs over the whole item surface, for comparing two services step by step.
+//! Random programs of item operations, for comparing two services step by step.
 //!
-//! ```text
-//! seed ── Programs (a proptest strategy) ── Sapling (a proptest value tree) ── Program: tables, then steps
-//! ```
+//! A [`Program`] has one or two tables of its own, so programs can run concurrently. Its steps come from a weighted grammar.
+//! Most are valid; some have a malformed detail, such as an extra operand; some are corrupted as a whole, such as a truncated
+//! body. Each program draws its own weights, and half of the programs have nothing malformed.
 //!
-//! A [`Program`] has one or two tables of its own and nothing in common with any other, so that programs may run side
-//! by side. Its steps come from a weighted grammar: most are well-formed, some have a wild detail (an operand too many, a
-//! number too large), some are damaged as a whole: a member gone, a value of a wrong type, a
-//! body cut short. Like [`Profile::drawn`](crate::Profile::drawn) each program draws its own weights: whole families off,
-//! others heavy, and half of the programs without anything wild.
-//!
-//! proptest drives it: [`Programs`] is a `Strategy`, and what it grows shrinks ([`Sapling`]) by steps, by members and
-//! elements of a request, by parts of an expression, by values and by gaps of time.
+//! [`Programs`] is a proptest strategy. [`ProgramValueTree`] shrinks steps, members of requests, expressions, values and waits.
 
+mod batches;
 mod condition;
 mod control;
 mod damage;
+mod generator;
 mod legacy;
-mod many;
+mod placeholders;
 mod read;
 mod shrink;
 mod single;
@@ -25,16 +20,16 @@ mod strategy;
 mod tables;
 mod update;
 mod value;
-mod words;
-mod writer;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use shrink::Sapling;
+#[allow(deprecated)]
+pub use crate::compat::Sapling;
+pub use shrink::ProgramValueTree;
 pub use strategy::{Programs, program};
 
-/// What a [`Sapling`] is: proptest's value tree, with `current`, `simplify` and `complicate`.
+/// The trait of [`ProgramValueTree`], for callers that do not depend on proptest.
 pub mod tree {
     pub use proptest::strategy::ValueTree;
 }
@@ -44,7 +39,7 @@ pub const FIRST_TABLE: &str = "${t}";
 /// Stands for the name of the second table in a body; `${u.arn}` for its ARN.
 pub const SECOND_TABLE: &str = "${u}";
 
-/// Calls in sequence on tables that nobody else has.
+/// A sequence of calls on its own tables.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Program {
     /// The CreateTable requests of its tables: one or two, named [`FIRST_TABLE`] and [`SECOND_TABLE`].
@@ -83,9 +78,9 @@ pub enum Reading {
     /// As it is.
     #[default]
     Whole,
-    /// Page by page to the end, and in all segments: where a page ends depends on an order that nobody promised.
+    /// All pages of all segments, because page boundaries depend on an unspecified order.
     Pages,
-    /// Whether it is accepted, and nothing more: what a page holds that starts amid such an order is nobody's promise.
+    /// Only whether it is accepted, because the page starts in the middle of an unspecified order.
     Outcome,
 }
 
@@ -100,13 +95,13 @@ impl ProgramStep {
         }
     }
 
-    /// The same, read otherwise.
+    /// Sets how the answer is read.
     pub(crate) fn read(mut self, reading: Reading) -> Self {
         self.reading = reading;
         self
     }
 
-    /// The body's text, with the names and ARNs of tables still to be put in.
+    /// The text of the body, with placeholders for table names and ARNs.
     pub fn text(&self) -> String {
         match &self.body {
             Body::Json(value) => value.to_string(),

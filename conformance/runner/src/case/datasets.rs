@@ -108,8 +108,9 @@ pub(super) fn describe(schema: &mut schemars::Schema) {
             "required": ["kind"],
             "additionalProperties": false,
             "properties": {
-                "kind": { "enum": ["numbers", "text", "bytes", "documents", "large", "many", "history"] },
+                "kind": { "enum": ["numbers", "text", "bytes", "documents", "large", "many", "history", "mixed"] },
                 "seed": { "type": "integer", "minimum": 0 },
+                "layout": { "type": "integer", "minimum": 0, "description": "For the kind mixed: the seed of its keys and indexes." },
                 "count": { "type": "integer", "minimum": 0, "description": "Drawn values, items or versions, according to the kind." },
                 "quick": { "type": "boolean", "description": "false: the quick profile leaves it out on a real clock." },
                 "flat": { "type": "boolean", "description": "The first round leaves only what CSV can hold." },

@@ -58,6 +58,8 @@ pub struct TableData {
     pub indexes: Indexes,
     #[serde(default)]
     pub scan_only: bool,
+    /// Each item may also be as it was at any time since this earlier dataset.
+    pub or_since: Option<Value>,
 }
 
 /// The expected items of a full export.
@@ -66,6 +68,10 @@ pub struct TableData {
 pub struct ExportData {
     #[serde(rename = "$data")]
     pub data: Value,
+    /// Each item may also be as it was at any time since this earlier dataset.
+    pub or_since: Option<Value>,
+    /// Only the items with this attribute are expected.
+    pub having: Option<String>,
 }
 
 /// The expected records of an incremental export.

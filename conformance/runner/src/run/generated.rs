@@ -1,5 +1,6 @@
 //! Steps with generated data: writing it, and comparing tables and exports with what was acknowledged.
 
+mod band;
 mod comparison;
 mod export;
 mod source;

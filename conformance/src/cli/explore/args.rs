@@ -1,60 +1,93 @@
 //! The options of `lookback explore`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use clap::Args;
+use clap::builder::Resettable;
+use clap::{Args, ValueEnum};
+use lookback_reference::Settings;
 
-use crate::cli::at::{ACCESS_KEY, REGION};
+use crate::cli::NotMade;
+use crate::cli::at::At;
+use crate::explain::quote;
+use crate::explore::recovery;
+use crate::explore::shard::Shard;
+use crate::run::{Lacks, Shared};
+use crate::serve::ChoiceMode;
+use crate::tier::Tier;
 
-/// What follows the short help.
+/// The text after the short help.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback explore --seed 7 --steps 20000          the reference server, compared with the model
-  lookback explore --endpoint http://127.0.0.1:8000 --seed 7 --steps 100000
+  lookback explore --seed 7                        the reference server, compared with the model
+  lookback explore --endpoint http://127.0.0.1:8000 --focus recovery --regressions found/
   lookback explore --endpoint http://127.0.0.1:5001 --against http://127.0.0.1:5004
 
-The first difference that is not classified yet is shrunk and written as a case
-(docs/exploration.md).
-Exit status: 0 no such difference, 1 such a difference, 2 the run could not be made, 3 no such
-difference, but the run did not reach what it should, 130 interrupted: the findings are printed.";
+A new difference is shrunk and saved as a case (docs/exploration.md).
+Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything
+was compared, 130 interrupted.";
 
-/// What follows the long help.
+/// The text after the long help.
 pub const MORE_EXAMPLES: &str = "\
 Examples:
-  lookback explore --seed 7 --steps 20000          the reference server, compared with the model
-  lookback explore --endpoint http://127.0.0.1:8000 --seed 7 --steps 100000
-  lookback explore --endpoint http://127.0.0.1:5004 --target dynamodb-local --keep-going
+  lookback explore --seed 7                        the reference server, compared with the model
+  lookback explore --endpoint http://127.0.0.1:8000 --focus recovery --regressions found/
+  lookback explore --endpoint http://127.0.0.1:8000 --expectations known.json --update-expectations
+  lookback explore --endpoint http://127.0.0.1:8000 --focus items --tier data --keep-going
   lookback explore --endpoint http://127.0.0.1:5001 --against http://127.0.0.1:5004 --steps 5000
-  lookback explore --endpoint model --against model --steps 200000        how fast it is
+  lookback explore --endpoint model --choices adversarial --seed 7 --shard 0/4
   lookback explore --report found.json --target dynamodb-local            classifies a report again
 
-Each program has tables of its own, so that several can run side by side. The first difference that
-is not classified yet is shrunk and written as a case (docs/exploration.md).
-Exit status: 0 no such difference, 1 such a difference, 2 the run could not be made, 3 no such
-difference, but the run did not reach what it should, 130 interrupted: the findings are printed.";
+A new difference is shrunk and saved as a case (docs/exploration.md).
+Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything
+was compared, 130 interrupted.";
+
+/// The name of the model in process.
+pub const MODEL: &str = "model";
+
+/// Which programs run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Focus {
+    /// Recovery programs, then item programs
+    All,
+    /// Backups, restores, exports and imports
+    Recovery,
+    /// Reads, writes and table operations, also malformed ones
+    Items,
+}
 
 // What `-h` leaves to `--help`.
-const CONNECTION: &str = "Connection";
+const RECOVERY: &str = "Recovery programs";
 const SHRINKING: &str = "Shrinking";
 const KNOWN: &str = "Known differences";
 
 /// The options of `lookback explore`. Hidden ones keep the tables of this project: docs/CONTRIBUTING.md.
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
+#[command(
+    mut_arg("endpoint", |arg| arg.value_parser(side).help("The service to explore: a URL, or model [default: a reference server on a free loopback port]")),
+    mut_arg("access_key", |arg| arg.requires(Resettable::Reset)),
+    mut_arg("secret_key", |arg| arg.requires(Resettable::Reset))
+)]
 pub struct ExploreArgs {
-    /// The service to explore: a URL, or model [default: a reference server on a free loopback port]
-    #[arg(long, value_name = "URL", value_parser = side)]
-    pub endpoint: Option<String>,
+    #[command(flatten)]
+    pub at: At,
+    /// Which programs run [default: all; items with --against URL; recovery with --choices]
+    #[arg(long, value_enum)]
+    pub focus: Option<Focus>,
+    /// Replay the cases in this folder first, and save new findings there
+    #[arg(long, value_name = "DIR", conflicts_with = "traces")]
+    pub regressions: Option<PathBuf>,
     /// What it is compared with: a URL, or model
     #[arg(long, value_name = "URL", default_value = "model", value_parser = side)]
     pub against: String,
-    /// The seed of the programs [default: the time]
+    /// The seed of the programs [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// How many calls are compared, at least
-    #[arg(long, value_name = "N", default_value = "10000")]
-    pub steps: u64,
-    /// Go on after a difference that is not classified yet, and group differences by cause
+    /// The least number of steps; with both kinds of programs, recovery adds a tenth [default: 10000; 1000 for recovery on a real clock]
+    #[arg(long, value_name = "N")]
+    pub steps: Option<u64>,
+    /// Continue after a new difference, and group differences by cause
     #[arg(long)]
     pub keep_going: bool,
     /// Programs side by side [default: 8; 1 where they share a clock that is moved]
@@ -66,16 +99,41 @@ pub struct ExploreArgs {
     /// Write the report as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// Access key
-    #[arg(long, value_name = "KEY", default_value = ACCESS_KEY, help_heading = CONNECTION)]
-    pub access_key: String,
-    /// Secret key
-    #[arg(long, value_name = "KEY", default_value = "lookback", help_heading = CONNECTION)]
-    pub secret_key: String,
-    /// Region
-    #[arg(long, value_name = "NAME", default_value = REGION, help_heading = CONNECTION)]
-    pub region: String,
-    /// With --keep-going: shrink the first N causes [default: 0; without --keep-going the first difference is always shrunk]
+    /// Run part K of N of the programs, with K from 0
+    #[arg(
+        long,
+        value_name = "K/N",
+        default_value = "0/1",
+        requires = "seed",
+        conflicts_with = "update_expectations",
+        help_heading = "Parallel jobs"
+    )]
+    pub shard: Shard,
+    /// The causes that the service is known to have; only others fail the run
+    #[arg(long, value_name = "FILE", help_heading = KNOWN)]
+    pub expectations: Option<PathBuf>,
+    /// Keep going, and write the seed and all causes to the file of --expectations
+    #[arg(long, requires = "expectations", help_heading = KNOWN)]
+    pub update_expectations: bool,
+    /// Judge only this tier and the more important ones: data, behaviour or wording
+    #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
+    pub tier: Tier,
+    /// A feature or operation that the service does not offer, such as system-backups (docs/ci.md); may be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
+    pub lacks: Vec<String>,
+    /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75]
+    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = RECOVERY)]
+    pub max_wait: Option<u64>,
+    /// Use only tables of a few items: faster, but blind to defects of size
+    #[arg(long, help_heading = RECOVERY)]
+    pub small_data: bool,
+    /// Also parse every answer with aws-sdk-dynamodb; needs a build with --features sdk
+    #[arg(long, help_heading = RECOVERY)]
+    pub sdk: bool,
+    /// How the explored model or reference server decides what the documentation leaves open
+    #[arg(long, value_enum, help_heading = RECOVERY)]
+    pub choices: Option<ChoiceMode>,
+    /// With --keep-going: shrink the first N causes [default: 0; 8 with --regressions]
     #[arg(long, value_name = "N", requires = "keep_going", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
     /// The most programs that are tried while shrinking one
@@ -113,8 +171,155 @@ pub struct ExploreArgs {
     pub corpus: Option<PathBuf>,
 }
 
+impl ExploreArgs {
+    /// The programs to run, unless the options contradict each other.
+    pub(super) fn focus(&self) -> Result<Focus, NotMade> {
+        let focus = self.focus.unwrap_or(if self.against != MODEL {
+            Focus::Items
+        } else if self.choices.is_some() {
+            Focus::Recovery
+        } else {
+            Focus::All
+        });
+        let problem = if focus != Focus::Items && self.against != MODEL {
+            "recovery programs are compared with the model; leave out --against, or add --focus items"
+        } else if self.choices.is_some() && (focus != Focus::Recovery || self.url().is_some()) {
+            "--choices is for recovery programs on the model or the embedded server; leave it out"
+        } else if self.sdk && focus == Focus::Items {
+            "--sdk checks recovery programs; use --focus recovery"
+        } else {
+            return Ok(focus);
+        };
+        Err(NotMade(problem.to_owned()))
+    }
+
+    fn url(&self) -> Option<&str> {
+        self.at.endpoint.as_deref().filter(|it| *it != MODEL)
+    }
+
+    pub(super) fn keeps_going(&self) -> bool {
+        self.keep_going || self.update_expectations
+    }
+
+    pub(super) fn item_steps(&self) -> u64 {
+        self.steps.unwrap_or(10_000)
+    }
+
+    pub(super) fn shrink_count(&self) -> usize {
+        self.shrink.unwrap_or(if self.regressions.is_some() {
+            8
+        } else {
+            usize::from(!self.keep_going)
+        })
+    }
+
+    pub(super) fn model_settings(&self, seed: u64) -> Settings {
+        Settings {
+            choices: self
+                .choices
+                .map(|mode| mode.choices(seed))
+                .unwrap_or_default(),
+            ..Settings::default()
+        }
+    }
+
+    pub(super) fn recovery_settings(
+        &self,
+        seed: u64,
+        has_movable_clock: bool,
+    ) -> Result<recovery::Settings, NotMade> {
+        let lacks = Lacks::declare(&self.lacks, &[])
+            .map_err(|error| NotMade(format!("--lacks: {error}")))?;
+        let is_tenth = self.focus()? == Focus::All || (self.steps.is_none() && !has_movable_clock);
+        let mut settings = recovery::Settings::default();
+        settings.seed = seed;
+        settings.steps = self.item_steps().div_ceil(if is_tenth { 10 } else { 1 });
+        settings.shard = self.shard;
+        settings.jobs = self.jobs.map_or(settings.jobs, usize::from);
+        settings.keeps_going = self.keeps_going();
+        settings.wait_s_max = self.max_wait.unwrap_or(settings.wait_s_max);
+        settings.programs.has_small_data = self.small_data;
+        settings.shared = Arc::new(Shared::lacking(lacks));
+        Ok(settings)
+    }
+
+    /// The command that repeats this run.
+    pub(super) fn repeat_command(&self, seed: u64) -> String {
+        let options = [
+            ("endpoint", self.at.endpoint.clone()),
+            (
+                "against",
+                Some(self.against.clone()).filter(|it| it != MODEL),
+            ),
+            ("target", self.target.clone()),
+            ("focus", self.focus.and_then(value_name)),
+            ("choices", self.choices.and_then(value_name)),
+            ("seed", Some(seed.to_string())),
+            ("steps", self.steps.map(|it| it.to_string())),
+            (
+                "shard",
+                (self.shard != Shard::default()).then(|| self.shard.to_string()),
+            ),
+            (
+                "tier",
+                (self.tier != Tier::default()).then(|| self.tier.word().to_owned()),
+            ),
+            ("lacks", Some(self.lacks.join(","))),
+            ("expectations", self.expectations.as_deref().map(path_text)),
+            ("regressions", self.regressions.as_deref().map(path_text)),
+        ];
+        let flags = [
+            (self.keeps_going(), " --keep-going"),
+            (self.small_data, " --small-data"),
+            (self.sdk, " --sdk"),
+        ];
+        let flags: String = flags
+            .into_iter()
+            .filter_map(|(is_set, flag)| is_set.then_some(flag))
+            .collect();
+        self.command_line("explore", &options) + &flags
+    }
+
+    /// The command that runs a saved case on the explored service.
+    pub(super) fn check_command(&self, case: &Path) -> String {
+        self.command_line(
+            "check",
+            &[
+                ("endpoint", self.url().map(str::to_owned)),
+                ("case-file", Some(path_text(case))),
+            ],
+        )
+    }
+
+    fn command_line(&self, name: &str, options: &[(&str, Option<String>)]) -> String {
+        let shared = [
+            ("s3-endpoint", self.at.s3_endpoint.clone()),
+            ("clock-url", self.at.clock_url.clone()),
+            ("ca-bundle", self.at.ca_bundle.as_deref().map(path_text)),
+            ("access-key", Some(self.at.access_key.clone())),
+            ("region", Some(self.at.region.clone())),
+            ("max-wait", self.max_wait.map(|it| it.to_string())),
+        ];
+        let words = options.iter().chain(&shared).filter_map(|(name, value)| {
+            Some(format!(
+                " --{name} {}",
+                quote(value.as_deref().filter(|it| !it.is_empty())?)
+            ))
+        });
+        format!("lookback {name}{}", String::from_iter(words))
+    }
+}
+
+fn value_name(value: impl ValueEnum) -> Option<String> {
+    Some(value.to_possible_value()?.get_name().to_owned())
+}
+
+fn path_text(path: &Path) -> String {
+    path.display().to_string()
+}
+
 fn side(text: &str) -> Result<String, String> {
-    if text == "model" {
+    if text == MODEL {
         return Ok(text.to_owned());
     }
     crate::cli::args::url(text).map_err(|error| format!("{error}, or model"))

@@ -2,42 +2,43 @@
 
 use serde_json::{Value, json};
 
+use super::generator::Generator;
+use super::placeholders::Placeholders;
 use super::tables::TablePlan;
 use super::value::Type;
-use super::words::Words;
-use super::writer::Writer;
 
-impl Writer<'_> {
+impl Generator<'_> {
     /// A condition over paths.
-    pub fn condition(&mut self, words: &mut Words, depth: u32) -> String {
-        if self.wild() {
-            return self.wild_condition(words);
+    pub fn condition(&mut self, placeholders: &mut Placeholders, depth: u32) -> String {
+        if self.malformed() {
+            return self.malformed_condition(placeholders);
         }
         match self.between(0, 11) {
             0..=1 if depth > 0 => {
                 let word = self.pick("AND", &["OR"]);
                 let (left, right) = (
-                    self.condition(words, depth - 1),
-                    self.condition(words, depth - 1),
+                    self.condition(placeholders, depth - 1),
+                    self.condition(placeholders, depth - 1),
                 );
                 format!("{left} {word} {right}")
             }
-            2 if depth > 0 => format!("NOT {}", self.condition(words, depth - 1)),
-            3 if depth > 0 => format!("({})", self.condition(words, depth - 1)),
+            2 if depth > 0 => format!("NOT {}", self.condition(placeholders, depth - 1)),
+            3 if depth > 0 => format!("({})", self.condition(placeholders, depth - 1)),
             4 => {
-                let (path, kind) = self.path(words);
+                let (path, kind) = self.path(placeholders);
                 let (low, high) = self.two(kind);
                 format!(
                     "{path} BETWEEN {} AND {}",
-                    words.value(low),
-                    words.value(high)
+                    placeholders.value(low),
+                    placeholders.value(high)
                 )
             }
             5 => {
-                let (path, kind) = self.path(words);
+                let (path, kind) = self.path(placeholders);
                 let count = self.between(1, 3);
-                let values: Vec<String> =
-                    (0..count).map(|_| words.value(self.value(kind))).collect();
+                let values: Vec<String> = (0..count)
+                    .map(|_| placeholders.value(self.value(kind)))
+                    .collect();
                 format!("{path} IN ({})", values.join(", "))
             }
             6 => {
@@ -45,50 +46,53 @@ impl Writer<'_> {
                 let path = if self.chance(300) {
                     "pk".to_owned()
                 } else {
-                    self.path(words).0
+                    self.path(placeholders).0
                 };
                 format!("{function}({path})")
             }
             7 => {
-                let (path, kind) = self.path(words);
+                let (path, kind) = self.path(placeholders);
                 let kind = if self.chance(500) {
                     kind
                 } else {
                     self.any_type()
                 };
-                let name = if self.wild() { "Q" } else { kind.name() };
+                let name = if self.malformed() { "Q" } else { kind.name() };
                 format!(
                     "attribute_type({path}, {})",
-                    words.value(json!({ "S": name }))
+                    placeholders.value(json!({ "S": name }))
                 )
             }
             8 => {
-                let (path, kind) = self.path(words);
+                let (path, kind) = self.path(placeholders);
                 let kind = if kind == Type::B { kind } else { Type::S };
-                format!("begins_with({path}, {})", words.value(self.value(kind)))
+                format!(
+                    "begins_with({path}, {})",
+                    placeholders.value(self.value(kind))
+                )
             }
             9 => {
-                let (path, kind) = self.path(words);
+                let (path, kind) = self.path(placeholders);
                 let kind = kind
                     .member()
                     .unwrap_or(if self.chance(800) { Type::S } else { kind });
-                format!("contains({path}, {})", words.value(self.value(kind)))
+                format!("contains({path}, {})", placeholders.value(self.value(kind)))
             }
             10 => {
-                let (path, _) = self.path(words);
+                let (path, _) = self.path(placeholders);
                 let comparator = self.comparator();
                 format!(
                     "size({path}) {comparator} {}",
-                    words.value(json!({ "N": self.pick("0", &["1", "2"]) }))
+                    placeholders.value(json!({ "N": self.pick("0", &["1", "2"]) }))
                 )
             }
             _ => {
-                let (path, kind) = self.path(words);
+                let (path, kind) = self.path(placeholders);
                 let comparator = self.comparator();
                 let other = if self.chance(150) {
-                    self.path(words).0
+                    self.path(placeholders).0
                 } else {
-                    words.value(self.value(kind))
+                    placeholders.value(self.value(kind))
                 };
                 if self.chance(100) {
                     format!("{other} {comparator} {path}")
@@ -102,12 +106,12 @@ impl Writer<'_> {
     /// Two values of one type, the lower one first where that is easy to see.
     fn two(&mut self, kind: Type) -> (Value, Value) {
         match kind {
-            Type::N if !self.wild() => (
+            Type::N if !self.malformed() => (
                 json!({ "N": "-1" }),
                 json!({ "N": self.pick("2", &["-1", "100"]) }),
             ),
-            Type::B if !self.wild() => (json!({ "B": "AA==" }), json!({ "B": "YQ==" })),
-            _ if !self.wild() => (
+            Type::B if !self.malformed() => (json!({ "B": "AA==" }), json!({ "B": "YQ==" })),
+            _ if !self.malformed() => (
                 json!({ "S": "a" }),
                 json!({ "S": self.pick("b", &["a", "é"]) }),
             ),
@@ -119,8 +123,8 @@ impl Writer<'_> {
         self.pick("=", &["=", "<>", "<", "<=", ">", ">="])
     }
 
-    fn wild_condition(&mut self, words: &mut Words) -> String {
-        let mut value = |writer: &mut Self| words.value(writer.value(Type::N));
+    fn malformed_condition(&mut self, placeholders: &mut Placeholders) -> String {
+        let mut value = |generator: &mut Self| placeholders.value(generator.value(Type::N));
         match self.between(0, 18) {
             0 => String::new(),
             1 => format!("n == {}", value(self)),
@@ -162,35 +166,39 @@ impl Writer<'_> {
         }
     }
 
-    /// A key condition that fits a key: hash equal, range perhaps.
+    /// A key condition: equality on the partition key, and optionally a condition on the sort key.
     pub fn key_condition(
         &mut self,
-        words: &mut Words,
+        placeholders: &mut Placeholders,
         hash: (&str, Type),
         range: Option<(&str, Type)>,
     ) -> String {
-        let hash_name = self.name(hash.0, words);
+        let hash_name = self.name(hash.0, placeholders);
         let value = self.key_value(hash.1, 3);
-        let comparator = if self.wild() { self.comparator() } else { "=" };
-        let mut text = format!("{hash_name} {comparator} {}", words.value(value));
+        let comparator = if self.malformed() {
+            self.comparator()
+        } else {
+            "="
+        };
+        let mut text = format!("{hash_name} {comparator} {}", placeholders.value(value));
         if let Some((name, kind)) = range.filter(|_| self.chance(600)) {
-            let name = self.name(name, words);
-            let value = words.value(self.key_value(kind, 7));
+            let name = self.name(name, placeholders);
+            let value = placeholders.value(self.key_value(kind, 7));
             let term = match self.between(0, 8) {
                 0 => {
                     let (low, high) = self.two(kind);
                     format!(
                         "{name} BETWEEN {} AND {}",
-                        words.value(low),
-                        words.value(high)
+                        placeholders.value(low),
+                        placeholders.value(high)
                     )
                 }
-                1 if kind != Type::N || self.wild() => format!("begins_with({name}, {value})"),
+                1 if kind != Type::N || self.malformed() => format!("begins_with({name}, {value})"),
                 _ => format!("{name} {} {value}", self.pick("=", &["<", "<=", ">", ">="])),
             };
-            // A value that the first branch does not use stays unused: BETWEEN draws its own.
+            // BETWEEN draws its own values, and an unused placeholder is invalid.
             if !term.contains(&value) {
-                words.forget(&value);
+                placeholders.forget(&value);
             }
             text = if self.chance(100) {
                 format!("{term} AND {text}")
@@ -198,7 +206,7 @@ impl Writer<'_> {
                 format!("{text} AND {term}")
             };
         }
-        if self.wild() {
+        if self.malformed() {
             let end = self.pick(
                 " AND n = :none",
                 &[
@@ -217,9 +225,9 @@ impl Writer<'_> {
         text
     }
 
-    /// Paths that do not overlap, unless wild.
-    pub fn projection(&mut self, words: &mut Words) -> String {
-        if self.wild() {
+    /// Paths that do not overlap, unless malformed.
+    pub fn projection(&mut self, placeholders: &mut Placeholders) -> String {
+        if self.malformed() {
             let text = self.pick(
                 "",
                 &[
@@ -250,7 +258,7 @@ impl Writer<'_> {
                 continue;
             }
             tops.push(name);
-            let top = self.name(name, words);
+            let top = self.name(name, placeholders);
             paths.push(match kind {
                 Type::L if self.chance(600) => format!("{top}[{}]", self.between(0, 2)),
                 Type::M if self.chance(600) => format!("{top}.{}", self.pick("k", &["n", "s"])),
@@ -260,7 +268,7 @@ impl Writer<'_> {
         paths.join(self.pick(", ", &[","]))
     }
 
-    /// A path to an attribute that belongs to the key, now and then.
+    /// The name of one of the table's key attributes.
     pub fn key_name(&mut self, table: &TablePlan) -> &'static str {
         if table.range.is_some() && self.chance(500) {
             "sk"

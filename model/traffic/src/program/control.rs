@@ -3,13 +3,13 @@
 use serde_json::{Value, json};
 
 use super::ProgramStep;
+use super::generator::Generator;
 use super::tables::{TablePlan, set};
-use super::writer::Writer;
 
-impl Writer<'_> {
+impl Generator<'_> {
     /// A call that is about a table as a whole.
     pub fn control(&mut self, table: &TablePlan) -> ProgramStep {
-        let name = if self.wild() {
+        let name = if self.malformed() {
             self.pick("${t}-none", &["", "ab", "a b", "${t}!"])
         } else {
             table.name
@@ -20,7 +20,7 @@ impl Writer<'_> {
         } else {
             "${u.arn}"
         };
-        let arn = if self.wild() {
+        let arn = if self.malformed() {
             self.pick(
                 "arn:aws:dynamodb:us-east-1:111122223333:table/none-at-all",
                 &["", "x"],
@@ -35,7 +35,7 @@ impl Writer<'_> {
             6 => ProgramStep::new("DescribeTimeToLive", named),
             7 => {
                 let mut body = named;
-                let attribute = if self.wild() { "" } else { "expires" };
+                let attribute = if self.malformed() { "" } else { "expires" };
                 set(
                     &mut body,
                     "TimeToLiveSpecification",
@@ -44,7 +44,7 @@ impl Writer<'_> {
                 ProgramStep::new("UpdateTimeToLive", body)
             }
             8 => {
-                let key = if self.wild() {
+                let key = if self.malformed() {
                     self.pick("", &["aws:x"])
                 } else {
                     self.pick("team", &["cost"])
@@ -78,7 +78,7 @@ impl Writer<'_> {
     fn update_table(&mut self, table: &TablePlan, mut body: Value) -> ProgramStep {
         let has = |name: &str| table.indexes.iter().any(|index| index.name == name);
         match self.between(0, 7) {
-            0 if has("by-group") || self.wild() => set(
+            0 if has("by-group") || self.malformed() => set(
                 &mut body,
                 "GlobalSecondaryIndexUpdates",
                 json!([{ "Delete": { "IndexName": "by-group" } }]),
@@ -103,10 +103,10 @@ impl Writer<'_> {
             3 => set(&mut body, "BillingMode", "PAY_PER_REQUEST"),
             4 => {
                 // On-demand tables have no throughput to change: the mode is changed along with it.
-                if table.create.get("ProvisionedThroughput").is_none() && !self.wild() {
+                if table.create.get("ProvisionedThroughput").is_none() && !self.malformed() {
                     set(&mut body, "BillingMode", "PROVISIONED");
                 }
-                let units = if self.wild() {
+                let units = if self.malformed() {
                     self.pick(0, &[-1])
                 } else {
                     self.pick(6, &[7, 5])
@@ -128,7 +128,7 @@ impl Writer<'_> {
         ProgramStep::new("UpdateTable", body)
     }
 
-    /// A table that is there already, or one that cannot be.
+    /// A CreateTable request for an existing name or with an invalid definition.
     fn create_again(&mut self, table: &TablePlan) -> Value {
         let mut body = table.create.clone();
         if self.chance(150) {

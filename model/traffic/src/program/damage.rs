@@ -1,11 +1,11 @@
-//! Damage to a request as a whole: what a broken or hostile client sends.
+//! Corrupts a whole request, as a broken client would.
 
 use serde_json::{Value, json};
 
-use super::writer::Writer;
+use super::generator::Generator;
 use super::{Body, ProgramStep, Reading};
 
-impl Writer<'_> {
+impl Generator<'_> {
     /// The same call, damaged in one place.
     pub fn damage(&mut self, mut step: ProgramStep) -> ProgramStep {
         if step.reading == Reading::Pages {
@@ -21,8 +21,8 @@ impl Writer<'_> {
         }
         let mut places = Vec::new();
         pointers(body, String::new(), &mut places);
-        let place = self.between(0, (places.len() as u64).saturating_sub(1)) as usize;
-        let Some(pointer) = places.get(place) else {
+        let position = self.between(0, (places.len() as u64).saturating_sub(1)) as usize;
+        let Some(pointer) = places.get(position) else {
             return step;
         };
         if self.chance(350) {
@@ -53,7 +53,7 @@ impl Writer<'_> {
         }
     }
 
-    /// A text that is no JSON any more, or not only.
+    /// A body that is not valid JSON, or has trailing text.
     fn broken(&mut self, text: &str) -> String {
         let cut = self.between(0, text.len() as u64) as usize;
         match self.between(0, 5) {
@@ -80,8 +80,8 @@ pub(super) fn pointers(value: &Value, at: String, found: &mut Vec<String>) {
             }
         }
         Value::Array(elements) => {
-            for (place, inner) in elements.iter().enumerate() {
-                let pointer = format!("{at}/{place}");
+            for (position, inner) in elements.iter().enumerate() {
+                let pointer = format!("{at}/{position}");
                 found.push(pointer.clone());
                 pointers(inner, pointer, found);
             }
@@ -90,7 +90,7 @@ pub(super) fn pointers(value: &Value, at: String, found: &mut Vec<String>) {
     }
 }
 
-/// Takes away what is at a pointer.
+/// Removes the value at a pointer.
 pub(super) fn remove(value: &mut Value, pointer: &str) {
     let Some((parent, name)) = pointer.rsplit_once('/') else {
         return;
@@ -100,8 +100,12 @@ pub(super) fn remove(value: &mut Value, pointer: &str) {
             members.remove(&name.replace("~1", "/").replace("~0", "~"));
         }
         Some(Value::Array(elements)) => {
-            if let Some(place) = name.parse().ok().filter(|place| *place < elements.len()) {
-                elements.remove(place);
+            if let Some(position) = name
+                .parse()
+                .ok()
+                .filter(|position| *position < elements.len())
+            {
+                elements.remove(position);
             }
         }
         _ => {}

@@ -1,11 +1,11 @@
-//! Parameters from before expressions.
+//! The legacy parameters that expressions replaced.
 
 use serde_json::{Map, Value, json};
 
+use super::generator::Generator;
 use super::value::Type;
-use super::writer::Writer;
 
-impl Writer<'_> {
+impl Generator<'_> {
     /// Conditions by attribute: ScanFilter, QueryFilter.
     pub fn conditions(&mut self) -> Value {
         let mut conditions = Map::new();
@@ -34,9 +34,9 @@ impl Writer<'_> {
                 "BEGINS_WITH",
             ],
         );
-        let operator = if self.wild() { "LIKE" } else { operator };
+        let operator = if self.malformed() { "LIKE" } else { operator };
         let count = match operator {
-            _ if self.wild() => self.between(0, 3),
+            _ if self.malformed() => self.between(0, 3),
             "NOT_NULL" | "NULL" => 0,
             "BETWEEN" => 2,
             "IN" => self.between(1, 3),
@@ -70,7 +70,7 @@ impl Writer<'_> {
                 0 => json!({ "Exists": false }),
                 1 => json!({ "Value": self.value(kind) }),
                 2 => json!({ "Exists": true, "Value": self.value(kind) }),
-                3 if self.wild() => {
+                3 if self.malformed() => {
                     self.pick(json_empty as fn() -> Value, &[json_exists, json_both])()
                 }
                 _ => self.comparison(kind),
@@ -85,7 +85,7 @@ impl Writer<'_> {
         let mut updates = Map::new();
         for _ in 0..self.between(1, 3) {
             let (name, kind) = self.attribute();
-            let name = if self.wild() { "pk" } else { name };
+            let name = if self.malformed() { "pk" } else { name };
             let update = match self.between(0, 5) {
                 0 => json!({ "Action": "DELETE" }),
                 1 if kind.member().is_some() => {
@@ -94,12 +94,12 @@ impl Writer<'_> {
                 2 if kind == Type::N
                     || kind == Type::L
                     || kind.member().is_some()
-                    || self.wild() =>
+                    || self.malformed() =>
                 {
                     json!({ "Action": "ADD", "Value": self.value(kind) })
                 }
                 3 => json!({ "Value": self.value(kind) }),
-                4 if self.wild() => json!({ "Action": "PUT" }),
+                4 if self.malformed() => json!({ "Action": "PUT" }),
                 _ => json!({ "Action": "PUT", "Value": self.value(kind) }),
             };
             updates.insert(name.to_owned(), update);
@@ -110,7 +110,7 @@ impl Writer<'_> {
     /// KeyConditions that fit a key.
     pub fn key_conditions(&mut self, hash: (&str, Type), range: Option<(&str, Type)>) -> Value {
         let mut conditions = Map::new();
-        let operator = if self.wild() { "LT" } else { "EQ" };
+        let operator = if self.malformed() { "LT" } else { "EQ" };
         let value = self.key_value(hash.1, 3);
         conditions.insert(
             hash.0.to_owned(),
@@ -118,7 +118,7 @@ impl Writer<'_> {
         );
         if let Some((name, kind)) = range.filter(|_| self.chance(600)) {
             let operator = self.pick("EQ", &["LE", "LT", "GE", "GT", "BETWEEN", "BEGINS_WITH"]);
-            let operator = if self.wild() { "NE" } else { operator };
+            let operator = if self.malformed() { "NE" } else { operator };
             let count = if operator == "BETWEEN" { 2 } else { 1 };
             let values: Vec<Value> = (0..count).map(|_| self.key_value(kind, 7)).collect();
             conditions.insert(
@@ -126,7 +126,7 @@ impl Writer<'_> {
                 json!({ "ComparisonOperator": operator, "AttributeValueList": values }),
             );
         }
-        if self.wild() {
+        if self.malformed() {
             conditions.insert("n".to_owned(), self.comparison(Type::N));
         }
         conditions.into()
@@ -137,7 +137,7 @@ impl Writer<'_> {
         let mut names: Vec<&str> = Vec::new();
         for _ in 0..self.between(1, 3) {
             let name = self.attribute().0;
-            if !names.contains(&name) || self.wild() {
+            if !names.contains(&name) || self.malformed() {
                 names.push(name);
             }
         }

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
+use super::generator::Generator;
+use super::placeholders::Placeholders;
 use super::tables::{IndexPlan, TablePlan, set};
-use super::words::Words;
-use super::writer::Writer;
 use super::{ProgramStep, Reading};
 
-impl Writer<'_> {
+impl Generator<'_> {
     pub fn query(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name });
         let index = self.index(table, &mut body);
@@ -15,7 +15,7 @@ impl Writer<'_> {
             Some(index) => (index.hash, index.range),
             None => (("pk", table.hash), table.range.map(|kind| ("sk", kind))),
         };
-        let mut words = Words::default();
+        let mut placeholders = Placeholders::default();
         if self.legacy() {
             set(&mut body, "KeyConditions", self.key_conditions(hash, range));
             if self.chance(400) {
@@ -24,20 +24,24 @@ impl Writer<'_> {
                     self.conditional_operator(&mut body);
                 }
             }
-            if self.wild() {
+            if self.malformed() {
                 set(&mut body, "KeyConditionExpression", "pk = :v0");
             }
         } else {
-            let text = self.key_condition(&mut words, hash, range);
+            let text = self.key_condition(&mut placeholders, hash, range);
             set(&mut body, "KeyConditionExpression", text);
             if self.chance(300) {
-                set(&mut body, "FilterExpression", self.condition(&mut words, 1));
+                set(
+                    &mut body,
+                    "FilterExpression",
+                    self.condition(&mut placeholders, 1),
+                );
             }
         }
         if self.chance(400) {
             set(&mut body, "ScanIndexForward", self.chance(400));
         }
-        self.page(&mut body, table, index.as_ref(), words);
+        self.page(&mut body, table, index.as_ref(), placeholders);
         let reading = match &index {
             Some(_) if body.get("ExclusiveStartKey").is_some() => Reading::Outcome,
             Some(_) if body.get("Limit").is_some() => Reading::Pages,
@@ -49,32 +53,36 @@ impl Writer<'_> {
     pub fn scan(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name });
         let index = self.index(table, &mut body);
-        let mut words = Words::default();
+        let mut placeholders = Placeholders::default();
         if self.legacy() {
             set(&mut body, "ScanFilter", self.conditions());
             if self.chance(400) {
                 self.conditional_operator(&mut body);
             }
-            if self.wild() {
+            if self.malformed() {
                 set(&mut body, "FilterExpression", "attribute_exists(n)");
             }
         } else if self.chance(400) {
-            set(&mut body, "FilterExpression", self.condition(&mut words, 2));
+            set(
+                &mut body,
+                "FilterExpression",
+                self.condition(&mut placeholders, 2),
+            );
         }
-        self.page(&mut body, table, index.as_ref(), words);
+        self.page(&mut body, table, index.as_ref(), placeholders);
         if self.chance(150) {
-            let total = if self.wild() {
+            let total = if self.malformed() {
                 self.pick(0, &[-1, 1_000_001])
             } else {
                 self.pick(1, &[2, 3, 4])
             };
-            let segment = if self.wild() {
+            let segment = if self.malformed() {
                 self.pick(total, &[-1, 9])
             } else {
                 0
             };
             set(&mut body, "TotalSegments", total);
-            if !self.wild() {
+            if !self.malformed() {
                 set(&mut body, "Segment", segment);
             }
         }
@@ -86,9 +94,9 @@ impl Writer<'_> {
         ProgramStep::new("Scan", body).read(reading)
     }
 
-    /// Reads an index, now and then, also one that is not there.
+    /// Sometimes adds an IndexName, which may not exist.
     fn index(&mut self, table: &TablePlan, body: &mut Value) -> Option<IndexPlan> {
-        if self.wild() {
+        if self.malformed() {
             set(
                 body,
                 "IndexName",
@@ -100,8 +108,8 @@ impl Writer<'_> {
         if count == 0 || !self.chance(450) {
             return None;
         }
-        let place = self.between(0, count - 1) as usize;
-        let index = table.indexes.get(place).cloned()?;
+        let position = self.between(0, count - 1) as usize;
+        let index = table.indexes.get(position).cloned()?;
         set(body, "IndexName", index.name);
         Some(index)
     }
@@ -112,14 +120,14 @@ impl Writer<'_> {
         body: &mut Value,
         table: &TablePlan,
         index: Option<&IndexPlan>,
-        mut words: Words,
+        mut placeholders: Placeholders,
     ) {
         let global = index.is_some_and(|index| index.is_global);
         if self.chance(300) && (!global || self.chance(80)) {
             set(body, "ConsistentRead", self.chance(600));
         }
         if self.chance(300) {
-            let limit = if self.wild() {
+            let limit = if self.malformed() {
                 self.pick(0, &[-1, 2_147_483_647])
             } else {
                 self.pick(1, &[2, 3, 5, 100])
@@ -138,11 +146,11 @@ impl Writer<'_> {
         }
         let uses_expressions =
             body.get("KeyConditions").is_none() && body.get("ScanFilter").is_none();
-        if self.chance(200) && (uses_expressions || self.wild()) {
+        if self.chance(200) && (uses_expressions || self.malformed()) {
             let text = if global && !self.chance(100) {
                 self.pick("pk", &["g", "h"]).to_owned()
             } else {
-                self.projection(&mut words)
+                self.projection(&mut placeholders)
             };
             set(body, "ProjectionExpression", text);
         } else if !uses_expressions && self.chance(250) {
@@ -156,7 +164,7 @@ impl Writer<'_> {
                 (false, Some(_)) => self.pick("ALL_PROJECTED_ATTRIBUTES", &["COUNT"]),
                 (false, None) => self.pick("COUNT", &["ALL_ATTRIBUTES"]),
             };
-            let select = if self.wild() || self.chance(40) {
+            let select = if self.malformed() || self.chance(40) {
                 self.pick(
                     "ALL_ATTRIBUTES",
                     &["ALL_PROJECTED_ATTRIBUTES", "SPECIFIC_ATTRIBUTES", "COUNT"],
@@ -164,10 +172,10 @@ impl Writer<'_> {
             } else {
                 usual
             };
-            let select = if self.wild() { "NOTHING" } else { select };
+            let select = if self.malformed() { "NOTHING" } else { select };
             set(body, "Select", select);
         }
-        words.finish(self, body);
+        placeholders.finish(self, body);
         self.capacity(body);
     }
 }

@@ -1,4 +1,4 @@
-//! What a program shrinks to: fewer steps, smaller requests, simpler values, shorter gaps.
+//! Shrinks item programs: fewer steps, smaller requests, simpler values, shorter waits.
 
 use proptest::strategy::ValueTree;
 use serde_json::{Value, json};
@@ -6,43 +6,43 @@ use serde_json::{Value, json};
 use super::damage::{pointers, remove};
 use super::{Body, Program, ProgramStep};
 
-/// A program and the simpler ones it can become.
+/// The proptest value tree of an item program.
 #[derive(Clone, Debug)]
-pub struct Sapling {
-    /// The simplest program that was kept.
+pub struct ProgramValueTree {
+    /// The smallest program that is known to fail.
     best: Program,
-    /// What is tried at present.
+    /// The current candidate.
     current: Program,
     /// The moves from `best`, and the next one to try.
     moves: Option<Vec<Move>>,
     next: usize,
-    /// Whether a move was kept since the moves were tried from the first one on.
+    /// Whether the current pass over the moves has found a smaller program.
     progress: bool,
 }
 
 /// One simplification.
 #[derive(Clone, Debug)]
 enum Move {
-    /// Leaves out steps from a place on.
+    /// Removes a range of steps.
     Steps(usize, usize),
     /// Leaves out the second table.
     Table,
     /// Leaves out what is at a pointer of a step's body, or of a table's request.
-    Without(Place, String),
+    Without(Location, String),
     /// Puts something simpler there.
-    Simpler(Place, String, Value),
+    Simpler(Location, String, Value),
     /// Lets no time pass before a step.
     AtOnce(usize),
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Place {
+enum Location {
     Step(usize),
     Table(usize),
 }
 
-impl Sapling {
-    /// The program itself, nothing tried yet.
+impl ProgramValueTree {
+    /// The tree of a program.
     pub fn new(program: Program) -> Self {
         Self {
             best: program.clone(),
@@ -75,7 +75,7 @@ impl Sapling {
     }
 }
 
-impl ValueTree for Sapling {
+impl ValueTree for ProgramValueTree {
     type Value = Program;
 
     fn current(&self) -> Program {
@@ -87,13 +87,13 @@ impl ValueTree for Sapling {
         if self.current != self.best {
             self.best = self.current.clone();
             self.progress = true;
-            // What stood behind a part that is gone now stands in its place.
+            // Removing a part shifts the positions of later ones.
             self.moves = None;
         }
         self.advance()
     }
 
-    /// Takes back what was tried, and tries something else.
+    /// Discards the candidate, and tries the next one.
     fn complicate(&mut self) -> bool {
         self.next += 1;
         self.advance()
@@ -109,22 +109,22 @@ impl Move {
                 tried.steps.drain((*from).min(until)..until);
             }
             Self::Table => tried.tables.truncate(1),
-            Self::Without(place, pointer) => {
-                if let Some(body) = body(&mut tried, *place) {
+            Self::Without(position, pointer) => {
+                if let Some(body) = body(&mut tried, *position) {
                     remove(body, pointer);
                     prune(body);
                 }
             }
-            Self::Simpler(place, pointer, value) => {
-                if let Some(body) = body(&mut tried, *place) {
+            Self::Simpler(position, pointer, value) => {
+                if let Some(body) = body(&mut tried, *position) {
                     if let Some(old) = body.pointer_mut(pointer) {
                         *old = value.clone();
                     }
                     prune(body);
                 }
             }
-            Self::AtOnce(place) => {
-                if let Some(step) = tried.steps.get_mut(*place) {
+            Self::AtOnce(position) => {
+                if let Some(step) = tried.steps.get_mut(*position) {
                     step.gap_s = 0;
                 }
             }
@@ -133,10 +133,10 @@ impl Move {
     }
 }
 
-fn body(program: &mut Program, place: Place) -> Option<&mut Value> {
-    match place {
-        Place::Table(place) => program.tables.get_mut(place),
-        Place::Step(place) => match program.steps.get_mut(place) {
+fn body(program: &mut Program, position: Location) -> Option<&mut Value> {
+    match position {
+        Location::Table(position) => program.tables.get_mut(position),
+        Location::Step(position) => match program.steps.get_mut(position) {
             Some(ProgramStep {
                 body: Body::Json(body),
                 ..
@@ -146,12 +146,12 @@ fn body(program: &mut Program, place: Place) -> Option<&mut Value> {
     }
 }
 
-/// Everything that may be tried: first what takes most away.
+/// All simplifications, the largest first.
 fn moves(program: &Program) -> Vec<Move> {
     let mut moves = Vec::new();
     let mut count = program.steps.len();
     while count > 0 {
-        // The last step is the one that differs: what stands before it goes first.
+        // The last step shows the difference, so the steps before it are removed first.
         moves.extend(
             (0..program.steps.len())
                 .step_by(count)
@@ -160,36 +160,36 @@ fn moves(program: &Program) -> Vec<Move> {
         count /= 2;
     }
     moves.push(Move::Table);
-    for (place, step) in program.steps.iter().enumerate() {
+    for (position, step) in program.steps.iter().enumerate() {
         if step.gap_s > 0 {
-            moves.push(Move::AtOnce(place));
+            moves.push(Move::AtOnce(position));
         }
     }
-    for (place, table) in program.tables.iter().enumerate() {
-        within(Place::Table(place), table, &mut moves);
+    for (position, table) in program.tables.iter().enumerate() {
+        within(Location::Table(position), table, &mut moves);
     }
-    for (place, step) in program.steps.iter().enumerate() {
+    for (position, step) in program.steps.iter().enumerate() {
         if let Body::Json(body) = &step.body {
-            within(Place::Step(place), body, &mut moves);
+            within(Location::Step(position), body, &mut moves);
         }
     }
     moves
 }
 
-fn within(place: Place, body: &Value, moves: &mut Vec<Move>) {
+fn within(position: Location, body: &Value, moves: &mut Vec<Move>) {
     let mut places = Vec::new();
     pointers(body, String::new(), &mut places);
     moves.extend(
         places
             .iter()
-            .map(|pointer| Move::Without(place, pointer.clone())),
+            .map(|pointer| Move::Without(position, pointer.clone())),
     );
     for pointer in places {
         let Some(value) = body.pointer(&pointer) else {
             continue;
         };
         for simpler in simpler(&pointer, value) {
-            moves.push(Move::Simpler(place, pointer.clone(), simpler));
+            moves.push(Move::Simpler(position, pointer.clone(), simpler));
         }
     }
 }
@@ -256,7 +256,7 @@ fn cuts(text: &str) -> Vec<String> {
     parts
 }
 
-/// Placeholders whose use has gone go with it: an unused one would be another difference.
+/// Removes unused placeholders, which would cause another difference.
 fn prune(body: &mut Value) {
     if let Value::Array(elements) = body {
         elements.iter_mut().for_each(prune);
@@ -270,14 +270,14 @@ fn prune(body: &mut Value) {
         .collect();
     if !texts.is_empty() {
         for name in ["ExpressionAttributeNames", "ExpressionAttributeValues"] {
-            let Some(Value::Object(words)) = members.get_mut(name) else {
+            let Some(Value::Object(placeholders)) = members.get_mut(name) else {
                 continue;
             };
-            // Placeholders are numbered, #n0 and :v0: no other ones are taken away.
-            words.retain(|word, _| {
+            // Only generated placeholders such as #n0 and :v0 are removed.
+            placeholders.retain(|word, _| {
                 !is_numbered(word) || texts.iter().any(|text| mentions(text, word))
             });
-            if words.is_empty() {
+            if placeholders.is_empty() {
                 members.remove(name);
             }
         }

@@ -3,34 +3,34 @@
 use serde_json::{Value, json};
 
 use super::ProgramStep;
+use super::generator::Generator;
+use super::placeholders::Placeholders;
 use super::tables::{TablePlan, set};
-use super::words::Words;
-use super::writer::Writer;
 
-impl Writer<'_> {
+impl Generator<'_> {
     pub fn put(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name, "Item": self.item(table) });
-        self.guard(&mut body, Words::default());
+        self.guard(&mut body, Placeholders::default());
         self.returned(&mut body, &["ALL_OLD", "NONE"]);
         ProgramStep::new("PutItem", body)
     }
 
     pub fn delete(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name, "Key": self.key(table) });
-        self.guard(&mut body, Words::default());
+        self.guard(&mut body, Placeholders::default());
         self.returned(&mut body, &["ALL_OLD", "NONE"]);
         ProgramStep::new("DeleteItem", body)
     }
 
     pub fn update_item(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name, "Key": self.key(table) });
-        let mut words = Words::default();
+        let mut placeholders = Placeholders::default();
         if self.legacy() {
             set(&mut body, "AttributeUpdates", self.attribute_updates());
             if self.chance(300) {
                 self.expect(&mut body);
             }
-            if self.wild() {
+            if self.malformed() {
                 set(&mut body, "UpdateExpression", "REMOVE n");
             }
         } else {
@@ -38,10 +38,10 @@ impl Writer<'_> {
                 set(
                     &mut body,
                     "UpdateExpression",
-                    self.update(&mut words, table),
+                    self.update(&mut placeholders, table),
                 );
             }
-            self.guard(&mut body, words);
+            self.guard(&mut body, placeholders);
         }
         self.returned(
             &mut body,
@@ -64,35 +64,43 @@ impl Writer<'_> {
         }
         if self.legacy() {
             set(body, "AttributesToGet", self.attributes_to_get());
-            if !self.wild() {
+            if !self.malformed() {
                 return;
             }
         }
         if self.chance(350) {
-            let mut words = Words::default();
-            set(body, "ProjectionExpression", self.projection(&mut words));
-            words.finish(self, body);
-        } else if self.wild() {
+            let mut placeholders = Placeholders::default();
+            set(
+                body,
+                "ProjectionExpression",
+                self.projection(&mut placeholders),
+            );
+            placeholders.finish(self, body);
+        } else if self.malformed() {
             set(body, "ExpressionAttributeNames", json!({ "#n": "n" }));
         }
     }
 
-    /// The condition of a write, and what it names.
-    fn guard(&mut self, body: &mut Value, mut words: Words) {
+    /// Adds a condition and its placeholders to a write.
+    fn guard(&mut self, body: &mut Value, mut placeholders: Placeholders) {
         let has_expression = body.get("UpdateExpression").is_some();
         if !has_expression && self.legacy() {
             self.expect(body);
-            if !self.wild() {
+            if !self.malformed() {
                 return;
             }
         }
         if self.chance(350) {
-            set(body, "ConditionExpression", self.condition(&mut words, 2));
+            set(
+                body,
+                "ConditionExpression",
+                self.condition(&mut placeholders, 2),
+            );
         }
-        words.finish(self, body);
+        placeholders.finish(self, body);
         if self.chance(200) {
             let when = self.pick("ALL_OLD", &["NONE"]);
-            let when = if self.wild() { "ALL_NEW" } else { when };
+            let when = if self.malformed() { "ALL_NEW" } else { when };
             set(body, "ReturnValuesOnConditionCheckFailure", when);
         }
     }
@@ -104,9 +112,9 @@ impl Writer<'_> {
         }
     }
 
-    /// AND or OR between conditions from before expressions.
+    /// The legacy ConditionalOperator.
     pub fn conditional_operator(&mut self, body: &mut Value) {
-        let word = if self.wild() {
+        let word = if self.malformed() {
             "XOR"
         } else {
             self.pick("AND", &["OR"])
@@ -117,7 +125,7 @@ impl Writer<'_> {
     fn returned(&mut self, body: &mut Value, usual: &[&'static str]) {
         if self.chance(500) {
             let name = self.pick("ALL_OLD", usual);
-            let name = if self.wild() {
+            let name = if self.malformed() {
                 self.pick("ALL_NEW", &["UPDATED_OLD", "all_old", "SOME", ""])
             } else {
                 name
@@ -132,7 +140,7 @@ impl Writer<'_> {
     pub fn capacity(&mut self, body: &mut Value) {
         if self.chance(150) {
             let name = self.pick("TOTAL", &["INDEXES", "NONE"]);
-            let name = if self.wild() { "ALL" } else { name };
+            let name = if self.malformed() { "ALL" } else { name };
             set(body, "ReturnConsumedCapacity", name);
         }
     }
@@ -141,7 +149,7 @@ impl Writer<'_> {
     pub fn metrics(&mut self, body: &mut Value) {
         if self.chance(80) {
             let name = self.pick("SIZE", &["NONE"]);
-            let name = if self.wild() { "COUNT" } else { name };
+            let name = if self.malformed() { "COUNT" } else { name };
             set(body, "ReturnItemCollectionMetrics", name);
         }
     }

@@ -5,17 +5,17 @@ use proptest::strategy::{NewTree, Strategy};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use serde_json::json;
 
-use super::shrink::Sapling;
+use super::generator::Generator;
+use super::shrink::ProgramValueTree;
 use super::tables::TablePlan;
-use super::writer::Writer;
 use super::{FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use crate::draws::Draws;
 
 /// The stream that programs are drawn from.
 const STREAM: u64 = u64::MAX - 3;
-/// How many families in a thousand are off in a program.
+/// The chance that a program omits a family of operations.
 const OFF_PER_MILLE: u32 = 200;
-/// How many of the others in a thousand are heavy.
+/// The chance that a family is six times as frequent.
 const HEAVY_PER_MILLE: u32 = 200;
 
 /// Random programs.
@@ -37,7 +37,7 @@ impl Default for Programs {
 }
 
 /// The program of this seed and number, with what it shrinks to: the same on every machine.
-pub fn program(programs: Programs, seed: u64, number: u64) -> Sapling {
+pub fn program(programs: Programs, seed: u64, number: u64) -> ProgramValueTree {
     let mut bytes = [0; 32];
     for (part, number) in bytes.chunks_exact_mut(8).zip([seed, number]) {
         part.copy_from_slice(&number.to_le_bytes());
@@ -48,48 +48,48 @@ pub fn program(programs: Programs, seed: u64, number: u64) -> Sapling {
         ..Config::default()
     };
     let mut runner = TestRunner::new_with_rng(config, rng);
-    programs.grow(&mut runner)
+    programs.value_tree(&mut runner)
 }
 
 impl Programs {
-    fn grow(&self, runner: &mut TestRunner) -> Sapling {
-        Sapling::new(self.draw(&mut Draws::new(runner.rng().next_u64(), STREAM)))
+    fn value_tree(&self, runner: &mut TestRunner) -> ProgramValueTree {
+        ProgramValueTree::new(self.draw(&mut Draws::new(runner.rng().next_u64(), STREAM)))
     }
 
     fn draw(&self, draws: &mut Draws) -> Program {
-        let wild_per_mille = draws.pick(0, &[0, 0, 4, 4, 15, 40]);
+        let malformed_per_mille = draws.pick(0, &[0, 0, 4, 4, 15, 40]);
         let legacy_per_mille = draws.pick(0, &[0, 0, 300, 900]);
         let damage_per_mille = draws.pick(0, &[0, 0, 60, 300]);
-        let mut writer = Writer {
+        let mut generator = Generator {
             draws,
-            wild_per_mille: 0,
+            malformed_per_mille: 0,
             legacy_per_mille,
         };
-        let mut tables = vec![writer.table(FIRST_TABLE)];
-        if writer.chance(300) {
-            tables.push(writer.table(SECOND_TABLE));
+        let mut tables = vec![generator.table(FIRST_TABLE)];
+        if generator.chance(300) {
+            tables.push(generator.table(SECOND_TABLE));
         }
-        writer.wild_per_mille = wild_per_mille;
-        let families = families(writer.draws);
-        let count = writer.between(u64::from(self.steps_max / 2), u64::from(self.steps_max));
+        generator.malformed_per_mille = malformed_per_mille;
+        let families = families(generator.draws);
+        let count = generator.between(u64::from(self.steps_max / 2), u64::from(self.steps_max));
         let mut steps = Vec::new();
         for number in 0..count {
-            // What is read should have been written: programs begin with writes.
+            // Programs begin with writes, so that reads find something.
             let family = if number < 4 {
                 Some(Family::Put)
             } else {
-                family(writer.draws, &families)
+                family(generator.draws, &families)
             };
-            let mut step = step(&mut writer, family.unwrap_or(Family::Put), &tables);
-            if writer.chance(damage_per_mille) {
-                step = writer.damage(step);
+            let mut step = step(&mut generator, family.unwrap_or(Family::Put), &tables);
+            if generator.chance(damage_per_mille) {
+                step = generator.damage(step);
             }
-            if self.gaps && writer.chance(100) {
-                step.gap_s = writer.pick(1, &[60, 599, 601, 3600]);
+            if self.gaps && generator.chance(100) {
+                step.gap_s = generator.pick(1, &[60, 599, 601, 3600]);
             }
             steps.push(step);
         }
-        steps.extend(tables.iter().flat_map(everything));
+        steps.extend(tables.iter().flat_map(final_scans));
         Program {
             tables: tables.into_iter().map(|table| table.create).collect(),
             steps,
@@ -98,11 +98,11 @@ impl Programs {
 }
 
 impl Strategy for Programs {
-    type Tree = Sapling;
+    type Tree = ProgramValueTree;
     type Value = Program;
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
-        Ok(self.grow(runner))
+        Ok(self.value_tree(runner))
     }
 }
 
@@ -135,7 +135,7 @@ const FAMILIES: [(Family, u64); 11] = [
     (Family::Control, 4),
 ];
 
-/// The weights of one program: whole families off, others heavy.
+/// Draws the weights of one program.
 fn families(draws: &mut Draws) -> Vec<(Family, u64)> {
     let mut families = Vec::new();
     for (family, weight) in FAMILIES {
@@ -149,32 +149,32 @@ fn families(draws: &mut Draws) -> Vec<(Family, u64)> {
 }
 
 fn family(draws: &mut Draws, families: &[(Family, u64)]) -> Option<Family> {
-    let place = draws.weighted(families.iter().map(|(_, weight)| *weight))?;
-    families.get(place).map(|(family, _)| *family)
+    let position = draws.weighted(families.iter().map(|(_, weight)| *weight))?;
+    families.get(position).map(|(family, _)| *family)
 }
 
-fn step(writer: &mut Writer<'_>, family: Family, tables: &[TablePlan]) -> ProgramStep {
-    let place = writer.between(0, tables.len() as u64 - 1) as usize;
-    let Some(table) = tables.get(place).or(tables.first()) else {
+fn step(generator: &mut Generator<'_>, family: Family, tables: &[TablePlan]) -> ProgramStep {
+    let position = generator.between(0, tables.len() as u64 - 1) as usize;
+    let Some(table) = tables.get(position).or(tables.first()) else {
         return ProgramStep::new("DescribeLimits", json!({}));
     };
     match family {
-        Family::Put => writer.put(table),
-        Family::Get => writer.get(table),
-        Family::Update => writer.update_item(table),
-        Family::Delete => writer.delete(table),
-        Family::Query => writer.query(table),
-        Family::Scan => writer.scan(table),
-        Family::BatchWrite => writer.batch_write(tables),
-        Family::BatchGet => writer.batch_get(tables),
-        Family::TransactWrite => writer.transact_write(tables),
-        Family::TransactGet => writer.transact_get(tables),
-        Family::Control => writer.control(table),
+        Family::Put => generator.put(table),
+        Family::Get => generator.get(table),
+        Family::Update => generator.update_item(table),
+        Family::Delete => generator.delete(table),
+        Family::Query => generator.query(table),
+        Family::Scan => generator.scan(table),
+        Family::BatchWrite => generator.batch_write(tables),
+        Family::BatchGet => generator.batch_get(tables),
+        Family::TransactWrite => generator.transact_write(tables),
+        Family::TransactGet => generator.transact_get(tables),
+        Family::Control => generator.control(table),
     }
 }
 
-/// Reads a table and its indexes at the end: what was written in silence shows here.
-fn everything(table: &TablePlan) -> Vec<ProgramStep> {
+/// Scans a table and its indexes, which shows differences that no answer to a write revealed.
+fn final_scans(table: &TablePlan) -> Vec<ProgramStep> {
     let mut scans = vec![json!({ "TableName": table.name, "ConsistentRead": true })];
     for index in &table.indexes {
         scans.push(json!({ "TableName": table.name, "IndexName": index.name }));

@@ -1,9 +1,9 @@
-//! What the tables of a program look like.
+//! Random table definitions, keys and items.
 
 use serde_json::{Map, Value, json};
 
+use super::generator::Generator;
 use super::value::Type;
-use super::writer::Writer;
 
 /// An index as the grammar knows it.
 #[derive(Clone, Debug)]
@@ -17,7 +17,7 @@ pub(super) struct IndexPlan {
 /// A table as the grammar knows it.
 #[derive(Clone, Debug)]
 pub(super) struct TablePlan {
-    /// What stands for its name.
+    /// The placeholder of its name.
     pub name: &'static str,
     pub hash: Type,
     pub range: Option<Type>,
@@ -26,7 +26,7 @@ pub(super) struct TablePlan {
     pub create: Value,
 }
 
-impl Writer<'_> {
+impl Generator<'_> {
     /// A table: every key type, local and global indexes with every projection.
     pub fn table(&mut self, name: &'static str) -> TablePlan {
         let hash = self.key_type();
@@ -171,20 +171,20 @@ impl Writer<'_> {
         }
     }
 
-    /// The primary key of an item: one of few.
+    /// A primary key from a small pool.
     pub fn key(&mut self, table: &TablePlan) -> Map<String, Value> {
         let mut key = Map::new();
         key.insert("pk".to_owned(), self.key_value(table.hash, 3));
         if let Some(range) = table.range {
             key.insert("sk".to_owned(), self.key_value(range, 7));
         }
-        if self.wild() {
+        if self.malformed() {
             match self.between(0, 4) {
                 0 => drop(key.remove("pk")),
                 1 => drop(key.remove("sk")),
                 2 => drop(key.insert("n".to_owned(), json!({ "N": "1" }))),
-                3 => drop(key.insert("pk".to_owned(), self.wild_key_value())),
-                _ => drop(key.insert("sk".to_owned(), self.wild_key_value())),
+                3 => drop(key.insert("pk".to_owned(), self.malformed_key_value())),
+                _ => drop(key.insert("sk".to_owned(), self.malformed_key_value())),
             }
         }
         key
@@ -201,13 +201,13 @@ impl Writer<'_> {
         }
     }
 
-    fn wild_key_value(&mut self) -> Value {
+    fn malformed_key_value(&mut self) -> Value {
         match self.between(0, 4) {
             0 => json!({ "S": "" }),
             1 => json!({ "B": "" }),
             2 => json!({ "BOOL": true }),
             3 => json!({ "S": "k".repeat(self.pick(1024, &[1025, 2048, 2049])) }),
-            _ => self.wild_value(),
+            _ => self.malformed_value(),
         }
     }
 
@@ -223,7 +223,7 @@ impl Writer<'_> {
             };
             item.insert(name.to_owned(), value);
         }
-        if self.wild() {
+        if self.malformed() {
             let length = self.pick(0, &[300, 70_000]);
             item.insert("x".repeat(length), json!({ "N": "1" }));
         }

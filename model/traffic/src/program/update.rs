@@ -2,22 +2,22 @@
 
 use serde_json::json;
 
+use super::generator::Generator;
+use super::placeholders::Placeholders;
 use super::tables::TablePlan;
 use super::value::Type;
-use super::words::Words;
-use super::writer::Writer;
 
-impl Writer<'_> {
-    /// Some of the four sections; paths do not overlap, unless wild.
-    pub fn update(&mut self, words: &mut Words, table: &TablePlan) -> String {
-        if self.wild() {
-            return self.wild_update(words, table);
+impl Generator<'_> {
+    /// Some of the four sections; paths do not overlap, unless malformed.
+    pub fn update(&mut self, placeholders: &mut Placeholders, table: &TablePlan) -> String {
+        if self.malformed() {
+            return self.malformed_update(placeholders, table);
         }
         let mut tops: Vec<String> = Vec::new();
         let (mut set, mut remove, mut add, mut delete) =
             (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for _ in 0..self.between(1, 4) {
-            let (path, kind) = self.path(words);
+            let (path, kind) = self.path(placeholders);
             let top: String = path
                 .chars()
                 .take_while(|letter| !matches!(letter, '.' | '['))
@@ -31,14 +31,14 @@ impl Writer<'_> {
                 (0..=1, _) => remove.push(path),
                 (2..=3, Type::N | Type::Ss | Type::Ns | Type::Bs) if !nested => {
                     let value = self.value(kind);
-                    add.push(format!("{path} {}", words.value(value)));
+                    add.push(format!("{path} {}", placeholders.value(value)));
                 }
                 (4, Type::Ss | Type::Ns | Type::Bs) => {
                     let value = self.value(kind);
-                    delete.push(format!("{path} {}", words.value(value)));
+                    delete.push(format!("{path} {}", placeholders.value(value)));
                 }
                 _ => {
-                    let operand = self.assigned(words, &path, kind);
+                    let operand = self.assigned(placeholders, &path, kind);
                     set.push(format!("{path} = {operand}"));
                 }
             }
@@ -61,8 +61,8 @@ impl Writer<'_> {
     }
 
     /// What stands on the right of `=`.
-    fn assigned(&mut self, words: &mut Words, path: &str, kind: Type) -> String {
-        let value = words.value(self.value(kind));
+    fn assigned(&mut self, placeholders: &mut Placeholders, path: &str, kind: Type) -> String {
+        let value = placeholders.value(self.value(kind));
         match (self.between(0, 9), kind) {
             (0, Type::N) => format!("{path} + {value}"),
             (1, Type::N) => format!("{value} - {path}"),
@@ -71,16 +71,16 @@ impl Writer<'_> {
             (4..=5, Type::L) => format!("list_append({path}, {value})"),
             (6, Type::L) => format!("list_append(if_not_exists({path}, {value}), {value})"),
             (7, _) => {
-                words.forget(&value);
-                self.path(words).0
+                placeholders.forget(&value);
+                self.path(placeholders).0
             }
             _ => value,
         }
     }
 
-    fn wild_update(&mut self, words: &mut Words, table: &TablePlan) -> String {
+    fn malformed_update(&mut self, placeholders: &mut Placeholders, table: &TablePlan) -> String {
         let key = self.key_name(table);
-        let mut value = |writer: &mut Self| words.value(writer.value(Type::N));
+        let mut value = |generator: &mut Self| placeholders.value(generator.value(Type::N));
         match self.between(0, 22) {
             0 => String::new(),
             1 => format!("SET {key} = {}", value(self)),
@@ -93,7 +93,7 @@ impl Writer<'_> {
             8 => format!("n = {}", value(self)),
             9 => format!("SET n = {},", value(self)),
             10 => format!("ADD n = {}", value(self)),
-            11 => format!("ADD s {}", words.value(json!({ "S": "a" }))),
+            11 => format!("ADD s {}", placeholders.value(json!({ "S": "a" }))),
             12 => format!("DELETE ss {}", value(self)),
             13 => "SET n = :none".to_owned(),
             14 => format!("SET n = {0} + {0} + {0}", value(self)),

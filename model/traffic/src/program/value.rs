@@ -1,8 +1,8 @@
-//! Attribute values: few different ones, so that they meet again.
+//! Attribute values from small pools, so that conditions and keys often match.
 
 use serde_json::{Map, Value, json};
 
-use super::writer::Writer;
+use super::generator::Generator;
 
 /// The type of an attribute.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +79,7 @@ const ATTRIBUTES: [(&str, Type); 17] = [
     ("é", Type::S),
 ];
 
-impl Writer<'_> {
+impl Generator<'_> {
     /// An attribute's name and usual type.
     pub fn attribute(&mut self) -> (&'static str, Type) {
         self.pick(("s", Type::S), &ATTRIBUTES)
@@ -100,10 +100,10 @@ impl Writer<'_> {
         self.exactly(kind, 2)
     }
 
-    /// A value of this type, nested so deep at most.
+    /// A value of this type, with at most `depth` levels of nesting.
     pub fn exactly(&mut self, kind: Type, depth: u32) -> Value {
-        if self.wild() {
-            return self.wild_value();
+        if self.malformed() {
+            return self.malformed_value();
         }
         match kind {
             Type::S => json!({ "S": self.text() }),
@@ -159,7 +159,7 @@ impl Writer<'_> {
         )
     }
 
-    /// A number as people write it, also where the service writes it otherwise.
+    /// A number, not always in its normalised spelling.
     pub fn number(&mut self) -> &'static str {
         self.pick(
             "1",
@@ -187,7 +187,7 @@ impl Writer<'_> {
         self.pick("YQ==", &["AA==", "AAE=", "/w==", "YWI=", ""])
     }
 
-    /// One to three different ones, each with its own meaning.
+    /// One to three distinct elements of a set.
     fn members(&mut self, one: fn(&mut Self) -> &'static str) -> Vec<&'static str> {
         let mut members = Vec::new();
         for _ in 0..self.between(1, 3) {
@@ -199,8 +199,8 @@ impl Writer<'_> {
         members
     }
 
-    /// A value that is refused, or nearly.
-    pub fn wild_value(&mut self) -> Value {
+    /// A value that is invalid, or only just valid.
+    pub fn malformed_value(&mut self) -> Value {
         match self.between(0, 20) {
             0 => {
                 json!({ "N": self.pick("1e126", &["-1e126", "1e-131", "1E+125", "9.99999999999999999999999999999999999999E125"]) })

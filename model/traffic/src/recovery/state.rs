@@ -432,6 +432,8 @@ impl State {
     fn export_span(&mut self, table: Id, scope: Scope) -> Applied<Span> {
         if let Scope::Incremental { from, to, .. } = scope {
             require(from < to && self.marks.contains_key(&to))?;
+            // Where both the period and the table are invalid, either error is correct.
+            open_unless(self.usable(table)?.recovery.is_some())?;
         }
         let mut around = |mark| {
             let at = self.reach(table, mark)?;

@@ -111,6 +111,8 @@ pub struct Comparison<'a> {
     expected: BTreeMap<&'a Key, (&'a Item, bool)>,
     is_aborted: bool,
     pub tally: Tally,
+    /// Where present, collects the items instead of comparing them.
+    pub collected: Option<Vec<(Key, AnswerItem)>>,
 }
 
 impl<'a> Comparison<'a> {
@@ -127,6 +129,7 @@ impl<'a> Comparison<'a> {
             expected,
             is_aborted: false,
             tally: Tally::default(),
+            collected: None,
         }
     }
 
@@ -151,6 +154,10 @@ impl<'a> Comparison<'a> {
                 return None;
             }
         };
+        if let Some(collected) = &mut self.collected {
+            collected.push((key, item.clone()));
+            return Some(item);
+        }
         let subject = || item_name(self.schema, &key);
         match self.expected.get_mut(&key) {
             Some((_, true)) => self.tally.add(Mismatch::Repeated, Some(&key), || {

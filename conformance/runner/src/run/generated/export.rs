@@ -7,6 +7,7 @@ use lookback_protocol::export::ExportRecord;
 use lookback_traffic::dataset::{Contents, Key, Schema};
 use serde_json::Value;
 
+use super::band::Band;
 use super::comparison::{Mismatch, Tally, item_name};
 use crate::case::ExportStep;
 use crate::case::generated::{ChangeData, ExportData, reference};
@@ -20,6 +21,7 @@ pub struct ExportCheck {
     contents: Contents,
     /// Present for an incremental export.
     period: Option<Period>,
+    band: Band,
     seen: BTreeSet<Key>,
     tally: Tally,
 }
@@ -39,8 +41,13 @@ impl Session<'_> {
     ) -> Result<Option<ExportCheck>, Stop> {
         let [are, changes] = [&step.are, &step.changes]
             .map(|list| reference(list.as_ref().and_then(Value::as_array)));
+        let (mut oldest, mut having) = (None, None);
         let (data, since) = match (are, changes) {
-            (Some(are), _) => (self.resolve::<ExportData>(are).await?.data, None),
+            (Some(are), _) => {
+                let full: ExportData = self.resolve(are).await?;
+                (oldest, having) = (full.or_since, full.having);
+                (full.data, None)
+            }
             (_, Some(changes)) => {
                 let changes: ChangeData = self.resolve(changes).await?;
                 (
@@ -51,7 +58,14 @@ impl Session<'_> {
             _ => return Ok(None),
         };
         let dataset = self.dataset(&data)?;
-        let contents = dataset.contents();
+        let mut contents = dataset.contents();
+        if let Some(name) = &having {
+            contents.retain_having(name);
+        }
+        let band = match &oldest {
+            Some(oldest) => Band::between(&self.dataset(oldest)?, &dataset),
+            None => Band::default(),
+        };
         let period = since.map(|(since, has_old_images)| Period {
             before: since.contents(),
             written: contents
@@ -64,6 +78,7 @@ impl Session<'_> {
             schema: dataset.schema(),
             contents,
             period,
+            band,
             seen: BTreeSet::new(),
             tally: Tally::default(),
         }))
@@ -89,6 +104,7 @@ impl ExportCheck {
         };
         let key = self.schema.key(keys).ok_or("the record has no key")?;
         let name = || item_name(&self.schema, &key);
+        self.band.admit(&mut self.contents, &key, new);
         let after = self.contents.get(&key);
         match &self.period {
             _ if self.seen.contains(&key) => self.tally.add(Mismatch::Repeated, Some(&key), || {
@@ -122,6 +138,7 @@ impl ExportCheck {
 
     /// The differences. `unreadable` describes the lines and files that could not be taken.
     pub fn finish<'a>(mut self, unreadable: impl Iterator<Item = &'a str>) -> Vec<Difference> {
+        self.band.admit_absences(&mut self.contents);
         for why in unreadable {
             self.tally.add(Mismatch::Unreadable, None, || {
                 ("valid records".to_owned(), shortened(why, 400))

@@ -90,6 +90,8 @@ fn rows(items: &[&Item], is_variant: bool) -> csv::Result<Vec<u8>> {
         columns.reverse();
         builder.terminator(csv::Terminator::CRLF);
     }
+    // The first column starts its line, where a reader may take `#` for a comment or trim spaces.
+    columns.sort_by_key(|name| name.as_str() != "pk");
     let mut writer = builder.from_writer(Vec::new());
     writer.write_record(&columns)?;
     for item in items {

@@ -6,6 +6,7 @@ use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Index, Key, Scalar, Schema};
 use serde_json::{Value, json};
 
+use super::band::Band;
 use super::comparison::{Comparison, Mismatch, brief, key_json};
 use crate::case::generated::{Indexes, TableData};
 use crate::pattern::Difference;
@@ -37,7 +38,25 @@ impl Session<'_> {
     ) -> Result<(), Stop> {
         let wanted: TableData = self.resolve(reference).await?;
         let dataset = self.dataset(&wanted.data)?;
-        let (schema, contents) = (&dataset.schema(), dataset.contents());
+        let (schema, mut contents) = (&dataset.schema(), dataset.contents());
+        if let Some(oldest) = &wanted.or_since {
+            // A first Scan shows which versions the table has. All further reads have to agree with it.
+            let mut band = Band::between(&self.dataset(oldest)?, &dataset);
+            let mut first = Comparison::new(schema, []);
+            first.collected = Some(Vec::new());
+            let view = View {
+                table,
+                schema,
+                index: None,
+                selects_all: false,
+                items: Vec::new(),
+            };
+            view.read_pages(self, "Scan", json!({}), &mut first).await?;
+            for (key, item) in first.collected.iter().flatten() {
+                band.admit(&mut contents, key, Some(item));
+            }
+            band.admit_absences(&mut contents);
+        }
         let view = View {
             table,
             schema,

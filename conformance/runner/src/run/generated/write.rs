@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_traffic::dataset::{Activity, Expected, Schema, Write};
+use lookback_traffic::dataset::{Activity, Expected, Key, Kind, Schema, Write};
 use serde_json::{Value, json};
 
 use crate::case::CallStep;
@@ -31,10 +31,21 @@ impl Session<'_> {
             table: input.table,
             effects: 0,
             deviations: BTreeSet::new(),
+            diverged: BTreeSet::new(),
             failure: None,
         };
         for write in dataset.next_writes(activity) {
-            round.send(self, &write).await?;
+            // The result of a random write depends on the earlier writes of its key.
+            if dataset.kind() == Kind::Mixed
+                && write
+                    .effects
+                    .iter()
+                    .any(|(key, _)| round.diverged.contains(key))
+            {
+                round.record(&write, !write.expected.is_accepted());
+            } else {
+                round.send(self, &write).await?;
+            }
         }
         // Comparing a table that holds little of the data would prove nothing.
         let is_usable = round.deviations.len() * 4 <= round.effects;
@@ -97,6 +108,8 @@ struct Round {
     /// The number of effects that were sent.
     effects: usize,
     deviations: BTreeSet<usize>,
+    /// The keys of those effects.
+    diverged: BTreeSet<Key>,
     /// The first write that was not answered as expected.
     failure: Option<Stop>,
 }
@@ -121,6 +134,8 @@ impl Round {
         self.effects = effects.end;
         if !is_expected {
             self.deviations.extend(effects);
+            self.diverged
+                .extend(write.effects.iter().map(|(key, _)| key.clone()));
         }
     }
 

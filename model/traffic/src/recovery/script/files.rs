@@ -99,7 +99,7 @@ impl Writer<'_> {
     }
 
     pub(super) fn list_exports(&mut self, table: Id) -> Option<()> {
-        self.about("listing of exports", "EXPORT-API-001");
+        self.about("listing of exports", "EXPORT-API-010");
         self.bind_arn(table)?;
         let exports = self
             .state

@@ -98,7 +98,7 @@ impl Writer<'_> {
         let (table, name) = (self.state.tables.get(&id)?, self.name(id)?);
         match change {
             Change::ToggleStream => {
-                self.about("stream", "STREAM-001");
+                self.about("stream", "TABLE-024");
                 let stream = merged(
                     json!({ "StreamEnabled": table.has_stream }),
                     json!({ "StreamViewType": table.has_stream.then_some("KEYS_ONLY") }),

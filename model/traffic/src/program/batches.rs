@@ -3,11 +3,11 @@
 use serde_json::{Map, Value, json};
 
 use super::ProgramStep;
+use super::generator::Generator;
+use super::placeholders::Placeholders;
 use super::tables::{TablePlan, set};
-use super::words::Words;
-use super::writer::Writer;
 
-impl Writer<'_> {
+impl Generator<'_> {
     pub fn batch_get(&mut self, tables: &[TablePlan]) -> ProgramStep {
         let mut items = Map::new();
         for table in self.some(tables) {
@@ -16,7 +16,7 @@ impl Writer<'_> {
             self.get_options(&mut one);
             items.insert(table.name.to_owned(), one);
         }
-        if self.wild() {
+        if self.malformed() {
             items.insert(
                 "${t}-none".to_owned(),
                 json!({ "Keys": [{ "pk": { "S": "a" } }] }),
@@ -30,7 +30,7 @@ impl Writer<'_> {
     pub fn batch_write(&mut self, tables: &[TablePlan]) -> ProgramStep {
         let mut items = Map::new();
         for table in self.some(tables) {
-            let keys = if self.wild() {
+            let keys = if self.malformed() {
                 self.different(table, 0, 30)
             } else {
                 self.different(table, 1, 5)
@@ -47,7 +47,7 @@ impl Writer<'_> {
                     json!({ "PutRequest": { "Item": item } })
                 });
             }
-            if self.wild() {
+            if self.malformed() {
                 requests.push(match self.between(0, 2) {
                     0 => json!({}),
                     1 => json!({ "PutRequest": {}, "DeleteRequest": {} }),
@@ -68,18 +68,18 @@ impl Writer<'_> {
             for key in self.different(table, 1, 3) {
                 let mut get = json!({ "TableName": table.name, "Key": key });
                 if self.chance(300) {
-                    let mut words = Words::default();
+                    let mut placeholders = Placeholders::default();
                     set(
                         &mut get,
                         "ProjectionExpression",
-                        self.projection(&mut words),
+                        self.projection(&mut placeholders),
                     );
-                    words.finish(self, &mut get);
+                    placeholders.finish(self, &mut get);
                 }
                 items.push(json!({ "Get": get }));
             }
         }
-        if self.wild() {
+        if self.malformed() {
             items.push(json!({}));
         }
         let mut body = json!({ "TransactItems": items });
@@ -95,7 +95,7 @@ impl Writer<'_> {
                 items.push(action);
             }
         }
-        if self.wild() {
+        if self.malformed() {
             match items.first().cloned() {
                 Some(first) if self.chance(500) => items.push(first),
                 _ => items.push(json!({})),
@@ -104,7 +104,11 @@ impl Writer<'_> {
         let mut body = json!({ "TransactItems": items });
         if self.chance(200) {
             let token = self.pick("${t}-1", &["${t}-2", "${t}-3"]).to_owned();
-            let token = if self.wild() { "x".repeat(37) } else { token };
+            let token = if self.malformed() {
+                "x".repeat(37)
+            } else {
+                token
+            };
             set(&mut body, "ClientRequestToken", token);
         }
         self.capacity(&mut body);
@@ -114,7 +118,7 @@ impl Writer<'_> {
 
     /// Put, Update, Delete or ConditionCheck of one key.
     fn action(&mut self, table: &TablePlan, key: Value) -> Value {
-        let mut words = Words::default();
+        let mut placeholders = Placeholders::default();
         let mut one = json!({ "TableName": table.name });
         let kind = self.pick("Put", &["Update", "Delete", "ConditionCheck"]);
         if kind == "Put" {
@@ -127,7 +131,11 @@ impl Writer<'_> {
             set(&mut one, "Key", key);
         }
         if kind == "Update" {
-            set(&mut one, "UpdateExpression", self.update(&mut words, table));
+            set(
+                &mut one,
+                "UpdateExpression",
+                self.update(&mut placeholders, table),
+            );
         }
         if kind == "ConditionCheck" || self.chance(250) {
             let text = if self.chance(600) {
@@ -137,7 +145,7 @@ impl Writer<'_> {
                 )
                 .to_owned()
             } else {
-                self.condition(&mut words, 1)
+                self.condition(&mut placeholders, 1)
             };
             set(&mut one, "ConditionExpression", text);
             if self.chance(300) {
@@ -148,7 +156,7 @@ impl Writer<'_> {
                 );
             }
         }
-        words.finish(self, &mut one);
+        placeholders.finish(self, &mut one);
         json!({ kind: one })
     }
 
@@ -158,11 +166,11 @@ impl Writer<'_> {
         if self.chance(400) {
             return tables.iter().collect();
         }
-        let place = self.between(0, count.saturating_sub(1)) as usize;
-        tables.get(place).into_iter().collect()
+        let position = self.between(0, count.saturating_sub(1)) as usize;
+        tables.get(position).into_iter().collect()
     }
 
-    /// Different keys, unless wild.
+    /// Different keys, unless malformed.
     fn different(&mut self, table: &TablePlan, least: u64, most: u64) -> Vec<Value> {
         let mut keys: Vec<Value> = Vec::new();
         for _ in 0..self.between(least, most) {
@@ -172,7 +180,7 @@ impl Writer<'_> {
             if !keys
                 .iter()
                 .any(|known| known.to_string().replace("1e2", "100") == twin)
-                || self.wild()
+                || self.malformed()
             {
                 keys.push(key);
             }

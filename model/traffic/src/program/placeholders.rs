@@ -2,23 +2,23 @@
 
 use serde_json::{Map, Value};
 
+use super::generator::Generator;
 use super::tables::set;
 use super::value::Type;
-use super::writer::Writer;
 
-/// Names that expressions know otherwise.
+/// Attribute names that are reserved words.
 const RESERVED: [&str; 2] = ["name", "size"];
 
 /// The placeholders of one request.
 #[derive(Default)]
-pub(super) struct Words {
+pub(super) struct Placeholders {
     names: Map<String, Value>,
     values: Map<String, Value>,
-    /// How many values were named, also of those that were taken back.
-    valued: u32,
+    /// The number of value placeholders so far, including removed ones.
+    value_count: u32,
 }
 
-impl Words {
+impl Placeholders {
     /// A placeholder for a name: the same for the same name.
     pub fn name(&mut self, name: &str) -> String {
         let known = self.names.iter().find(|(_, known)| *known == name);
@@ -32,51 +32,54 @@ impl Words {
 
     /// A placeholder for a value.
     pub fn value(&mut self, value: Value) -> String {
-        let placeholder = format!(":v{}", self.valued);
-        self.valued += 1;
+        let placeholder = format!(":v{}", self.value_count);
+        self.value_count += 1;
         self.values.insert(placeholder.clone(), value);
         placeholder
     }
 
-    /// Takes a value back.
+    /// Removes a value placeholder.
     pub fn forget(&mut self, placeholder: &str) {
         self.values.remove(placeholder);
     }
 
-    /// Puts what was named into a request.
-    pub fn finish(mut self, writer: &mut Writer<'_>, body: &mut Value) {
-        if writer.wild() {
-            match writer.between(0, 5) {
+    /// Adds the placeholders to a request.
+    pub fn finish(mut self, generator: &mut Generator<'_>, body: &mut Value) {
+        if generator.malformed() {
+            match generator.between(0, 5) {
                 0 => drop(self.names.insert("#unused".to_owned(), "x".into())),
                 1 => drop(
                     self.values
-                        .insert(":unused".to_owned(), writer.value(Type::N)),
+                        .insert(":unused".to_owned(), generator.value(Type::N)),
                 ),
-                2 => drop(self.values.insert("bad".to_owned(), writer.value(Type::N))),
+                2 => drop(
+                    self.values
+                        .insert("bad".to_owned(), generator.value(Type::N)),
+                ),
                 3 => drop(self.names.insert("bad".to_owned(), "x".into())),
                 4 => self.names.clear(),
                 _ => self.values.clear(),
             }
         }
-        let wild = writer.wild();
-        if !self.names.is_empty() || wild {
+        let malformed = generator.malformed();
+        if !self.names.is_empty() || malformed {
             set(body, "ExpressionAttributeNames", self.names);
         }
-        let wild = writer.wild();
-        if !self.values.is_empty() || wild {
+        let malformed = generator.malformed();
+        if !self.values.is_empty() || malformed {
             set(body, "ExpressionAttributeValues", self.values);
         }
     }
 }
 
-impl Writer<'_> {
+impl Generator<'_> {
     /// A path, and the type that is usually there.
-    pub fn path(&mut self, words: &mut Words) -> (String, Type) {
-        if self.wild() {
-            return (self.wild_path(), Type::S);
+    pub fn path(&mut self, placeholders: &mut Placeholders) -> (String, Type) {
+        if self.malformed() {
+            return (self.malformed_path(), Type::S);
         }
         let (name, kind) = self.attribute();
-        let first = self.name(name, words);
+        let first = self.name(name, placeholders);
         match kind {
             Type::L if self.chance(700) => (format!("{first}[{}]", self.between(0, 3)), Type::N),
             Type::M if self.chance(700) => {
@@ -89,7 +92,7 @@ impl Writer<'_> {
                         ("name", Type::S),
                     ],
                 );
-                let member = self.name(member, words);
+                let member = self.name(member, placeholders);
                 if kind == Type::L && self.chance(500) {
                     (format!("{first}.{member}[0]"), Type::N)
                 } else {
@@ -101,18 +104,18 @@ impl Writer<'_> {
     }
 
     /// A name as it may stand in an expression.
-    pub fn name(&mut self, name: &str, words: &mut Words) -> String {
+    pub fn name(&mut self, name: &str, placeholders: &mut Placeholders) -> String {
         let plain =
             name.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !RESERVED.contains(&name);
-        let plain = if self.wild() { !plain } else { plain };
+        let plain = if self.malformed() { !plain } else { plain };
         if plain && self.chance(600) {
             name.to_owned()
         } else {
-            words.name(name)
+            placeholders.name(name)
         }
     }
 
-    fn wild_path(&mut self) -> String {
+    fn malformed_path(&mut self) -> String {
         let path = self.pick(
             "pk",
             &[

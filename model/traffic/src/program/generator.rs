@@ -1,30 +1,30 @@
-//! What every rule of the grammar draws with.
+//! The random source that all rules of the grammar share.
 
 use crate::draws::Draws;
 
-/// Draws, and how wild they may be.
-pub(super) struct Writer<'a> {
+/// A random source with the rates of one program.
+pub(super) struct Generator<'a> {
     pub draws: &'a mut Draws,
-    /// How many details in a thousand are wild.
-    pub wild_per_mille: u32,
-    /// Whether parameters from before expressions are used.
+    /// The chance that a detail is malformed.
+    pub malformed_per_mille: u32,
+    /// The chance that a request uses legacy parameters.
     pub legacy_per_mille: u32,
 }
 
-impl Writer<'_> {
-    /// Whether the next detail is a wild one.
-    pub fn wild(&mut self) -> bool {
-        let per_mille = self.wild_per_mille;
+impl Generator<'_> {
+    /// Whether the next detail is a malformed one.
+    pub fn malformed(&mut self) -> bool {
+        let per_mille = self.malformed_per_mille;
         self.draws.chance(per_mille)
     }
 
-    /// Whether the next request speaks as before expressions.
+    /// Whether the next request uses legacy parameters.
     pub fn legacy(&mut self) -> bool {
         let per_mille = self.legacy_per_mille;
         self.draws.chance(per_mille)
     }
 
-    /// True so often in a thousand times.
+    /// True with this probability.
     pub fn chance(&mut self, per_mille: u32) -> bool {
         self.draws.chance(per_mille)
     }

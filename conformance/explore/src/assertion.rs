@@ -1,0 +1,119 @@
+//! A shrunk item program as a case that asserts the model's answer.
+//!
+//! Clauses back the items of an answer and the outcome of a condition. Other differences are saved as observations, because
+//! the model may be the side that is wrong.
+
+use std::sync::Arc;
+
+use lookback_runner::case::load;
+use lookback_runner::run::{Options, Verdict, run_case};
+use lookback_runner::target::Target;
+use lookback_runner::target::model::Model;
+use lookback_runner::tier::Tier;
+use serde_json::{Value, json};
+
+use crate::campaign::Pair;
+use crate::case_file;
+use crate::difference::{Cause, Kind};
+use crate::execute::{STORED, read_backs};
+use crate::shrink::Shrunk;
+use crate::side::{Outcome, Side};
+
+const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
+
+/// The text of a case that passes on the model and fails on the target, where a clause backs one.
+pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
+    let cause = &shrunk.difference.cause;
+    let is_condition = matches!(cause.kind, Kind::Accepted | Kind::Refused)
+        && [&cause.expected, &cause.found]
+            .iter()
+            .any(|it| it.starts_with(CONDITION_FAILED));
+    if cause.tier() != Tier::Data && !is_condition {
+        return None;
+    }
+    let mut shrunk = shrunk.clone();
+    let steps = &mut shrunk.program.steps;
+    let reads = if cause.at.starts_with(STORED) {
+        read_backs(steps.last()?)
+    } else {
+        Vec::new()
+    };
+    let asserted = reads.len().max(1);
+    steps.extend(reads);
+    let model = || -> Arc<dyn Target> { Arc::new(Model::new(Default::default())) };
+    let mut side = Side::new(model(), "model");
+    side.prepare(&shrunk.program).await;
+    let mut outcomes = Vec::new();
+    for step in &shrunk.program.steps {
+        outcomes.push(side.call(step).await);
+    }
+    let mut case: Value =
+        serde_json::from_str(&case_file::text(&shrunk, "The service", command)).ok()?;
+    let members = case.as_object_mut()?;
+    members.remove("unspecified");
+    members.insert("title".to_owned(), json!(cause.to_string()));
+    for (step, outcome) in members
+        .get_mut("steps")?
+        .as_array_mut()?
+        .iter_mut()
+        .rev()
+        .zip(outcomes.iter().rev())
+        .take(asserted)
+    {
+        let step = step.as_object_mut()?;
+        let expectation = expectation(cause, outcome, step.contains_key("pages"))?;
+        // An eventually consistent read may lag.
+        let may_lag = step
+            .get("call")
+            .is_some_and(|it| it == "GetItem" || it == "Query" || it == "Scan")
+            && step.get("in")?.get("ConsistentRead") != Some(&json!(true));
+        step.remove("observe");
+        step.insert(
+            if may_lag { "until" } else { "expect" }.to_owned(),
+            expectation,
+        );
+        step.extend(may_lag.then(|| ("within_s".to_owned(), json!(5))));
+    }
+    let text = serde_json::to_string_pretty(&case).ok()? + "\n";
+    let case = load::parse("traces/found", "found.json", &text).ok()?;
+    for (target, verdict) in [(model(), Verdict::Pass), ((pair.target)(), Verdict::Fail)] {
+        run_case(&*target, &case, 0, &Options::new())
+            .await
+            .ok()
+            .filter(|run| run.verdict == verdict)?;
+    }
+    Some(text)
+}
+
+fn expectation(cause: &Cause, outcome: &Outcome, is_paged: bool) -> Option<Value> {
+    let body = match outcome {
+        _ if outcome.error() == Some(CONDITION_FAILED) => {
+            return Some(json!({ "error": CONDITION_FAILED }));
+        }
+        Outcome::Answer(answer) if answer.is_ok() => answer.json.as_ref()?,
+        Outcome::Pages(body) => body,
+        _ => return None,
+    };
+    if cause.kind != Kind::Body {
+        return Some(json!({ "status": 200 }));
+    }
+    if let Some(items) = body.get("Items").and_then(Value::as_array) {
+        let items: Value = items.iter().map(|item| json!({ "$item": item })).collect();
+        // Only a Query that was read in one piece has a promised order.
+        let items = if cause.operation == "Query" && !is_paged {
+            items
+        } else {
+            json!({ "$unordered": items })
+        };
+        return Some(json!({ "body": if is_paged { items } else { json!({ "Items": items }) } }));
+    }
+    let member = if cause.at.starts_with("/Attributes") {
+        "Attributes"
+    } else {
+        "Item"
+    };
+    Some(match body.get(member) {
+        Some(item) => json!({ "body": { member: { "$item": item } } }),
+        None => json!({ "absent": [format!("/{member}")] }),
+    })
+}

@@ -1,0 +1,50 @@
+//! Released names that have been replaced.
+
+/// The former name of [`TargetFactory`](crate::campaign::TargetFactory).
+#[deprecated(note = "use `TargetFactory`")]
+pub type Make =
+    std::sync::Arc<dyn Fn() -> std::sync::Arc<dyn lookback_runner::target::Target> + Send + Sync>;
+
+/// The former name of [`CampaignResult`](crate::campaign::CampaignResult).
+#[deprecated(note = "use `CampaignResult`")]
+pub type Found = crate::campaign::CampaignResult;
+
+/// The former name of [`Occurrences`](crate::campaign::Occurrences).
+#[deprecated(note = "use `Occurrences`")]
+pub type Seen = crate::campaign::Occurrences;
+
+/// The former name of [`CampaignControl`](crate::campaign::CampaignControl).
+#[deprecated(note = "use `CampaignControl`")]
+pub type Watch = crate::campaign::CampaignControl;
+
+/// The former name of [`Classification`](crate::known::Classification).
+#[deprecated(note = "use `Classification`")]
+pub type Judged = crate::known::Classification;
+
+/// The former name of [`KnownCauses`](crate::known::KnownCauses).
+#[deprecated(note = "use `KnownCauses`")]
+pub type Known = crate::known::KnownCauses;
+
+/// The former name of [`Measurement`](crate::known::Measurement).
+#[deprecated(note = "use `Measurement`")]
+pub type Measured = crate::known::Measurement;
+
+/// The former name of [`EquivalentMessages`](crate::message::EquivalentMessages).
+#[deprecated(note = "use `EquivalentMessages`")]
+pub type Permitted = crate::message::EquivalentMessages;
+
+/// The former name of [`CauseReport`](crate::report::CauseReport).
+#[deprecated(note = "use `CauseReport`")]
+pub type Line = crate::report::CauseReport;
+
+/// The former name of [`RunInfo`](crate::report::RunInfo).
+#[deprecated(note = "use `RunInfo`")]
+pub type About<'a> = crate::report::RunInfo<'a>;
+
+/// The former name of [`CallCounts`](crate::coverage::CallCounts).
+#[deprecated(note = "use `CallCounts`")]
+pub type Counted = crate::coverage::CallCounts;
+
+/// The former name of [`ProgramResult`](crate::execute::ProgramResult).
+#[deprecated(note = "use `ProgramResult`")]
+pub type Executed = crate::execute::ProgramResult;

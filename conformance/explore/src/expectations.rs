@@ -1,0 +1,105 @@
+//! The causes that a service is known to have (`--expectations`).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use lookback_command::NotMade;
+use lookback_runner::tier::Tier;
+use serde::{Deserialize, Serialize};
+
+use crate::exploration::Exploration;
+
+const VERSION: u32 = 1;
+
+/// The file of expected causes. Each cause is exact text, never a pattern.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expectations {
+    #[serde(default)]
+    version: u32,
+    /// The seed of the recorded run. Another seed may show further causes.
+    pub seed: Option<u64>,
+    recovery: BTreeMap<String, Tier>,
+    items: BTreeMap<String, Tier>,
+}
+
+impl Expectations {
+    /// Reads the file.
+    ///
+    /// # Errors
+    /// It is missing or has another format.
+    pub fn read(path: &Path) -> Result<Self, NotMade> {
+        let invalid = |reason: String| {
+            NotMade(format!(
+                "{}: {reason}; `lookback explore --update-expectations` writes such a file, which is not that of `check`",
+                path.display()
+            ))
+        };
+        let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
+        lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))
+    }
+
+    /// The gate that judges `tier` and the more important ones.
+    pub fn gate(&self, tier: Tier) -> Gate {
+        Gate {
+            tier,
+            expected: self
+                .recovery
+                .keys()
+                .chain(self.items.keys())
+                .cloned()
+                .collect(),
+        }
+    }
+
+    /// The expectations of a run. Those of a kind of program that did not run are kept.
+    #[must_use]
+    pub fn updated(&self, run: &Exploration) -> Self {
+        let mut updated = Self {
+            version: VERSION,
+            seed: Some(run.items.seed),
+            ..self.clone()
+        };
+        if run.recovery.programs > 0 {
+            updated.recovery.clear();
+        }
+        updated.recovery.extend(
+            run.recovery
+                .findings
+                .iter()
+                .map(|it| (it.cause.clone(), it.tier)),
+        );
+        if run.items.programs > 0 {
+            updated.items = run
+                .items
+                .causes
+                .iter()
+                .map(|line| (line.cause.to_string(), line.cause.tier()))
+                .collect();
+        }
+        updated
+    }
+
+    /// The expected causes that a run did not show.
+    pub fn unseen(&self, run: &Exploration) -> BTreeSet<String> {
+        &self.gate(Tier::Wording).expected - &self.updated(run).gate(Tier::Wording).expected
+    }
+
+    /// The text of the file.
+    pub fn text(&self) -> String {
+        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
+    }
+}
+
+/// Decides which causes fail a run. By default, all do.
+#[derive(Clone, Debug, Default)]
+pub struct Gate {
+    tier: Tier,
+    expected: BTreeSet<String>,
+}
+
+impl Gate {
+    pub(crate) fn fails(&self, tier: Tier, cause: &str) -> bool {
+        tier <= self.tier && !self.expected.contains(cause)
+    }
+}

@@ -1,0 +1,147 @@
+//! The report of a whole run, with one outcome for its exit status, text and JSON.
+
+use serde::{Deserialize, Serialize};
+
+use crate::known::{KnownCauses, Matchers};
+use crate::recovery::Summary;
+use crate::report::Report;
+
+/// The results of both kinds of programs. A kind that did not run has no programs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Exploration {
+    /// The item programs, and what the run was.
+    #[serde(flatten)]
+    pub items: Report,
+    /// The recovery programs and the saved cases.
+    #[serde(default)]
+    pub recovery: Summary,
+}
+
+impl Exploration {
+    /// Joins the two parts.
+    pub fn new(mut items: Report, recovery: Summary) -> Self {
+        items.interrupted |= recovery.interrupted;
+        Self { items, recovery }
+    }
+
+    /// Classifies all causes again.
+    pub fn classify(&mut self, matchers: &Matchers) {
+        self.items.judge(matchers);
+        for finding in &mut self.recovery.findings {
+            finding.is_new = matchers.gate.fails(finding.tier, &finding.cause);
+        }
+    }
+
+    /// The exit status: 0 pass, 1 a new difference, 2 the target was lost, 3 not everything was compared.
+    pub fn exit_status(&self) -> u8 {
+        self.outcome().0
+    }
+
+    fn outcome(&self) -> (u8, &'static str) {
+        let (items, recovery) = (&self.items, &self.recovery);
+        if items.lost.is_some() || recovery.lost.is_some() {
+            (2, "error")
+        } else if items.unjudged().next().is_some() || recovery.has_new_findings() {
+            (1, "difference")
+        } else if items.interrupted
+            || !items.gaps.is_empty()
+            || !recovery.not_compared.is_empty()
+            || !self.not_compared().is_empty()
+        {
+            (3, "unknown")
+        } else {
+            (0, "pass")
+        }
+    }
+
+    /// What a run lacks as a whole. An expected cause does not excuse it.
+    fn not_compared(&self) -> Vec<String> {
+        let has_items = self.items.programs > 0;
+        let mut reasons = if has_items {
+            self.items.not_compared()
+        } else {
+            Vec::new()
+        };
+        if self.recovery.verified.is_empty()
+            && (self.recovery.programs > 0 || !has_items)
+            && !self.recovery.has_new_findings()
+        {
+            reasons.push("no restore, export or import returned the right items".to_owned());
+        }
+        reasons
+    }
+
+    /// The report for a terminal.
+    pub fn text(&self, known: &KnownCauses) -> String {
+        let items = &self.items;
+        let mut sections = vec![format!(
+            "{} against {}, seed {}\n{}",
+            items.target, items.against, items.seed, self.recovery
+        )];
+        if items.programs > 0 {
+            sections.push(items.details(known));
+        }
+        let mut ending: Vec<String> = self
+            .not_compared()
+            .iter()
+            .map(|reason| format!("not compared: {reason}\n"))
+            .collect();
+        ending.extend(
+            items
+                .lost
+                .iter()
+                .map(|reason| format!("ended early: {reason}\n")),
+        );
+        ending.extend(
+            items
+                .interrupted
+                .then(|| "ended early: it was interrupted\n".to_owned()),
+        );
+        sections.push(format!(
+            "{}verdict: {}\nagain: {}\n",
+            ending.concat(),
+            self.outcome().1,
+            items.command
+        ));
+        sections.join("\n")
+    }
+
+    /// The report as JSON.
+    pub fn json(&self) -> String {
+        #[derive(Serialize)]
+        struct WithOutcome<'a> {
+            #[serde(flatten)]
+            run: &'a Exploration,
+            outcome: &'a str,
+            not_compared: Vec<String>,
+        }
+        let whole = WithOutcome {
+            run: self,
+            outcome: self.outcome().1,
+            not_compared: self.not_compared(),
+        };
+        serde_json::to_string_pretty(&whole).unwrap_or_default() + "\n"
+    }
+}
+
+impl Report {
+    fn alone(&self) -> Exploration {
+        Exploration::new(self.clone(), Summary::default())
+    }
+
+    /// The exit status of a run of item programs alone; see [`Exploration::exit_status`].
+    pub fn exit_status(&self) -> u8 {
+        self.alone().exit_status()
+    }
+
+    /// The report for a terminal. `known` has classified the causes.
+    pub fn text(&self, known: &KnownCauses) -> String {
+        self.alone().text(known)
+    }
+
+    /// The report as JSON.
+    pub fn json(&self) -> String {
+        self.alone().json()
+    }
+}

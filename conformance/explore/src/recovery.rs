@@ -1,0 +1,95 @@
+//! Random recovery programs against a service.
+//!
+//! Each program runs as a case that expects only what the contract fixes, so a finding can be saved as it is. A failure counts
+//! only if the reference model passes the same case.
+
+mod campaign;
+mod execute;
+mod regressions;
+mod shrink;
+mod summary;
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use lookback_runner::run::Shared;
+use lookback_traffic::recovery::Programs;
+
+use crate::campaign::TargetFactory;
+use crate::expectations::Gate;
+use crate::shard::Shard;
+pub use regressions::load_regressions;
+pub use shrink::Reproduction;
+pub use summary::{Finding, Summary};
+
+/// The settings of a run.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The seed of the programs.
+    pub seed: u64,
+    /// The least number of program steps in all shards together.
+    pub steps: u64,
+    /// The part of the programs to run.
+    pub shard: Shard,
+    /// How many programs send requests at once on a real clock. Those that wait do not count.
+    pub jobs: usize,
+    /// Whether to continue after a new finding.
+    pub keeps_going: bool,
+    /// On a real clock: the most that a program waits in all, and the longest poll.
+    pub wait_s_max: u64,
+    /// The generator.
+    pub programs: Programs,
+    /// Which causes fail the run.
+    pub gate: Gate,
+    /// The declared missing capabilities, and the interrupt flag.
+    pub shared: Arc<Shared>,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            seed: 0,
+            steps: 1_000,
+            shard: Shard::default(),
+            jobs: 8,
+            keeps_going: false,
+            wait_s_max: 75,
+            programs: Programs::default(),
+            gate: Gate::default(),
+            shared: Arc::default(),
+        }
+    }
+}
+
+/// Runs, shrinks and replays recovery programs on one service.
+pub struct Explorer {
+    target: TargetFactory,
+    settings: Settings,
+    has_movable_clock: bool,
+    /// Makes the table names of each batch unique.
+    batch_count: AtomicU64,
+    /// The program steps that have finished, for a progress display.
+    pub progress: AtomicU64,
+}
+
+impl Explorer {
+    /// `target` is called once for each program.
+    pub fn new(target: TargetFactory, mut settings: Settings) -> Self {
+        let has_movable_clock = target().describe().movable_clock;
+        if has_movable_clock {
+            // One program's wait would move the clock under the others.
+            settings.jobs = 1;
+        } else {
+            settings.programs.wait_s_max = settings.wait_s_max;
+            settings.programs.length /= 3;
+        }
+        Self {
+            target,
+            settings,
+            has_movable_clock,
+            batch_count: AtomicU64::new(0),
+            progress: AtomicU64::new(0),
+        }
+    }
+}

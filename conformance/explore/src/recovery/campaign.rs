@@ -1,0 +1,127 @@
+//! Finds out what a service offers, then runs the programs in batches.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use lookback_runner::run::Verdict;
+use lookback_traffic::recovery::{Feature, Program};
+
+use super::execute::{Abort, Execution, model_failure};
+use super::{Explorer, Summary};
+
+/// How many programs share their waits on a real clock.
+const BATCH_PROGRAMS: usize = 80;
+/// The longest real wait of a probe. A service reports a missing feature at once.
+const PROBE_WAIT_S_MAX: u64 = 2;
+
+impl Explorer {
+    /// Runs programs until the steps are done or, unless the run keeps going, until a batch has a new finding.
+    pub async fn explore(&self, summary: &mut Summary) {
+        let started = Instant::now();
+        summary.lost = self
+            .run_batches(summary)
+            .await
+            .err()
+            .map(|error| error.to_string());
+        summary.took_s = started.elapsed().as_secs_f64();
+        summary.interrupted = self.is_interrupted();
+    }
+
+    async fn run_batches(&self, summary: &mut Summary) -> Result<(), Abort> {
+        let settings = &self.settings;
+        let missing = self.missing_features(summary).await?;
+        if [
+            Feature::Backups,
+            Feature::PointInTimeRecovery,
+            Feature::Imports,
+        ]
+        .iter()
+        .all(|it| missing.contains(it))
+        {
+            return Ok(());
+        }
+        let mut drawn_steps = 0;
+        let mut programs = (0..)
+            .map_while(|number| {
+                let program = (drawn_steps < settings.steps)
+                    .then(|| settings.programs.draw(settings.seed, number))?;
+                drawn_steps += program.steps().len() as u64;
+                Some((number, program))
+            })
+            .filter(|(number, _)| settings.shard.contains(*number))
+            .map(|(_, program)| program.without(|feature| missing.contains(&feature)))
+            .peekable();
+        let batch_size = if self.has_movable_clock {
+            1
+        } else {
+            BATCH_PROGRAMS
+        };
+        while programs.peek().is_some()
+            && !self.is_interrupted()
+            && (settings.keeps_going || !summary.has_new_findings())
+        {
+            let batch = programs.by_ref().take(batch_size).collect();
+            let count = |program: &Program| {
+                self.progress
+                    .fetch_add(program.steps().len() as u64, Ordering::Relaxed);
+            };
+            for execution in self.execute(batch, settings.wait_s_max, count).await? {
+                self.record(summary, execution).await;
+            }
+            // An in-process target never yields, and signals and progress share this task.
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    async fn missing_features(&self, summary: &mut Summary) -> Result<BTreeSet<Feature>, Abort> {
+        let probes = Feature::ALL
+            .iter()
+            .map(|(feature, _)| feature.probe())
+            .collect();
+        let mut missing = BTreeSet::new();
+        for (&(feature, name), probe) in Feature::ALL
+            .iter()
+            .zip(self.execute(probes, PROBE_WAIT_S_MAX, |_| {}).await?)
+        {
+            summary.leftovers.extend_from_slice(&probe.run.leftovers);
+            // A long --max-wait makes programs possible for which the probe has no time.
+            let waits_s = probe.case.waits_s() as u64;
+            let is_skipped =
+                !self.has_movable_clock && waits_s > 0 && waits_s <= self.settings.wait_s_max;
+            if probe.program.without(|it| missing.contains(&it)) != probe.program {
+                missing.insert(feature);
+            } else if let (Some((Verdict::Unsupported, reason)), false) =
+                (probe.ending(), is_skipped)
+            {
+                missing.insert(feature);
+                summary.left_out.insert(name.to_owned(), reason.to_owned());
+            }
+        }
+        Ok(missing)
+    }
+
+    async fn record(&self, summary: &mut Summary, execution: Execution) {
+        summary.programs += 1;
+        summary.steps += execution.program.steps().len() as u64;
+        summary
+            .leftovers
+            .extend_from_slice(&execution.run.leftovers);
+        for subject in execution.verified() {
+            *summary.verified.entry(subject.to_owned()).or_default() += 1;
+        }
+        let findings = execution.findings();
+        if findings.is_empty() {
+            summary
+                .not_compared
+                .extend(execution.ending().map(|(_, reason)| reason.to_owned()));
+        } else if let Some(reason) = model_failure(&execution.case).await {
+            summary.not_compared.push(format!("a program that the reference model fails too, which is a defect of Lookback: {reason}"));
+        } else {
+            findings
+                .into_iter()
+                .for_each(|finding| summary.add(finding, &self.settings.gate));
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! Runs programs as cases, and attributes their failures.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use lookback_runner::case::{Case, load};
+use lookback_runner::run::{CaseRun, Expecting, Lost, Options, Verdict, run_case, run_many};
+use lookback_runner::target::model::Model;
+use lookback_runner::tier::Tier;
+use lookback_traffic::recovery::{Program, Script};
+
+use super::{Explorer, Finding};
+
+/// Why a run ends early.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Abort {
+    #[error(transparent)]
+    Lost(#[from] Lost),
+    #[error("a generated case is invalid, which is a defect of Lookback: {0}")]
+    InvalidCase(String),
+}
+
+/// One program after its run.
+pub(super) struct Execution {
+    pub program: Program,
+    pub script: Script,
+    pub case: Case,
+    pub run: CaseRun,
+}
+
+impl Explorer {
+    pub(super) fn is_interrupted(&self) -> bool {
+        self.settings.shared.interrupted.load(Ordering::Relaxed)
+    }
+
+    /// Runs cases side by side. The results are sorted by id.
+    pub(super) async fn run_cases(
+        &self,
+        cases: &[Case],
+        wait_s_max: u64,
+        done: impl FnMut(&CaseRun),
+    ) -> Result<Vec<CaseRun>, Lost> {
+        let defaults = Options::new();
+        let options = Options {
+            prefix: format!(
+                "{}-b{}",
+                defaults.prefix,
+                self.batch_count.fetch_add(1, Ordering::Relaxed)
+            ),
+            wait_s_max: wait_s_max as f64,
+            shared: Arc::clone(&self.settings.shared),
+            // Shrinking repeats a failure anyway.
+            expecting: Some(Expecting {
+                expects: Arc::new(|_| true),
+                proofs: 0,
+            }),
+            ..defaults
+        };
+        run_many(
+            &*self.target,
+            &Vec::from_iter(cases),
+            self.settings.jobs,
+            &options,
+            done,
+        )
+        .await
+    }
+
+    /// Runs programs side by side. `done` gets each one as it ends.
+    pub(super) async fn execute(
+        &self,
+        programs: Vec<Program>,
+        wait_s_max: u64,
+        done: impl Fn(&Program),
+    ) -> Result<Vec<Execution>, Abort> {
+        let scripts: Vec<Script> = programs.iter().map(Program::script).collect();
+        let cases = scripts.iter().enumerate().map(|(position, script)| {
+            let id = format!("recovery/{position:06}");
+            load::parse(&id, &id, &script.case_file("A recovery program", ""))
+                .map_err(|error| Abort::InvalidCase(error.to_string()))
+        });
+        let cases = cases.collect::<Result<Vec<_>, _>>()?;
+        let done = |run: &CaseRun| {
+            cases
+                .iter()
+                .zip(&programs)
+                .filter(|(case, _)| case.id == run.id)
+                .for_each(|(_, program)| done(program))
+        };
+        let runs = self.run_cases(&cases, wait_s_max, done).await?;
+        let parts = programs.into_iter().zip(scripts).zip(cases).zip(runs);
+        Ok(parts
+            .map(|(((program, script), case), run)| Execution {
+                program,
+                script,
+                case,
+                run,
+            })
+            .collect())
+    }
+}
+
+/// Why the reference model does not pass a case.
+pub(super) async fn model_failure(case: &Case) -> Option<String> {
+    match run_case(&Model::new(Default::default()), case, 0, &Options::new()).await {
+        Ok(run) if run.verdict == Verdict::Pass => None,
+        Ok(run) => Some(explanation(&run)),
+        Err(lost) => Some(lost.to_string()),
+    }
+}
+
+/// Why a case did not pass.
+pub(super) fn explanation(run: &CaseRun) -> String {
+    run.failure
+        .as_ref()
+        .map(|failure| failure.told())
+        .or(run.reason.clone())
+        .unwrap_or_default()
+}
+
+impl Execution {
+    /// The findings up to the first step with wrong items. Later ones may only be its consequences.
+    pub fn findings(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        let mut wrong_step = None;
+        for difference in self
+            .run
+            .failure
+            .iter()
+            .flat_map(|failure| failure.by_step())
+        {
+            if wrong_step.is_some_and(|step| step != difference.step) {
+                break;
+            }
+            let origin = difference
+                .step
+                .and_then(|step| self.script.origins().get(step))
+                .cloned()
+                .unwrap_or_default();
+            let tier = if origin.returns_items && !origin.compares_items {
+                Tier::Data
+            } else {
+                difference.tier
+            };
+            if tier == Tier::Data {
+                wrong_step = Some(difference.step);
+            }
+            let subject = if difference.step.is_some() {
+                origin.subject.as_str()
+            } else {
+                "preparation"
+            };
+            findings.push(Finding {
+                program: Some(self.program.ending_at(origin.step)),
+                clause: origin.clause.to_owned(),
+                ..Finding::new(
+                    tier,
+                    format!("{subject}: {}", difference.cause),
+                    difference.detail,
+                )
+            });
+        }
+        findings
+    }
+
+    /// The verdict and the reason, if the program ended without a judgement.
+    pub fn ending(&self) -> Option<(Verdict, &str)> {
+        match (&self.run.failure, self.run.verdict) {
+            (Some(failure), _) => failure.ending(),
+            (None, Verdict::Pass) => None,
+            (None, verdict) => Some((verdict, self.run.reason.as_deref().unwrap_or_default())),
+        }
+    }
+
+    /// The subjects of the comparisons that are known to have shown the right items.
+    pub fn verified(&self) -> impl Iterator<Item = &str> {
+        let end = match &self.run.failure {
+            Some(failure) => failure
+                .by_step()
+                .first()
+                .and_then(|it| it.step)
+                .unwrap_or(0),
+            None if self.run.verdict == Verdict::Pass => usize::MAX,
+            None => 0,
+        };
+        let origins = self.script.origins().iter().take(end);
+        origins
+            .filter(|it| it.compares_items)
+            .map(|it| it.subject.as_str())
+    }
+}

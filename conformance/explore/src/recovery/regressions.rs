@@ -1,0 +1,79 @@
+//! Replays the cases that earlier runs saved.
+
+use std::io::ErrorKind;
+use std::path::Path;
+
+use lookback_command::NotMade;
+use lookback_runner::case::{Case, load};
+use lookback_runner::run::Verdict;
+use lookback_runner::tier::Tier;
+
+use super::execute::explanation;
+use super::{Explorer, Finding, Summary};
+
+/// The cases in the `.json` files of a folder, each with its path as its id. A missing folder has none.
+///
+/// # Errors
+/// A file cannot be read or is not a valid case.
+pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, NotMade> {
+    let unreadable = |path: &Path, error| {
+        NotMade(format!(
+            "{}: {error}; --regressions takes a folder of case files",
+            path.display()
+        ))
+    };
+    let entries = match std::fs::read_dir(folder) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.map_err(|error| unreadable(folder, error))?,
+    };
+    let mut cases = Vec::new();
+    for entry in entries {
+        let path = entry.map_err(|error| unreadable(folder, error))?.path();
+        if path.extension().is_some_and(|it| it == "json") {
+            let text = lookback_command::read(&path).map_err(|error| unreadable(&path, error))?;
+            let name = path.display().to_string();
+            cases.extend(load::parse_all(&name, &name, &text).map_err(|error| {
+                NotMade(format!(
+                    "{error}; fix the case or move it out of the folder"
+                ))
+            })?);
+        }
+    }
+    cases.sort_by(|one, other| one.id.cmp(&other.id));
+    Ok(cases)
+}
+
+impl Explorer {
+    /// Runs saved cases. The cause of a failure is the title of its case.
+    pub async fn replay(&self, cases: &[Case], summary: &mut Summary) {
+        let runs = match self
+            .run_cases(cases, self.settings.wait_s_max, |_| {})
+            .await
+        {
+            Ok(runs) => runs,
+            Err(lost) => return summary.lost = Some(lost.to_string()),
+        };
+        for (case, run) in cases.iter().zip(runs) {
+            summary.replayed += 1;
+            summary.leftovers.extend_from_slice(&run.leftovers);
+            let detail = format!("{}: {}", case.id, explanation(&run));
+            match (&run.failure, run.verdict) {
+                (Some(failure), _) => {
+                    let finding =
+                        Finding::new(Tier::of_failure(failure), case.title.clone(), detail);
+                    summary.add(
+                        Finding {
+                            clause: case.clause().to_owned(),
+                            ..finding
+                        },
+                        &self.settings.gate,
+                    );
+                }
+                // A case that only observes asks for no judgement.
+                (None, Verdict::Pass | Verdict::Unspecified) => {}
+                (None, _) => summary.not_compared.push(detail),
+            }
+        }
+        summary.interrupted = self.is_interrupted();
+    }
+}

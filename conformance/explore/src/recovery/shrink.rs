@@ -1,0 +1,87 @@
+//! The smallest program that still shows a finding.
+
+use std::time::{Duration, Instant};
+
+use lookback_traffic::recovery::Program;
+
+use super::execute::model_failure;
+use super::{Explorer, Finding};
+
+/// How many candidates share their waits on a real clock.
+const BATCH_CANDIDATES: usize = 6;
+/// No further candidate starts after this time.
+const DURATION_MAX: Duration = Duration::from_secs(45);
+
+/// A finding as a case that fails on the service and passes on the reference model.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Reproduction {
+    /// The smallest program found.
+    pub program: Program,
+    /// The text of the case file. Its title is the cause.
+    pub case_file: String,
+    /// How many programs were tried.
+    pub tries: u32,
+}
+
+impl Explorer {
+    /// Shrinks a finding, if it comes from a program. `command` is mentioned in the case.
+    pub async fn shrink(
+        &self,
+        finding: &Finding,
+        tries_max: u32,
+        command: &str,
+    ) -> Option<Reproduction> {
+        let (mut program, mut detail) = (finding.program.clone()?, finding.detail.clone());
+        let batch_size = if self.has_movable_clock {
+            1
+        } else {
+            BATCH_CANDIDATES
+        };
+        let (started, mut tried) = (Instant::now(), Vec::new());
+        let mut candidates = program.simplifications().into_iter();
+        while tried.len() < tries_max as usize
+            && started.elapsed() < DURATION_MAX
+            && !self.is_interrupted()
+        {
+            let promising = candidates
+                .by_ref()
+                .filter(|it| it.ends_like(&program) && !tried.contains(it));
+            let batch: Vec<Program> = promising.take(batch_size).collect();
+            if batch.is_empty() {
+                break;
+            }
+            tried.extend_from_slice(&batch);
+            let Ok(executions) = self.execute(batch, self.settings.wait_s_max, |_| {}).await else {
+                break;
+            };
+            for execution in executions {
+                let same = execution
+                    .findings()
+                    .into_iter()
+                    .find(|it| it.cause == finding.cause);
+                if let Some(same) = same
+                    && model_failure(&execution.case).await.is_none()
+                {
+                    (program, detail) = (same.program?, same.detail);
+                    candidates = program.simplifications().into_iter();
+                    break;
+                }
+            }
+            tokio::task::yield_now().await;
+        }
+        let case_file = program
+            .script()
+            .case_file(&finding.cause, &format!("Found by `{command}`: {detail}"));
+        Some(Reproduction {
+            program,
+            case_file,
+            tries: tried.len() as u32,
+        })
+    }
+
+    /// How many findings can be shrunk at once.
+    pub fn concurrent_shrinks(&self) -> usize {
+        self.settings.jobs
+    }
+}

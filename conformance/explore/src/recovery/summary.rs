@@ -1,0 +1,190 @@
+//! What the recovery programs and the saved cases showed.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use lookback_runner::tier::Tier;
+use lookback_traffic::recovery::Program;
+use serde::{Deserialize, Serialize};
+
+use crate::expectations::Gate;
+use crate::report::cut;
+
+/// How many reasons and leftovers the text lists.
+const LISTED_MAX: usize = 5;
+
+/// One cause of failures.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Finding {
+    /// How much it matters.
+    pub tier: Tier,
+    /// What differs, without names, times or values.
+    pub cause: String,
+    /// The clause that backs the expectation, if there is one.
+    pub clause: String,
+    /// One example.
+    pub detail: String,
+    /// How often it occurred.
+    pub count: u64,
+    /// Whether it fails the run: it is in a judged tier, and not expected.
+    pub is_new: bool,
+    /// The shortest program that showed it, up to the failing step.
+    #[serde(skip)]
+    pub program: Option<Program>,
+}
+
+impl Finding {
+    /// A file name, without its extension, that is made of the first words of the cause.
+    pub fn file_name(&self) -> String {
+        let words = self
+            .cause
+            .split(|it: char| !it.is_ascii_alphanumeric())
+            .filter(|word| (1..20).contains(&word.len()));
+        Vec::from_iter(words.take(10)).join("-").to_lowercase()
+    }
+
+    pub(crate) fn new(tier: Tier, cause: String, detail: String) -> Self {
+        Self {
+            tier,
+            cause,
+            clause: String::new(),
+            detail,
+            count: 1,
+            is_new: true,
+            program: None,
+        }
+    }
+}
+
+/// The member `recovery` of the report.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The saved cases that were run.
+    pub replayed: u64,
+    /// The programs that were run.
+    pub programs: u64,
+    /// Their steps.
+    pub steps: u64,
+    /// How long they took.
+    pub took_s: f64,
+    /// For each path, how many restores, exports or imports had the right items.
+    pub verified: BTreeMap<String, u64>,
+    /// The features that the service lacks, each with the reason.
+    pub left_out: BTreeMap<String, String>,
+    /// The causes, data first.
+    pub findings: Vec<Finding>,
+    /// For each program that ended without a judgement, the reason.
+    pub not_compared: Vec<String>,
+    /// What clean-up could not delete.
+    pub leftovers: Vec<String>,
+    /// Why the run ended early.
+    pub lost: Option<String>,
+    /// Whether it was interrupted.
+    pub interrupted: bool,
+}
+
+impl Summary {
+    pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
+        finding.is_new = gate.fails(finding.tier, &finding.cause);
+        let length = |it: &Finding| it.program.as_ref().map(|program| program.steps().len());
+        match self
+            .findings
+            .iter_mut()
+            .find(|it| it.cause == finding.cause)
+        {
+            Some(known) if length(&finding) < length(known) => {
+                *known = Finding {
+                    count: known.count + 1,
+                    ..finding
+                }
+            }
+            Some(known) => known.count += 1,
+            None => self.findings.push(finding),
+        }
+        // Wrong items go unnoticed in a user's tests, so they come before errors.
+        self.findings.sort_by_key(|it| {
+            (
+                it.tier,
+                !it.detail.starts_with("at /Items"),
+                std::cmp::Reverse(it.count),
+            )
+        });
+    }
+
+    /// Whether any finding fails the run.
+    pub fn has_new_findings(&self) -> bool {
+        self.findings.iter().any(|finding| finding.is_new)
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.replayed > 0 {
+            writeln!(out, "saved cases: {} replayed", self.replayed)?;
+        }
+        if self.programs > 0 {
+            let rate = self.steps as f64 / self.took_s;
+            writeln!(
+                out,
+                "recovery: {} steps in {} programs, {:.1} s, {rate:.0} steps/s",
+                self.steps, self.programs, self.took_s
+            )?;
+        }
+        for (feature, reason) in &self.left_out {
+            writeln!(out, "  left out: {feature} ({})", cut(reason))?;
+        }
+        for finding in self.findings.iter().filter(|it| it.is_new) {
+            let clause = if finding.clause.is_empty() {
+                String::new()
+            } else {
+                format!(", {}", finding.clause)
+            };
+            writeln!(
+                out,
+                "\n{}: {} (seen {}{clause})\n  {}",
+                finding.tier.word().to_uppercase(),
+                finding.cause,
+                finding.count,
+                cut(&finding.detail)
+            )?;
+        }
+        if self.findings.iter().any(|it| !it.is_new) {
+            writeln!(out, "\nexpected, or below --tier:")?;
+        }
+        for finding in self.findings.iter().filter(|it| !it.is_new) {
+            writeln!(
+                out,
+                "  {:6}  {}: {}",
+                finding.count,
+                finding.tier.word(),
+                finding.cause
+            )?;
+        }
+        if !self.verified.is_empty() {
+            writeln!(out, "\nthe right items came back:")?;
+        }
+        for (path, count) in &self.verified {
+            writeln!(out, "  {count:6}  {path}")?;
+        }
+        for (heading, lines) in [
+            ("not compared", &self.not_compared),
+            ("not deleted", &self.leftovers),
+        ] {
+            for line in lines.iter().take(LISTED_MAX) {
+                writeln!(out, "  {heading}: {}", cut(line))?;
+            }
+            if lines.len() > LISTED_MAX {
+                writeln!(
+                    out,
+                    "  and {} more (--json has them all)",
+                    lines.len() - LISTED_MAX
+                )?;
+            }
+        }
+        self.lost
+            .iter()
+            .try_for_each(|reason| writeln!(out, "\nended early: {reason}"))
+    }
+}

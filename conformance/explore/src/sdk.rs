@@ -1,0 +1,39 @@
+//! Passes every answer of a service through the typed client of `aws-sdk-dynamodb` (the feature `sdk`).
+
+#[cfg(feature = "sdk")]
+mod target;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use lookback_runner::tier::Tier;
+
+use crate::campaign::TargetFactory;
+use crate::expectations::Gate;
+use crate::recovery::{Finding, Summary};
+
+/// Collects the answers that the SDK cannot parse: for each operation, the first error.
+#[derive(Clone, Debug, Default)]
+pub struct SdkCheck(Arc<Mutex<BTreeMap<String, String>>>);
+
+impl SdkCheck {
+    /// The same targets with the check; `None` in a build without the feature.
+    #[cfg(feature = "sdk")]
+    pub fn wrap(&self, inner: TargetFactory) -> Option<TargetFactory> {
+        Some(target::wrap(inner, self.clone()))
+    }
+
+    /// The same targets with the check; `None` in a build without the feature.
+    #[cfg(not(feature = "sdk"))]
+    pub fn wrap(&self, _: TargetFactory) -> Option<TargetFactory> {
+        None
+    }
+
+    /// Adds a finding for each operation with such an answer.
+    pub fn report(&self, summary: &mut Summary, gate: &Gate) {
+        for (operation, error) in self.0.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+            let cause = format!("aws-sdk-dynamodb cannot parse an answer to {operation}");
+            summary.add(Finding::new(Tier::Behaviour, cause, error.clone()), gate);
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! A failure in terms that do not depend on its case, for callers that generate cases.
+
+use super::Tier;
+use super::finding::{self, NOT_RETURNED};
+use crate::run::{Failure, Verdict};
+
+/// One difference of a failure.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StepDifference {
+    /// The position of the top-level step; none for the preparation.
+    pub step: Option<usize>,
+    /// How much it matters.
+    pub tier: Tier,
+    /// What differs, without names, times, values or messages.
+    pub cause: String,
+    /// What was expected, and what was found.
+    pub detail: String,
+}
+
+impl Failure {
+    /// The differences in the order of their steps.
+    pub fn by_step(&self) -> Vec<StepDifference> {
+        let findings = finding::all(self)
+            .into_iter()
+            .filter(|it| it.place != NOT_RETURNED);
+        let differences = findings.filter_map(|it| {
+            let cause = match it
+                .at()
+                .strip_prefix("/Items/")
+                .map(|rest| rest.split_once('/').unwrap_or((rest, "")))
+            {
+                Some((kind, "")) => format!("{kind} items"),
+                Some((kind, "segments")) => format!("{kind} items in a parallel Scan"),
+                Some((kind, read @ ("Query" | "GetItem" | "BatchGetItem"))) => {
+                    format!("{kind} items in a {read}")
+                }
+                Some((kind, _)) => format!("{kind} items in an index"),
+                None => it.cause(),
+            };
+            Some(StepDifference {
+                step: it
+                    .step
+                    .split(['/', ' '])
+                    .nth(1)
+                    .and_then(|number| number.parse().ok()),
+                tier: it.tier()?,
+                cause,
+                detail: format!("at {}: expected {}, got {}", it.place, it.expected, it.got),
+            })
+        });
+        let mut differences: Vec<_> = differences.collect();
+        differences.sort_by_key(|it| it.step);
+        differences
+    }
+
+    /// The verdict and the reason, where the case went on after a difference and then ended without a judgement.
+    pub fn ending(&self) -> Option<(Verdict, &str)> {
+        finding::all(self)
+            .into_iter()
+            .find_map(|it| Some((it.ending()?, it.got)))
+    }
+}

@@ -1,0 +1,94 @@
+//! The classified causes in `corpus/exploration`, and the maintainers' options that update and print them.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::args::ExploreArgs;
+use super::read_report;
+use crate::cli::{NotMade, print};
+use crate::corpus::Source;
+use crate::explore::known::{KnownCauses, Matchers, Measurement};
+use crate::explore::report::Report;
+use crate::explore::{agreement, table};
+use crate::report::compare::placed;
+
+/// The causes of `--target`, and their compiled patterns.
+pub fn load(source: &Source, args: &ExploreArgs) -> Result<(KnownCauses, Matchers), NotMade> {
+    let name = args.target.clone().unwrap_or_default();
+    let known = match &args.target {
+        Some(name) => KnownCauses::load(source, name)?,
+        None => None,
+    };
+    let known = known.unwrap_or_else(|| KnownCauses {
+        target: name.clone(),
+        ..KnownCauses::default()
+    });
+    let matchers = Matchers::new(&known).map_err(|error| {
+        NotMade(format!(
+            "{}: {error}; fix the expression",
+            KnownCauses::path(&name)
+        ))
+    })?;
+    Ok((known, matchers))
+}
+
+pub fn update(
+    args: &ExploreArgs,
+    source: &Source,
+    known: &mut KnownCauses,
+    report: &Report,
+) -> Result<(), NotMade> {
+    let Source::Folder(root) = source else {
+        return Err(NotMade(
+            "there is no corpus/ folder to write to; give one by --corpus".to_owned(),
+        ));
+    };
+    if !args.target_version.is_empty() {
+        known.versions.clone_from(&args.target_version);
+    }
+    let measured = Measurement {
+        on: Timestamp::now().strftime("%Y-%m-%d").to_string(),
+        seed: report.seed,
+        steps: report.steps,
+        accepted: report.accepted,
+        differences: report.differences,
+    };
+    known.update(measured, &report.seen());
+    lookback_command::write(&root.join(KnownCauses::path(&known.target)), &known.text())
+}
+
+pub fn print_known(source: &Source, args: &ExploreArgs) -> Result<(), NotMade> {
+    let section = table::markdown(&KnownCauses::all(source)?);
+    let Some(path) = &args.into else {
+        print(&section);
+        return Ok(());
+    };
+    let wrong = |reason: String| NotMade(format!("{}: {reason}", path.display()));
+    let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
+    let text = placed(&text, table::MARKS, &section).ok_or_else(|| {
+        wrong("has no place for it; put <!-- exploration:begin --> and <!-- exploration:end --> on lines of their own".to_owned())
+    })?;
+    lookback_command::write(path, &text)
+}
+
+pub fn print_agreement(source: &Source, args: &ExploreArgs) -> Result<(), NotMade> {
+    let reports: Vec<Report> = args
+        .agree
+        .iter()
+        .map(|path| read_report(path).map(|run| run.items))
+        .collect::<Result<_, _>>()?;
+    let targets: BTreeSet<&str> = reports.iter().map(|report| &*report.target).collect();
+    let count = targets.len();
+    if count < 2 {
+        return Err(NotMade(
+            "--agree compares several targets; give the file of each, with another --agree"
+                .to_owned(),
+        ));
+    }
+    let sides = count.min(agreement::SIDES);
+    let found =
+        agreement::agreements(reports, &KnownCauses::all(source)?, sides).map_err(NotMade)?;
+    print(&agreement::text(&found, sides, count));
+    Ok(())
+}

@@ -1,0 +1,140 @@
+//! Shrinks new findings, and writes each as a case.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use futures::StreamExt as _;
+
+use super::args::ExploreArgs;
+use crate::cli::{NotMade, print};
+use crate::corpus::Source;
+use crate::explore::assertion::asserting_case;
+use crate::explore::campaign::{Pair, Plan};
+use crate::explore::case_file;
+use crate::explore::exploration::Exploration;
+use crate::explore::recovery::{Explorer, Finding};
+use crate::explore::report::CauseReport;
+use crate::explore::shrink::shrink;
+
+/// The findings that are to be saved.
+pub struct Saver<'a> {
+    args: &'a ExploreArgs,
+    run: &'a Exploration,
+    folder: PathBuf,
+    recovery: Vec<&'a Finding>,
+    items: Vec<&'a CauseReport>,
+    pub done: AtomicU64,
+}
+
+impl<'a> Saver<'a> {
+    pub fn new(args: &'a ExploreArgs, source: &Source, run: &'a Exploration) -> Self {
+        let folder = match (args.regressions.as_ref().or(args.traces.as_ref()), source) {
+            (Some(folder), _) => folder.clone(),
+            (None, Source::Folder(root)) => root.join("traces"),
+            (None, Source::BuiltIn) => PathBuf::from("traces"),
+        };
+        // One defect often shows as missing, extra and changed items at once, so each path comes first with one cause.
+        let mut subjects = BTreeSet::new();
+        let new = run
+            .recovery
+            .findings
+            .iter()
+            .filter(|it| it.is_new && it.program.is_some());
+        let (mut recovery, further): (Vec<_>, Vec<_>) =
+            new.partition(|it| subjects.insert(it.cause.split(':').next()));
+        recovery.extend(further.into_iter().filter(|_| args.shrink.is_some()));
+        recovery.truncate(args.shrink_count());
+        let items_max = if args.keep_going {
+            args.shrink_count() - recovery.len()
+        } else {
+            1
+        };
+        Self {
+            args,
+            run,
+            folder,
+            recovery,
+            items: run.items.unjudged().take(items_max).collect(),
+            done: AtomicU64::new(0),
+        }
+    }
+
+    pub fn total(&self) -> u64 {
+        (self.recovery.len() + self.items.len()) as u64
+    }
+
+    pub async fn save(
+        &self,
+        explorer: &Explorer,
+        pair: &Pair,
+        plan: &Plan,
+        stop: &std::sync::atomic::AtomicBool,
+    ) -> Result<(), NotMade> {
+        let (command, tries_max) = (&self.run.items.command, self.args.shrink_tries);
+        let shrinks = self.recovery.iter().map(|finding| async move {
+            (finding, explorer.shrink(finding, tries_max, command).await)
+        });
+        let mut shrinks =
+            futures::stream::iter(shrinks).buffer_unordered(explorer.concurrent_shrinks());
+        while let Some((finding, Some(small))) = shrinks.next().await {
+            self.write(
+                &finding.cause,
+                &finding.file_name(),
+                &small.case_file,
+                small.program.steps().len(),
+            )?;
+        }
+        for line in self
+            .items
+            .iter()
+            .take_while(|_| !stop.load(Ordering::Relaxed))
+        {
+            let Some(small) = shrink(pair, plan, line.first().0, &line.cause, tries_max).await
+            else {
+                print(&format!(
+                    "\nprogram {} does not show this again: {}\n",
+                    line.first().0,
+                    line.cause
+                ));
+                continue;
+            };
+            let (text, note) = match asserting_case(pair, &small, command).await {
+                Some(text) => (text, ""),
+                None => (
+                    case_file::text(&small, &self.run.items.target, command),
+                    " (no clause is known to decide this: the case only observes)",
+                ),
+            };
+            let name = case_file::name(self.args.target.as_deref().unwrap_or("explored"), &small);
+            self.write(
+                &format!("{}{note}", line.cause),
+                &name,
+                &text,
+                small.program.steps.len(),
+            )?;
+        }
+        Ok(())
+    }
+
+    fn write(&self, cause: &str, name: &str, text: &str, steps: usize) -> Result<(), NotMade> {
+        // A saved case that passes by now still guards its fix.
+        let mut path = self.folder.join(format!("{name}.json"));
+        for number in 2.. {
+            if lookback_command::read(&path)
+                .ok()
+                .is_none_or(|saved| saved == text)
+            {
+                break;
+            }
+            path = self.folder.join(format!("{name}-{number}.json"));
+        }
+        lookback_command::write(&path, text)?;
+        self.done.fetch_add(1, Ordering::Relaxed);
+        print(&format!(
+            "\nshrunk to {steps} steps: {cause}\n  {}\n",
+            self.args.check_command(&path)
+        ));
+        Ok(())
+    }
+}

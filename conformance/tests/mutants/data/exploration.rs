@@ -1,0 +1,51 @@
+//! Whether random recovery programs catch the data mutants without the catalogue.
+//!
+//! A sample runs by default. `-- --include-ignored --nocapture explored-` runs all, and prints what each one took.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use libtest_mimic::Trial;
+use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
+use lookback_conformance::tier::Tier;
+
+use super::target::{Damaged, Defect};
+
+const SAMPLE: &str = "text-is-trimmed";
+
+pub fn trial(
+    name: &str,
+    path: &'static str,
+    origin: Option<&'static str>,
+    defect: Defect,
+) -> Trial {
+    let is_sample = name == SAMPLE && ["backup", "incremental-ion"].contains(&path);
+    let name = format!("explored-{name}-on-{path}");
+    let test = crate::trial(name.clone(), move || {
+        let mut settings = Settings::default();
+        settings.seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
+        settings.steps = 20_000;
+        settings.programs.has_small_data = is_sample;
+        let explorer = Explorer::new(
+            Arc::new(move || Arc::new(Damaged::new(path, origin, defect))),
+            settings,
+        );
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .unwrap();
+        let (started, mut summary) = (Instant::now(), Summary::default());
+        runtime.block_on(explorer.explore(&mut summary));
+        let finding = summary.findings.first().filter(|it| it.tier == Tier::Data);
+        let finding = finding.unwrap_or_else(|| panic!("not caught: {summary}"));
+        let small = runtime
+            .block_on(explorer.shrink(finding, 1_500, "test"))
+            .unwrap();
+        let (steps, took_s) = (small.program.steps().len(), started.elapsed().as_secs_f64());
+        println!(
+            "{name}: caught in {:.1} s, shrunk to {steps} steps by {took_s:.1} s: {}",
+            summary.took_s, finding.cause
+        );
+    });
+    test.with_ignored_flag(!is_sample)
+}

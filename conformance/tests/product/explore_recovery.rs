@@ -1,0 +1,260 @@
+//! Recovery programs on correct and on broken services.
+
+use std::sync::Arc;
+
+use lookback_conformance::case::load;
+use lookback_conformance::explore::campaign::{CampaignResult, TargetFactory};
+use lookback_conformance::explore::expectations::Expectations;
+use lookback_conformance::explore::exploration::Exploration;
+use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
+use lookback_conformance::explore::report::{Report, RunInfo};
+use lookback_conformance::explore::sdk::SdkCheck;
+use lookback_conformance::server::backend::Backend;
+use lookback_conformance::target::model::Model;
+use lookback_conformance::tier::Tier;
+use lookback_reference::{Answer, Buckets, Caller, Choices, Service};
+use serde_json::{Value, json};
+
+use crate::program::program;
+
+/// Gets the time, the operation and the request. It changes the request, or returns a status and a body.
+type Defect = fn(i64, &str, &mut Value) -> Option<(u16, Value)>;
+
+struct Broken(Service, Defect);
+
+impl Backend for Broken {
+    fn answer(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+        target: Option<&str>,
+        body: &[u8],
+    ) -> Answer {
+        let mut request = serde_json::from_slice(body).unwrap();
+        match self.1(
+            now_us,
+            target.unwrap().split('.').nth(1).unwrap(),
+            &mut request,
+        ) {
+            Some((status, body)) => Answer {
+                status,
+                body: body.to_string().into_bytes(),
+            },
+            None => self
+                .0
+                .answer(now_us, caller, target, request.to_string().as_bytes()),
+        }
+    }
+
+    fn next_due(&self, now_us: i64) -> Option<i64> {
+        self.0.next_due(now_us)
+    }
+
+    fn files(&mut self) -> Option<&mut Service> {
+        Some(&mut self.0)
+    }
+}
+
+fn service(defect: Defect) -> TargetFactory {
+    Arc::new(move || {
+        Arc::new(Model::with(Box::new(Broken(
+            Service::new(Default::default()).with_buckets(Buckets::Served),
+            defect,
+        ))))
+    })
+}
+
+const CORRECT: Defect = |_, _, _| None;
+const RESTORES_THE_PRESENT: Defect = |now_us, _, request| {
+    *request.get_mut("RestoreDateTime")? = json!(now_us as f64 / 1e6 - 0.001);
+    None
+};
+
+fn settings(steps: u64) -> Settings {
+    let mut settings = Settings::default();
+    settings.seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
+    settings.steps = steps;
+    settings.keeps_going = true;
+    settings.programs.has_small_data = true;
+    settings
+}
+
+async fn explore(target: TargetFactory, settings: Settings) -> Exploration {
+    let mut summary = Summary::default();
+    Explorer::new(target, settings).explore(&mut summary).await;
+    let info = RunInfo {
+        target: "test",
+        against: "model",
+        seed: 7,
+        took_s: 0.0,
+        command: "",
+    };
+    Exploration::new(Report::new(info, CampaignResult::default()), summary)
+}
+
+#[tokio::test]
+async fn every_legal_choice_passes_also_when_throttled() {
+    for choices in [
+        Choices::exact(),
+        Choices::typical(),
+        Choices::adversarial(7),
+    ] {
+        let model = lookback_reference::Settings {
+            choices,
+            throttling: lookback_reference::Throttling::Documented,
+            ..Default::default()
+        };
+        let run = explore(
+            Arc::new(move || Arc::new(Model::new(model.clone()))),
+            settings(800),
+        )
+        .await;
+        assert_eq!(run.exit_status(), 0, "{}", run.recovery);
+        assert!(
+            run.recovery.verified.len() >= 8 && run.recovery.left_out.is_empty(),
+            "{}",
+            run.recovery
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_saved_finding_fails_until_the_service_is_fixed() {
+    let run = explore(service(RESTORES_THE_PRESENT), settings(500)).await;
+    let finding = run
+        .recovery
+        .findings
+        .iter()
+        .find(|it| it.cause == "point in time: extra items")
+        .unwrap();
+    let small = Explorer::new(service(RESTORES_THE_PRESENT), settings(0))
+        .shrink(finding, 500, "test")
+        .await
+        .unwrap();
+    assert!(small.program.steps().len() <= 10, "{}", small.case_file);
+    assert_eq!(
+        load::parse("a/b", "b.json", &small.case_file)
+            .unwrap()
+            .clause(),
+        "PITR-RESTORE-011"
+    );
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("found.json"), small.case_file).unwrap();
+    for (defect, fails) in [(RESTORES_THE_PRESENT, true), (CORRECT, false)] {
+        let mut summary = Summary::default();
+        Explorer::new(service(defect), settings(0))
+            .replay(&load_regressions(folder.path()).unwrap(), &mut summary)
+            .await;
+        assert_eq!((summary.replayed, summary.has_new_findings()), (1, fails));
+    }
+}
+
+#[tokio::test]
+async fn expectations_excuse_only_their_own_causes() {
+    let recorded = explore(service(RESTORES_THE_PRESENT), settings(400)).await;
+    assert_eq!(recorded.exit_status(), 1);
+    let mut gated = settings(400);
+    gated.gate = Expectations::default().updated(&recorded).gate(Tier::Data);
+    assert_eq!(
+        explore(service(RESTORES_THE_PRESENT), gated.clone())
+            .await
+            .exit_status(),
+        0
+    );
+    let loses_backups: Defect = |_, operation, _| {
+        (operation == "RestoreTableFromBackup")
+            .then(|| (400, json!({ "__type": "x#BackupNotFoundException" })))
+    };
+    assert_eq!(
+        explore(service(loses_backups), gated).await.exit_status(),
+        1
+    );
+}
+
+#[tokio::test]
+async fn missing_operations_are_left_out_but_nothing_is_no_pass() {
+    fn unknown(is_unknown: bool) -> Option<(u16, Value)> {
+        is_unknown.then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
+    }
+    let run = explore(
+        service(|_, operation, _| unknown(operation.contains("Export"))),
+        settings(300),
+    )
+    .await;
+    assert_eq!(
+        (
+            run.exit_status(),
+            Vec::from_iter(run.recovery.left_out.into_keys())
+        ),
+        (0, vec!["exports".to_owned()])
+    );
+    let run = explore(
+        service(|_, operation, _| {
+            unknown(operation.starts_with("Restore") || operation == "ImportTable")
+        }),
+        settings(300),
+    )
+    .await;
+    assert_eq!(run.exit_status(), 3);
+}
+
+#[tokio::test]
+async fn shards_add_up_to_the_whole_run() {
+    let mut steps = Vec::new();
+    for shard in ["0/1", "0/2", "1/2"] {
+        let mut settings = settings(100);
+        settings.shard = shard.parse().unwrap();
+        steps.push(explore(service(CORRECT), settings).await.recovery.steps);
+    }
+    assert!(
+        steps[0] == steps[1] + steps[2] && !steps.contains(&0),
+        "{steps:?}"
+    );
+}
+
+#[tokio::test]
+async fn the_sdk_finds_a_member_of_the_wrong_type() {
+    let check = SdkCheck::default();
+    let text_as_date: Defect = |_, operation, _| {
+        (operation == "DeleteBackup").then(|| (200, json!({ "BackupDescription": { "BackupDetails": { "BackupCreationDateTime": "2026-01-01" } } })))
+    };
+    let mut run = explore(check.wrap(service(text_as_date)).unwrap(), settings(0)).await;
+    check.report(&mut run.recovery, &Default::default());
+    let causes = Vec::from_iter(run.recovery.findings.iter().map(|it| &it.cause));
+    assert_eq!(
+        causes,
+        ["aws-sdk-dynamodb cannot parse an answer to DeleteBackup"]
+    );
+}
+
+#[test]
+fn the_default_mix_passes_on_the_reference_server_with_the_sdk() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |more: &[&str]| {
+        let options = [
+            "explore",
+            "--steps",
+            "600",
+            "--small-data",
+            "--expectations",
+            "known.json",
+            "--json",
+            "run.json",
+        ];
+        program()
+            .current_dir(&folder)
+            .args(options)
+            .args(more)
+            .output()
+            .unwrap()
+    };
+    assert_eq!(run(&[]).status.code(), Some(2), "the file is missing");
+    for more in [&["--seed", "5", "--update-expectations"][..], &["--sdk"]] {
+        let output = run(more);
+        assert!(output.status.success(), "{output:?}");
+        let report: Exploration =
+            serde_json::from_slice(&std::fs::read(folder.path().join("run.json")).unwrap())
+                .unwrap();
+        assert!(report.items.seed == 5 && report.items.steps >= 600 && report.recovery.steps >= 60);
+    }
+}
