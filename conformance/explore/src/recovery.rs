@@ -52,7 +52,7 @@ impl Default for Settings {
             seed: 0,
             steps: 1_000,
             shard: Shard::default(),
-            jobs: 8,
+            jobs: 16,
             keeps_going: false,
             wait_s_max: 75,
             programs: Programs::default(),

@@ -11,7 +11,7 @@ use super::execute::{Abort, Execution, model_failure};
 use super::{Explorer, Summary};
 
 /// How many programs share their waits on a real clock.
-const BATCH_PROGRAMS: usize = 80;
+const BATCH_PROGRAMS: usize = 32;
 /// The longest real wait of a probe. A service reports a missing feature at once.
 const PROBE_WAIT_S_MAX: u64 = 2;
 
@@ -44,8 +44,12 @@ impl Explorer {
         let mut drawn_steps = 0;
         let mut programs = (0..)
             .map_while(|number| {
+                // Emulators are slow on large tables, and most defects show on small ones: those come first.
+                let mut generator = settings.programs;
+                generator.has_small_data |=
+                    !self.has_movable_clock && number < BATCH_PROGRAMS as u64;
                 let program = (drawn_steps < settings.steps)
-                    .then(|| settings.programs.draw(settings.seed, number))?;
+                    .then(|| generator.draw(settings.seed, number))?;
                 drawn_steps += program.steps().len() as u64;
                 Some((number, program))
             })

@@ -137,7 +137,9 @@ impl Execution {
                 .and_then(|step| self.script.origins().get(step))
                 .cloned()
                 .unwrap_or_default();
-            let tier = if origin.returns_items && !origin.compares_items {
+            // These reads follow a Scan that returned the right items, so the runner decides their tier.
+            let is_second_read = origin.compares_items && difference.is_about_items;
+            let tier = if origin.returns_items && !is_second_read {
                 Tier::Data
             } else {
                 difference.tier
@@ -153,6 +155,7 @@ impl Execution {
             findings.push(Finding {
                 program: Some(self.program.ending_at(origin.step)),
                 clause: origin.clause.to_owned(),
+                has_wrong_items: difference.is_about_items,
                 ..Finding::new(
                     tier,
                     format!("{subject}: {}", difference.cause),

@@ -32,6 +32,8 @@ pub struct Finding {
     /// The shortest program that showed it, up to the failing step.
     #[serde(skip)]
     pub program: Option<Program>,
+    #[serde(skip)]
+    pub(super) has_wrong_items: bool,
 }
 
 impl Finding {
@@ -53,6 +55,7 @@ impl Finding {
             count: 1,
             is_new: true,
             program: None,
+            has_wrong_items: false,
         }
     }
 }
@@ -104,13 +107,8 @@ impl Summary {
             None => self.findings.push(finding),
         }
         // Wrong items go unnoticed in a user's tests, so they come before errors.
-        self.findings.sort_by_key(|it| {
-            (
-                it.tier,
-                !it.detail.starts_with("at /Items"),
-                std::cmp::Reverse(it.count),
-            )
-        });
+        self.findings
+            .sort_by_key(|it| (it.tier, !it.has_wrong_items, std::cmp::Reverse(it.count)));
     }
 
     /// Whether any finding fails the run.

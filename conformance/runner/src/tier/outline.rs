@@ -12,6 +12,8 @@ pub struct StepDifference {
     pub step: Option<usize>,
     /// How much it matters.
     pub tier: Tier,
+    /// Whether it comes from a comparison of items.
+    pub is_about_items: bool,
     /// What differs, without names, times, values or messages.
     pub cause: String,
     /// What was expected, and what was found.
@@ -45,6 +47,7 @@ impl Failure {
                     .nth(1)
                     .and_then(|number| number.parse().ok()),
                 tier: it.tier()?,
+                is_about_items: it.at().starts_with("/Items/"),
                 cause,
                 detail: format!("at {}: expected {}, got {}", it.place, it.expected, it.got),
             })

@@ -90,7 +90,7 @@ pub struct ExploreArgs {
     /// Continue after a new difference, and group differences by cause
     #[arg(long)]
     pub keep_going: bool,
-    /// Programs side by side [default: 8; 1 where they share a clock that is moved]
+    /// Concurrent programs [default: 8 item programs, 16 recovery programs; 1 on a shared movable clock]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: Option<u16>,
     /// Classify differences by what is known of this target: corpus/exploration/NAME.json

@@ -60,7 +60,7 @@ impl Writer<'_> {
         self.about_path(&format!("{kind} export as {}", format.name()), clause);
         self.script.has_bucket = true;
         self.bind_arn(table)?;
-        let input = json!({ "TableArn": "${arn}", "S3Bucket": "${files}", "S3Prefix": "exports", "ExportFormat": format.name() });
+        let input = json!({ "TableArn": "${arn}", "S3Bucket": "${files}", "S3Prefix": format!("export{export}"), "ExportFormat": format.name() });
         let mut call = json!({
             "call": "ExportTableToPointInTime",
             "in": merged(input, members),
@@ -80,8 +80,21 @@ impl Writer<'_> {
     pub(super) fn read_export(&mut self, id: Id) -> Option<()> {
         let export = self.state.exports.get(&id)?;
         let contents = match export.scope {
+            Scope::Full { .. } if export.span.oldest.is_empty => {
+                json!({ "are": [expected(export.span)] })
+            }
             Scope::Full { .. } => {
-                json!({ "are": [expected(export.span)], "bind": { format!("folder{id}"): "/folder" } })
+                // The reader goes by the extension, so JSON files would pass as an export in Ion.
+                let name = if export.format == Format::Ion {
+                    "[.]ion[.]gz$"
+                } else {
+                    "[.]json[.]gz$"
+                };
+                json!({
+                    "are": [expected(export.span)],
+                    "expect": { "body": { "data": { "$contains": [{ "key": { "$regex": name } }] } } },
+                    "bind": { format!("file{id}"): "/data/0/key" },
+                })
             }
             Scope::Filtered => {
                 json!({ "are": [merged(expected(export.span), json!({ "having": FILTER_ATTRIBUTE }))] })
@@ -126,12 +139,8 @@ impl Writer<'_> {
             &format!("import of an export as {}", format.name()),
             "IMPORT-028",
         );
-        self.import(
-            &format!("{}data/", bound("folder", export)),
-            format,
-            Some("GZIP"),
-            table,
-        )
+        self.push(json!({ "let": { "folder": { "$first": [bound("file", export), "/data/"] } } }));
+        self.import("${folder}/data/", format, Some("GZIP"), table)
     }
 
     pub(super) fn import_files(
