@@ -8,6 +8,7 @@
 //! one candidate at a time. On a real clock, candidates have to share their waits.
 
 mod generate;
+pub mod races;
 mod script;
 mod shrink;
 mod state;

@@ -111,25 +111,27 @@ fn operations_and_time_gaps_shrink() {
 /// The smallest program that distinguishes a point-in-time restore from a copy of the current table.
 #[test]
 fn a_restore_to_before_a_write_does_not_show_it() {
-    let put = |gap_us, value| Step {
-        gap_us,
-        action: Action::Put {
-            table: 0,
-            key: 0,
-            value,
-            expires_s: None,
-        },
+    let put = |gap_us, value| {
+        Step::new(
+            gap_us,
+            Action::Put {
+                table: 0,
+                key: 0,
+                value,
+                expires_s: None,
+            },
+        )
     };
-    let restore = Step {
-        gap_us: DAY_US,
-        action: Action::Restore {
+    let restore = Step::new(
+        DAY_US,
+        Action::Restore {
             table: 0,
             when: When::NearCommit {
                 commit: 0,
                 after_ms: -1,
             },
         },
-    };
+    );
     let tally = run(Choices::exact(), &[put(0, 1), put(DAY_US, 2), restore]).tally;
     assert!(tally.restores_to_another_state > 0, "{tally:?}");
 }
@@ -138,10 +140,7 @@ fn a_restore_to_before_a_write_does_not_show_it() {
 #[test]
 fn a_deleting_table_is_deleted_again_backed_up_and_restored() {
     let steps = |actions: &[Action]| -> Vec<Step> {
-        let step = |action: &Action| Step {
-            gap_us: 0,
-            action: action.clone(),
-        };
+        let step = |action: &Action| Step::new(0, action.clone());
         actions.iter().map(step).collect()
     };
     let (drop, backup) = (Action::Drop { table: 0 }, Action::Backup { table: 0 });

@@ -3,9 +3,8 @@
 
 mod oracle;
 mod run;
-mod step;
 mod tally;
 
+pub use lookback_traffic::recovery::races::{Action, Step, When, program};
 pub use run::Run;
-pub use step::{Action, Step, When, program};
 pub use tally::Tally;

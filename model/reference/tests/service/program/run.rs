@@ -11,12 +11,12 @@ use lookback_reference::{Mode, Settings};
 use serde_json::{Value, json};
 
 use super::oracle::{Incarnation, Lag};
-use super::step::{Action, Step, When};
 use super::tally::Tally;
 use crate::world::{
     DAY_US, HOUR_US, Items, SECOND_US, World, global_index, merged, table_input, wire_item,
 };
 use backups::Backup;
+use lookback_traffic::recovery::races::{Action, Step, When};
 
 /// Restored tables beyond this number are compared and deleted.
 const TABLES_MAX: usize = 6;
@@ -271,6 +271,7 @@ impl Run {
                 into_original,
             } => self.restore_backup(*backup, *into_original),
             Action::Rebirth { backup } => self.rebirth(*backup),
+            other => panic!("the oracle does not know {other:?}"),
         }
     }
 

@@ -45,6 +45,7 @@ impl Run {
             }
             When::TooEarly(us) => Some(earliest_us - us),
             When::Future(us) => Some(now_us + us),
+            other => panic!("the oracle does not know {other:?}"),
         };
         let wanted_us = wanted_us.map(|us| us - us.rem_euclid(1_000));
         let target = self.new_target();

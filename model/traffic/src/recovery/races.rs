@@ -1,19 +1,39 @@
-//! One step of a program, and how programs are drawn.
+//! Programs whose steps race with each other: none waits for a status, and times have a resolution of a microsecond.
+//!
+//! The contract fixes few of their results, so they need an oracle that shares the clock of the service. The reference model's
+//! own property tests have one.
 
 use proptest::prelude::*;
 
-use crate::world::{DAY_US, HOUR_US, SECOND_US};
+use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 
 /// First time passes, then something is done. Both shrink, each by itself.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
+#[expect(
+    missing_docs,
+    reason = "the members are named after what they stand for in a request"
+)]
 pub struct Step {
     pub gap_us: i64,
     pub action: Action,
 }
 
+impl Step {
+    /// An action after a gap.
+    pub fn new(gap_us: i64, action: Action) -> Self {
+        Self { gap_us, action }
+    }
+}
+
 /// What a step does. Tables, backups and commits are numbers that are taken modulo what there is, so that any part
 /// of a program is a program.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
+#[expect(
+    missing_docs,
+    reason = "the members are named after what they stand for in a request"
+)]
 pub enum Action {
     /// Only time passes.
     Nothing,
@@ -85,6 +105,11 @@ pub enum Action {
 
 /// To which time a restore goes.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
+#[expect(
+    missing_docs,
+    reason = "the members are named after what they stand for in a request"
+)]
 pub enum When {
     Latest,
     Earliest,
