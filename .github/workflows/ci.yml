@@ -1,4 +1,4 @@
-# Runs what anyone can run: .ci/run for a change, `.ci/run full` every night and on request.
+# Runs what anyone can run: .ci/run for a change, `.ci/run full` with fresh seeds every night and on request.
 name: ci
 on:
   push:

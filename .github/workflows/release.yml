@@ -33,15 +33,15 @@ jobs:
       - if: endsWith(matrix.target, 'musl')
         run: sudo apt-get update && sudo apt-get install -y musl-tools
       - run: |
-          cargo build --release --locked -p lookback-conformance --target ${{ matrix.target }}
+          cargo build --profile dist --locked -p lookback-conformance --features sdk --target ${{ matrix.target }}
           mkdir programs dist
-          cp "target/${{ matrix.target }}/release/lookback$EXE" programs/
+          cp "target/${{ matrix.target }}/dist/lookback$EXE" programs/
           programs/lookback check --profile quick
       # madsim replaces functions of the C library through the dynamic linker: no Windows, and on Linux the host's glibc.
       - if: matrix.machine != 'win32-x64'
         run: |
-          RUSTFLAGS='--cfg madsim' cargo build --release --locked -p lookback-simulate --target-dir target/simulate
-          cp target/simulate/release/lookback-simulate programs/
+          RUSTFLAGS='--cfg madsim' cargo build --profile dist --locked -p lookback-simulate --target-dir target/simulate
+          cp target/simulate/dist/lookback-simulate programs/
           programs/lookback simulate --meta --seeds 2
       - run: |
           pip install wheel

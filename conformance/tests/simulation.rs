@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 #[test]
 fn the_simulation_passes_its_tests() {
@@ -15,9 +15,9 @@ fn the_simulation_passes_its_tests() {
         .env("RUSTFLAGS", "--cfg madsim")
         .env_remove("CARGO_ENCODED_RUSTFLAGS")
         .env_remove("CARGO_TARGET_DIR");
-    let ended = cargo.output().unwrap();
-    let text = String::from_utf8_lossy(&ended.stdout).into_owned();
-    let errors = String::from_utf8_lossy(&ended.stderr).into_owned();
-    assert!(ended.status.success(), "{text}\n{errors}");
+    // The build takes minutes, so its progress goes straight to the terminal.
+    let output = cargo.stderr(Stdio::inherit()).output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{text}");
     assert!(text.contains("test determinism::"), "{text}");
 }

@@ -102,7 +102,6 @@ async fn every_legal_choice_passes_also_when_throttled() {
         let model = lookback_reference::Settings {
             choices,
             throttling: lookback_reference::Throttling::Documented,
-            ..Default::default()
         };
         let run = explore(
             Arc::new(move || Arc::new(Model::new(model.clone()))),
