@@ -49,7 +49,7 @@ pub type Taken = crate::trace::TracedArtefact;
 #[deprecated(note = "use `RuleCount`")]
 pub type Applied = crate::verdict::RuleCount;
 
-impl ItemChanges<'_> {
+impl<'t> ItemChanges<'t> {
     /// The former name of [`Self::select_item`].
     #[deprecated(note = "use `select_item`")]
     pub fn turn_to(&mut self, item: &TracedItem) {
