@@ -1,6 +1,5 @@
-//! `lookback check --aws` and `lookback sweep` against what stands in for DynamoDB: the reference server with
-//! *typical* choices, throttling and restores of 200 seconds. Runs are interrupted and killed in the middle;
-//! afterwards nothing may be left.
+//! `lookback check --aws` and `lookback sweep` against a stand-in for DynamoDB: the reference server with *typical* choices,
+//! throttling and restores of 200 seconds. Runs are interrupted and killed, and must leave no resources behind.
 #![cfg(unix)]
 #![allow(
     clippy::unwrap_used,
@@ -25,11 +24,11 @@ use lookback_reference::Throttling;
 use service::StandIn;
 
 /// Cases that restore, delete backups, and make tables of every kind; none waits a minute.
-const SOME: [&str; 3] = ["restore/*", "backup-delete/*", "table/*"];
+const CASE_FILTERS: [&str; 3] = ["restore/*", "backup-delete/*", "table/*"];
 
 fn check(service: &StandIn) -> Lookback {
     let mut command = lookback(service, &["check", "--i-accept-costs", "--max-wait", "40"]);
-    for filter in SOME {
+    for filter in CASE_FILTERS {
         command.arg("--filter").arg(filter);
     }
     command
@@ -46,8 +45,8 @@ fn sweep(service: &StandIn, max_wait_s: &str) -> Lookback {
 
 /// A run in the middle of a restore.
 async fn restoring(service: &StandIn) -> Running {
-    let words = ["check", "--i-accept-costs", "--filter", "restore/*"];
-    let mut running = lookback(service, &words).start();
+    let args = ["check", "--i-accept-costs", "--filter", "restore/*"];
+    let mut running = lookback(service, &args).start();
     service.until_restoring(&mut running).await;
     running
 }
@@ -55,12 +54,12 @@ async fn restoring(service: &StandIn) -> Running {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_whole_run_passes_cases_and_leaves_nothing() {
     let service = StandIn::start(Throttling::Observed).await;
-    service.hurry();
+    service.speed_up();
     let ended = check(&service).reporting("whole").end().await;
     assert!(matches!(ended.status, 0 | 1 | 3), "{}", ended.text);
     let report = &ended.report["figures"];
     assert!(report["pass"].as_u64().unwrap() >= 60, "{}", ended.text);
-    service.left_nothing(&ended).await;
+    service.assert_no_leftovers(&ended).await;
     assert!(service.throttled() > 0, "nothing was throttled");
 }
 
@@ -71,11 +70,11 @@ async fn a_run_that_is_interrupted_anywhere_leaves_nothing() {
         let mut running = check(&service).start();
         service.after(requests, &mut running).await;
         running.signal(signal);
-        // Until now the clock ran as everywhere: what is being restored stays CREATING for minutes.
-        service.hurry();
+        // So far the clock ran in real time, in which a restored table stays CREATING for minutes.
+        service.speed_up();
         let ended = running.end().await;
         ended.is(130, &["interrupted: "]);
-        service.left_nothing(&ended).await;
+        service.assert_no_leftovers(&ended).await;
     }
 }
 
@@ -88,10 +87,10 @@ async fn a_run_that_is_killed_is_swept() {
         running.signal("KILL");
         running.end().await;
         assert!(!service.left().await.is_empty(), "after {requests}");
-        service.hurry();
+        service.speed_up();
         let ended = sweep(&service, "60").end().await;
         ended.is(0, &[]);
-        service.left_nothing(&ended).await;
+        service.assert_no_leftovers(&ended).await;
     }
 }
 
@@ -103,14 +102,14 @@ async fn restores_under_way_are_waited_for() {
     running.end().await;
     let left = service.left().await;
     assert!(left.iter().any(|line| line.ends_with("CREATING")));
-    // With little patience the output says what is left.
+    // With a short --max-wait, the output lists the remaining resources.
     let hasty = sweep(&service, "3");
     let ended = hasty.end().await;
     ended.is(1, &["left: table lb-"]);
-    service.hurry();
+    service.speed_up();
     let ended = sweep(&service, "60").end().await;
     ended.is(0, &["deleting backup arn:"]);
-    service.left_nothing(&ended).await;
+    service.assert_no_leftovers(&ended).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -118,7 +117,7 @@ async fn a_second_signal_stops_at_once_and_the_command_it_prints_deletes_the_res
     let service = StandIn::start(Throttling::Observed).await;
     let mut running = restoring(&service).await;
     running.signal("INT");
-    running.until_says("interrupted").await;
+    running.wait_for_stderr("interrupted").await;
     running.signal("INT");
     let ended = running.end().await;
     ended.is(130, &[]);
@@ -127,20 +126,20 @@ async fn a_second_signal_stops_at_once_and_the_command_it_prints_deletes_the_res
         .text
         .lines()
         .find_map(|line| line.strip_prefix("to delete what is left: lookback "));
-    let words: Vec<&str> = printed.expect(&ended.text).split_whitespace().collect();
-    service.hurry();
-    let ended = command::plain(&words).end().await;
+    let args: Vec<&str> = printed.expect(&ended.text).split_whitespace().collect();
+    service.speed_up();
+    let ended = command::plain(&args).end().await;
     ended.is(0, &[]);
-    service.left_nothing(&ended).await;
+    service.assert_no_leftovers(&ended).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sweep_lets_alone_what_is_young_or_not_ours() {
+async fn a_sweep_keeps_recent_and_foreign_resources() {
     let service = StandIn::start(Throttling::Off).await;
     let young = service.make(&of_a_run(60.0)).await;
     let old = service.make(&of_a_run(7_200.0)).await;
     let other = service.make("lb-production").await;
-    service.hurry();
+    service.speed_up();
     let sweep = |more: &[&str]| {
         let mut command = lookback(&service, &["sweep"]);
         command.args(more);
@@ -166,9 +165,9 @@ async fn a_sweep_lets_alone_what_is_young_or_not_ours() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_made_before_costs_are_accepted() {
     let service = StandIn::start(Throttling::Off).await;
-    for (command, told) in [("check", "tables in us-east-1"), ("sweep", "")] {
+    for (command, expected) in [("check", "tables in us-east-1"), ("sweep", "")] {
         let ended = lookback(&service, &[command]).end().await;
-        ended.is(2, &[told, "--i-accept-costs"]);
+        ended.is(2, &[expected, "--i-accept-costs"]);
         assert_eq!(ended.text.lines().count(), 1, "{}", ended.text);
     }
     assert_eq!(service.requests(), 0);
@@ -195,40 +194,40 @@ async fn any_endpoint_can_be_swept() {
     let service = StandIn::start(Throttling::Off).await;
     let name = service.make(&of_a_run(5.0)).await;
     let url = service.url();
-    let words = ["sweep", "--endpoint", &url, "--older-than", "0s"];
-    let ended = command::plain(&words).end().await;
-    let told = format!("deleting table {name}\n");
-    ended.is(0, &[&told, "1 deleted, 0 left\n"]);
-    service.left_nothing(&ended).await;
+    let args = ["sweep", "--endpoint", &url, "--older-than", "0s"];
+    let ended = command::plain(&args).end().await;
+    let expected = format!("deleting table {name}\n");
+    ended.is(0, &[&expected, "1 deleted, 0 left\n"]);
+    service.assert_no_leftovers(&ended).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_run_on_any_endpoint_leaves_nothing() {
     let service = StandIn::start(Throttling::Off).await;
-    service.hurry();
+    service.speed_up();
     let url = service.url();
-    let words = ["check", "--endpoint", &url, "--filter", "restore/*"];
-    let mut running = command::plain(&words).start();
+    let args = ["check", "--endpoint", &url, "--filter", "restore/*"];
+    let mut running = command::plain(&args).start();
     service.after(60, &mut running).await;
     running.signal("TERM");
     let ended = running.end().await;
     ended.is(130, &["interrupted: cleaning up"]);
-    service.left_nothing(&ended).await;
+    service.assert_no_leftovers(&ended).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_environment_of_an_emulator_behind_tls_is_enough() {
     let emulator = Emulator::start().await;
     let prepared = |with_authority: bool| {
-        let words = ["check", "--endpoint", &emulator.url, "--profile", "quick"];
-        let mut command = command::plain(&words).without_credentials();
+        let args = ["check", "--endpoint", &emulator.url, "--profile", "quick"];
+        let mut command = command::plain(&args).without_credentials();
         command.env("AWS_CONFIG_FILE", emulator.file("config"));
         command.env("AWS_SHARED_CREDENTIALS_FILE", emulator.file("credentials"));
         command.env("AWS_ENDPOINT_URL", &emulator.url);
         if with_authority {
             command.env("AWS_CA_BUNDLE", emulator.file("ca.pem"));
         }
-        // An export into its S3, a restore, and what needs a second account.
+        // An export, a restore, and a case that needs a second account.
         for case in [
             "export-full/item-count",
             "restore/all-items",
@@ -251,9 +250,9 @@ async fn the_environment_of_an_emulator_behind_tls_is_enough() {
     ended.is(2, &["certificate"]);
 }
 
-/// Whatever speaks TLS trusts the same authorities.
+/// The CA bundle applies to the S3 client of verify-export too.
 #[tokio::test(flavor = "multi_thread")]
-async fn exports_are_looked_for_behind_the_same_authority() {
+async fn verify_export_uses_the_ca_bundle() {
     let emulator = Emulator::start().await;
     let verified = |with_authority: bool| {
         let mut command = command::plain(&["verify-export", "s3://nightly"]).without_credentials();
@@ -271,7 +270,7 @@ async fn exports_are_looked_for_behind_the_same_authority() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_named_profile_wins_over_keys_in_the_environment_and_is_told_first() {
+async fn a_named_profile_wins_over_keys_in_the_environment_and_is_printed_first() {
     let service = StandIn::start(Throttling::Off).await;
     let config = tempfile::NamedTempFile::new().unwrap();
     let profiles = format!(

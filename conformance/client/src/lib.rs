@@ -1,7 +1,34 @@
-//! Outgoing HTTP and S3 requests.
+//! The client through which Lookback reaches DynamoDB and S3.
+//!
+//! - [`ConnectOptions::connect`] turns a URL into a [`Target`]; [`connect::connect_aws`] does so for real DynamoDB.
+//! - [`Target::call`] sends one [`Request`] exactly as given; [`retry::call`] also retries transient failures.
+//! - [`s3`] reads and writes objects.
+//!
+//! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use the
+//! SDK's own HTTP client.
 
+pub mod account;
+mod answer;
+pub mod clock;
+mod compat;
+pub mod connect;
+pub mod credentials;
+pub mod endpoint;
+pub mod environment;
+pub mod http;
 pub mod limits;
+pub mod pace;
 pub mod pagination;
+mod rate_limited;
+pub mod retry;
 pub mod s3;
+pub mod sign;
+mod target;
 pub mod transport;
 pub mod trust;
+mod wire;
+
+pub use answer::{Answer, shortened};
+pub use connect::{ConnectError, ConnectOptions};
+pub use rate_limited::RateLimitedTarget;
+pub use target::{Caller, Description, Identities, Need, RawAnswer, Request, Target, Unreachable};

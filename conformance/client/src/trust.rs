@@ -3,6 +3,10 @@
 use std::path::Path;
 use std::sync::{LazyLock, OnceLock};
 
+use aws_smithy_http_client::Builder;
+use aws_smithy_http_client::tls::rustls_provider::CryptoMode;
+use aws_smithy_http_client::tls::{Provider, TlsContext, TrustStore};
+use aws_smithy_runtime_api::client::http::SharedHttpClient;
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -51,4 +55,21 @@ pub(crate) fn roots() -> RootCertStore {
         roots
     });
     trusted().map_or_else(|| SYSTEM.clone(), |trusted| trusted.roots.clone())
+}
+
+/// An HTTP client for the AWS SDK that trusts the same authorities. It also accepts `http:` URLs.
+pub fn sdk_http_client() -> SharedHttpClient {
+    Builder::new()
+        .tls_provider(Provider::Rustls(CryptoMode::Ring))
+        .tls_context(tls_context())
+        .build_https()
+}
+
+fn tls_context() -> TlsContext {
+    let Some(trusted) = trusted() else {
+        return TlsContext::default();
+    };
+    let store = TrustStore::empty().with_pem_certificate(trusted.pem.as_slice());
+    let context = TlsContext::builder().with_trust_store(store).build();
+    context.unwrap_or_default()
 }

@@ -1,27 +1,20 @@
-//! Real DynamoDB: what a run in somebody's account needs beyond asking an endpoint.
+//! Runs on real DynamoDB, where resources cost money.
 //!
-//! ```text
-//! consent ── chain ── target ──┬── pace        no faster than the documented rates
-//!                              └── guard ── clean ── listing, names
-//! ```
+//! - [`consent`] estimates what a run creates, so that the user can agree to the costs.
+//! - [`guard`] runs cases and cleans up at the end, on Ctrl-C and on SIGTERM.
+//! - [`clean`] finds and deletes the resources of runs; [`names`] recognises them by name.
 //!
-//! - [`consent`]: nothing is made before somebody has said that it may cost something;
-//! - [`chain`]: credentials by the default chain of the AWS SDKs; [`account`]: whose they are; [`environment`]: what else
-//!   variables and profiles say;
-//! - [`target`]: paced, tries throttled calls again, and never loses a call that is under way;
-//! - [`guard`]: runs cases and cleans up at the end, on Ctrl-C and on SIGTERM;
-//! - [`clean`]: deletes whatever a run has made, found by listing; [`names`]: which names are a run's.
+//! Credentials and rate limiting are re-exported from `lookback_client`.
 //!
 //! Not yet run on AWS: it is tested against the reference server in its place.
 
-pub mod account;
-pub mod chain;
 pub mod clean;
 pub mod consent;
-pub mod environment;
 pub mod guard;
 pub(crate) mod listing;
 pub mod names;
-pub mod pace;
 mod removal;
-pub mod target;
+
+pub use lookback_client::{environment, pace};
+
+pub use crate::compat::client::{account, chain, target};

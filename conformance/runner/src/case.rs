@@ -25,7 +25,7 @@ mod walk;
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
@@ -102,27 +102,4 @@ fn waits_s(steps: &[Step]) -> f64 {
         .sum()
 }
 
-/// What a case may ask of a target beyond answering calls.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "kebab-case")]
-pub enum Need {
-    /// A clock that can be moved.
-    MovableClock,
-    /// Access keys that separate accounts.
-    TwoAccounts,
-    /// Regions that are separate.
-    TwoRegions,
-}
-
-impl Need {
-    /// The name in a case file.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::MovableClock => "movable-clock",
-            Self::TwoAccounts => "two-accounts",
-            Self::TwoRegions => "two-regions",
-        }
-    }
-}
+pub use lookback_client::Need;

@@ -21,6 +21,7 @@
 pub mod aws;
 pub mod bind;
 pub mod case;
+mod compat;
 pub mod corpus;
 pub mod expectations;
 pub mod explain;

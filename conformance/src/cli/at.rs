@@ -1,27 +1,25 @@
-//! Where a target listens, and as whom it is called: options that several commands share.
+//! The connection options that commands share, and how they become a target.
 
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde_json::json;
+use lookback_client::endpoint::Endpoint;
+use lookback_client::environment::Environment;
+use lookback_client::{ConnectOptions, Identities};
 
 use super::NotMade;
 use super::args::url;
-use crate::aws::environment::Environment;
-use crate::case::Need;
-use crate::target::endpoint::Endpoint;
-use crate::target::{Caller, Identities, Request, http, retry};
 
-/// The access key where no other is given; a key of twelve digits is an account.
+/// The default access key. Emulators read a 12-digit key as the account id.
 pub const ACCESS_KEY: &str = "111122223333";
-/// The secret key where no other is given.
+/// The default secret key.
 const SECRET_KEY: &str = "lookback";
-/// The region where no other is given.
+/// The default region.
 pub const REGION: &str = "us-east-1";
 
 const HEADING: &str = "Connection";
 
-/// Where a target listens, and as whom it is called.
+/// The address of a service and the identity to call it with.
 #[derive(Clone, Debug, Default, Args)]
 #[group(skip)]
 pub struct At {
@@ -76,8 +74,10 @@ pub struct At {
 }
 
 impl At {
-    /// Fills in what the options leave open. What the environment says is for the endpoint that it names: any other one is
-    /// called with a key that emulators read as an account. `profile`: whose endpoint and authorities count.
+    /// Fills in defaults and loads the CA bundle. Call this once, before connecting.
+    ///
+    /// The environment's credentials are only sent to the endpoint that the environment names; any other gets dummy keys.
+    /// `profile` selects the AWS profile that supplies the endpoint and the CA bundle.
     ///
     /// # Errors
     /// The certificate authorities cannot be read.
@@ -89,8 +89,8 @@ impl At {
                 self.endpoint.clone_from(&named);
             }
             self.trust(&environment)?;
-            if !is_aws && self.access_key.is_empty() && is_same(&self.endpoint, &named) {
-                self.prepare(&environment);
+            if !is_aws && self.access_key.is_empty() && is_same_url(&self.endpoint, &named) {
+                self.use_environment_keys(&environment);
             }
         }
         for (value, default) in [
@@ -105,7 +105,7 @@ impl At {
         Ok(())
     }
 
-    fn prepare(&mut self, environment: &Environment) {
+    fn use_environment_keys(&mut self, environment: &Environment) {
         let Some(keys) = environment.keys() else {
             return;
         };
@@ -121,11 +121,11 @@ impl At {
     fn trust(&self, environment: &Environment) -> Result<(), NotMade> {
         let urls = [&self.endpoint, &self.s3_endpoint, &self.clock_url];
         let mut urls = urls.into_iter().flatten();
-        let speaks_tls = self.endpoint.is_none() || urls.any(|url| url.starts_with("https:"));
-        trust(self.ca_bundle.as_deref(), speaks_tls, environment)
+        let uses_tls = self.endpoint.is_none() || urls.any(|url| url.starts_with("https:"));
+        trust(self.ca_bundle.as_deref(), uses_tls, environment)
     }
 
-    /// As whom the target is called.
+    /// The accounts and regions to send requests as.
     pub fn identities(&self) -> Identities {
         Identities {
             session_token: self.session_token.clone(),
@@ -133,44 +133,40 @@ impl At {
         }
     }
 
-    /// The endpoint at this URL, called `name` in reports.
+    /// The options for the client.
+    pub(super) fn connect_options(&self) -> ConnectOptions {
+        ConnectOptions {
+            identities: self.identities(),
+            clock_url: self.clock_url.clone(),
+            s3_endpoint: self.s3_endpoint.clone(),
+            probe_identities: self.is_prepared,
+        }
+    }
+
+    /// Connects to the service at `url`, which reports call `name`.
     ///
     /// # Errors
-    /// The clock that the options name does not answer, or the S3 is no URL.
+    /// No DynamoDB answers there, or an option is invalid.
     pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, NotMade> {
-        let clock_url = self.clock_url.as_deref();
-        let endpoint = Endpoint::connect(url, name, self.identities(), clock_url).await;
-        let endpoint = endpoint.map_err(|error| NotMade(format!("--clock-url: {error}")))?;
-        let endpoint = match &self.s3_endpoint {
-            Some(url) => {
-                let there = endpoint.with_s3(url);
-                there.map_err(|error| NotMade(format!("--s3-endpoint: {error}")))?
-            }
-            None => endpoint,
-        };
-        if !self.is_prepared {
-            return Ok(endpoint);
-        }
-        let lacks = refused(&endpoint).await;
-        Ok(endpoint.without(lacks))
+        Ok(self.connect_options().connect(url, name).await?)
     }
 }
 
-/// Trusts the certificate authorities of the file that was named; else, where TLS is spoken, of the environment's.
+/// Trusts the CA bundle `named`. The environment's bundle is the fallback, and is only read if TLS is used.
 ///
 /// # Errors
-/// They cannot be read.
+/// The bundle cannot be read.
 pub fn trust(
     named: Option<&Path>,
-    speaks_tls: bool,
+    uses_tls: bool,
     environment: &Environment,
 ) -> Result<(), NotMade> {
-    let of_environment = || environment.ca_bundle().filter(|_| speaks_tls);
+    let of_environment = || environment.ca_bundle().filter(|_| uses_tls);
     let named = named.map(Path::to_owned);
     let Some(path) = named.or_else(|| of_environment().map(PathBuf::from)) else {
         return Ok(());
     };
-    http::trust(&path).map_err(|error| {
+    lookback_client::trust::trust(&path).map_err(|error| {
         NotMade(format!(
             "cannot trust the certificate authorities in {}: {error}; give a PEM file by --ca-bundle or AWS_CA_BUNDLE",
             path.display()
@@ -179,26 +175,8 @@ pub fn trust(
 }
 
 /// Whether both are the same URL.
-fn is_same(one: &Option<String>, other: &Option<String>) -> bool {
-    let plain = |url: &Option<String>| url.as_ref().map(|url| url.trim_end_matches('/').to_owned());
-    one.is_some() && plain(one) == plain(other)
-}
-
-/// Which other callers a target does not know: one that verifies keys may have a single account, and a single region.
-async fn refused(endpoint: &Endpoint) -> Vec<Need> {
-    let mut refused = Vec::new();
-    for (caller, need) in [
-        (Caller::OtherAccount, Need::TwoAccounts),
-        (Caller::OtherRegion, Need::TwoRegions),
-    ] {
-        let request = Request {
-            caller,
-            ..Request::of("ListTables", &json!({ "Limit": 1 }))
-        };
-        let answer = retry::call(endpoint, &request).await;
-        if !answer.is_ok_and(|answer| answer.is_ok()) {
-            refused.push(need);
-        }
-    }
-    refused
+fn is_same_url(one: &Option<String>, other: &Option<String>) -> bool {
+    let trimmed =
+        |url: &Option<String>| url.as_ref().map(|url| url.trim_end_matches('/').to_owned());
+    one.is_some() && trimmed(one) == trimmed(other)
 }

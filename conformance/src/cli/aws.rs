@@ -9,31 +9,31 @@ use super::args::{AwsArgs, CheckArgs};
 use super::check::JOBS;
 use super::progress::Progress;
 use super::{INTERRUPTED, NotMade};
-use crate::aws::clean::Cleaned;
-use crate::aws::consent::Bill;
-use crate::aws::guard::{self, Ended};
-use crate::aws::target::Careful;
+use crate::aws::clean::CleanupReport;
+use crate::aws::consent::ResourceEstimate;
+use crate::aws::guard::{self, RunEnd};
 use crate::case::{Case, Need};
 use crate::explain::quote;
 use crate::run::{CaseRun, Options};
 use crate::signals::Signals;
+use lookback_client::RateLimitedTarget;
 
 /// How long a clean-up waits for what cannot be deleted yet.
-const CLEAN_WITHIN: Duration = Duration::from_secs(1_800);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Left {
     interrupted: bool,
-    unclean: bool,
+    has_leftovers: bool,
 }
 
 impl Left {
-    /// Each case took away what it had made.
+    /// A run that left no resources behind.
     pub fn clean(interrupted: bool) -> Self {
         Self {
             interrupted,
-            unclean: false,
+            has_leftovers: false,
         }
     }
 
@@ -42,14 +42,17 @@ impl Left {
         !self.interrupted
     }
 
-    /// The exit status: what is left behind makes a good run a bad one.
-    pub fn status(self, of_the_report: u8) -> u8 {
+    /// The exit status. Leftover resources make an otherwise successful run fail.
+    pub fn status(self, report_status: u8) -> u8 {
         match self {
             Self {
                 interrupted: true, ..
             } => INTERRUPTED,
-            Self { unclean: true, .. } => of_the_report.max(1),
-            _ => of_the_report,
+            Self {
+                has_leftovers: true,
+                ..
+            } => report_status.max(1),
+            _ => report_status,
         }
     }
 }
@@ -57,7 +60,7 @@ impl Left {
 /// Rejects a run on real DynamoDB unless the user has agreed to pay for it.
 ///
 /// # Errors
-/// `--i-accept-costs` was not said.
+/// `--i-accept-costs` is missing.
 pub fn agreed(args: &CheckArgs, cases: &[&Case]) -> Result<(), NotMade> {
     if !args.aws.aws || args.aws.i_accept_costs {
         return Ok(());
@@ -67,13 +70,13 @@ pub fn agreed(args: &CheckArgs, cases: &[&Case]) -> Result<(), NotMade> {
         let can = !case.needs.iter().any(|need| lacks.contains(need));
         can && (args.resume.is_some() || case.waits_s() <= args.wait_s_max())
     };
-    let bill = Bill::of(cases.iter().filter(runs).copied());
-    Err(NotMade(bill.refusal(&args.at.region)))
+    let estimate = ResourceEstimate::of(cases.iter().filter(runs).copied());
+    Err(NotMade(estimate.consent_message(&args.at.region)))
 }
 
 /// The command that deletes whatever a run has left.
 pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefix: &str) -> String {
-    let mut words = format!(
+    let mut content = format!(
         "lookback sweep --aws --region {} --i-accept-costs",
         quote(region)
     );
@@ -82,19 +85,19 @@ pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefi
         ("profile-name", args.profile_name.as_deref()),
     ] {
         if let Some(value) = value {
-            words.push_str(&format!(" --{name} {}", quote(value)));
+            content.push_str(&format!(" --{name} {}", quote(value)));
         }
     }
-    format!("{words} --prefix {prefix}- --older-than 0s")
+    format!("{content} --prefix {prefix}- --older-than 0s")
 }
 
 /// Runs the cases and cleans up, also after a signal; a second one stops at once.
 ///
 /// # Errors
-/// The target is gone.
+/// The target became unreachable.
 pub async fn run_all(
     args: &CheckArgs,
-    target: &Arc<Careful>,
+    target: &Arc<RateLimitedTarget>,
     cases: &[&Case],
     options: &Options,
     signals: &mut Signals,
@@ -102,7 +105,7 @@ pub async fn run_all(
     let endpoint = args.at.endpoint.as_deref();
     let mut sweep = sweep_command(&args.aws, &args.at.region, endpoint, &options.prefix);
     if let Some(path) = &args.resume {
-        // What waiting cases need stays.
+        // Keeps the resources of suspended cases.
         sweep.push_str(&format!(" --resume {}", quote(&path.display().to_string())));
     }
     eprintln!(
@@ -114,22 +117,22 @@ pub async fn run_all(
     let done = |run: &CaseRun| progress.done(run);
     let (mut runs, ended) = guard::run(target, cases, jobs, options, signals, done).await;
     progress.finish();
-    let interrupted = ended == Ended::Interrupted;
+    let interrupted = ended == RunEnd::Interrupted;
     if interrupted {
         eprintln!("interrupted: cleaning up; a second Ctrl-C stops at once");
     }
-    let say = |line: &str| tracing::info!("{line}");
-    let cleaned = guard::clean_up(target, options, CLEAN_WITHIN, signals, say).await;
-    let abandoned = cleaned.is_none();
-    let unclean = !told(cleaned);
-    if unclean {
+    let on_progress = |line: &str| tracing::info!("{line}");
+    let report = guard::clean_up(target, options, CLEANUP_TIMEOUT, signals, on_progress).await;
+    let abandoned = report.is_none();
+    let has_leftovers = !print_cleanup_problems(report);
+    if has_leftovers {
         eprintln!("to delete what is left: {sweep}");
     } else {
-        // What a case could not delete has been deleted since.
+        // The final clean-up has deleted what individual cases could not.
         runs.iter_mut().for_each(|run| run.leftovers.clear());
     }
     match ended {
-        Ended::Lost(why) => Err(NotMade(format!(
+        RunEnd::Lost(why) => Err(NotMade(format!(
             "{why}; check whether the service can be reached"
         ))),
         _ => {
@@ -138,16 +141,16 @@ pub async fn run_all(
                 runs,
                 Left {
                     interrupted,
-                    unclean,
+                    has_leftovers,
                 },
             ))
         }
     }
 }
 
-/// Prints what a clean-up left; whether that is nothing.
-fn told(cleaned: Option<Result<Cleaned, String>>) -> bool {
-    match cleaned {
+/// Prints the problems of a clean-up, and returns whether everything was deleted.
+fn print_cleanup_problems(report: Option<Result<CleanupReport, String>>) -> bool {
+    match report {
         None => {
             eprintln!("stopped before everything was cleaned up");
             false
@@ -156,20 +159,17 @@ fn told(cleaned: Option<Result<Cleaned, String>>) -> bool {
             print_diagnostic(&format!("clean-up failed: {why}"));
             false
         }
-        Some(Ok(cleaned)) => {
-            cleaned
+        Some(Ok(report)) => {
+            report
                 .left
                 .iter()
                 .for_each(|line| print_diagnostic(&format!("left: {line}")));
-            cleaned
-                .unseen
+            report.unseen.iter().for_each(|line| print_diagnostic(line));
+            report
+                .system_backups_note()
                 .iter()
                 .for_each(|line| print_diagnostic(line));
-            cleaned
-                .about_system()
-                .iter()
-                .for_each(|line| print_diagnostic(line));
-            cleaned.left.is_empty()
+            report.left.is_empty()
         }
     }
 }
@@ -195,9 +195,9 @@ mod tests {
 
     #[test]
     fn a_signal_and_what_is_left_show_in_the_exit_status() {
-        let left = |interrupted, unclean| Left {
+        let left = |interrupted, has_leftovers| Left {
             interrupted,
-            unclean,
+            has_leftovers,
         };
         assert_eq!(Left::clean(false).status(0), 0);
         assert_eq!(left(false, true).status(0), 1);

@@ -5,7 +5,7 @@ use clap_complete::Shell;
 
 use super::args::{Cli, HealthArgs};
 use super::{NotMade, print};
-use crate::target::http::Plain;
+use crate::target::http::HttpClient;
 
 /// Prints the completions of a shell.
 pub fn completions(shell: Shell) {
@@ -33,7 +33,7 @@ pub fn man() -> Result<(), NotMade> {
 /// It does not.
 pub async fn health(args: &HealthArgs) -> Result<(), NotMade> {
     let url = format!("{}/_lookback/health", args.endpoint.trim_end_matches('/'));
-    let answer = Plain::new(&url).send(&url, None).await;
+    let answer = HttpClient::default().send(&url, None).await;
     let (status, _) = answer.map_err(|error| NotMade(format!("{url}: {error}")))?;
     match status {
         200 => Ok(()),

@@ -1,35 +1,32 @@
-//! From options to a target that answers.
+//! Chooses the target of `lookback check`: an endpoint, AWS, the embedded server or the in-process model.
 
 use std::sync::Arc;
-use std::time::Duration;
 
+use lookback_client::account::describe_account;
+use lookback_client::connect::connect_aws;
+use lookback_client::credentials::credentials;
 use lookback_reference::{Choices, Settings};
-use serde_json::json;
 
 use super::NotMade;
 use super::args::{AwsArgs, CheckArgs};
-use crate::aws::target::Careful;
-use crate::aws::{account, chain};
 use crate::case::Need;
-use crate::run::{Answer, Options};
+use crate::run::Options;
 use crate::serve::ChoiceMode;
 use crate::server::Running;
 use crate::target::endpoint::Endpoint;
 use crate::target::model::Model;
-use crate::target::{Description, Request, Target, Unreachable, one_clock, reference, retry};
+use crate::target::{Description, Target, one_clock, reference};
+use lookback_client::RateLimitedTarget;
 
-/// How often a target that does not answer is tried.
-const TRIES: u64 = 3;
-
-/// What a run is made against.
+/// The target of a run.
 pub struct Setup {
-    make: Box<dyn Fn() -> Arc<dyn Target> + Send + Sync>,
-    /// What every target that is made is.
+    factory: Box<dyn Fn() -> Arc<dyn Target> + Send + Sync>,
+    /// The target's name and capabilities.
     pub description: Description,
-    /// Whether this is our own model, of which everything is wanted.
+    /// Whether the target is the reference model, which must pass every case.
     pub is_own: bool,
-    /// Real DynamoDB: what is made there is cleaned up at the end.
-    pub aws: Option<Arc<Careful>>,
+    /// Set for real DynamoDB, which needs a final clean-up.
+    pub aws: Option<Arc<RateLimitedTarget>>,
     /// Keeps the reference server alive.
     pub running: Option<Running>,
 }
@@ -37,14 +34,14 @@ pub struct Setup {
 impl Setup {
     /// The target of one case.
     pub fn target(&self) -> Arc<dyn Target> {
-        (self.make)()
+        (self.factory)()
     }
 
     /// Rejects a target whose clock does not move for all accounts and regions. It creates tables to check that, and deletes
     /// them, also after a signal.
     ///
     /// # Errors
-    /// For whom it does not move; or it cannot be moved.
+    /// The clock cannot be advanced, or time stands still for some caller.
     pub async fn one_clock(&self) -> Result<(), NotMade> {
         if self.is_own || !self.description.movable_clock {
             return Ok(());
@@ -58,7 +55,7 @@ impl Setup {
         let target: Arc<dyn Target> = Arc::new(target);
         let description = target.describe().clone();
         Self {
-            make: Box::new(move || target.clone()),
+            factory: Box::new(move || target.clone()),
             description,
             is_own,
             aws: None,
@@ -71,9 +68,9 @@ impl Setup {
 ///
 /// # Errors
 /// `--target` names a service, and no option says where to run.
-pub(super) fn located(target: Option<&str>, is_located: bool) -> Result<(), NotMade> {
+pub(super) fn located(target: Option<&str>, has_address: bool) -> Result<(), NotMade> {
     match target {
-        Some(name) if !is_located && name != "reference" => Err(NotMade(format!(
+        Some(name) if !has_address && name != "reference" => Err(NotMade(format!(
             "--target {name} names a service, but not its address; add --endpoint URL"
         ))),
         _ => Ok(()),
@@ -88,24 +85,24 @@ pub async fn target(
     args: &CheckArgs,
     lacks: impl IntoIterator<Item = Need>,
 ) -> Result<Setup, NotMade> {
-    let settings = Settings {
-        choices: choices(args),
-        ..Settings::default()
-    };
+    let settings = model_settings(
+        args.choices.unwrap_or(ChoiceMode::Exact),
+        args.seed.unwrap_or(0),
+    );
     if args.aws.aws {
-        let careful = aws(
+        let target = aws(
             &args.aws,
             args.at.endpoint.as_deref(),
             &args.at.region,
             lacks,
         )
         .await?;
-        let shared = careful.clone();
+        let shared = target.clone();
         return Ok(Setup {
-            description: careful.describe().clone(),
-            make: Box::new(move || shared.clone()),
+            description: target.describe().clone(),
+            factory: Box::new(move || shared.clone()),
             is_own: false,
-            aws: Some(careful),
+            aws: Some(target),
             running: None,
         });
     }
@@ -113,15 +110,14 @@ pub async fn target(
         Some(url) => {
             let name = args.target.as_deref().unwrap_or("endpoint");
             let endpoint = args.at.connect(url, name).await?.without(lacks);
-            answers(&endpoint, url).await?;
             Ok(Setup::shared(endpoint, false, None))
         }
-        // A model for each case: nothing that one case does can reach another.
+        // Each case gets a fresh model, which isolates it from the others.
         None if args.in_process => {
-            let make = move || -> Arc<dyn Target> { Arc::new(Model::new(settings.clone())) };
-            let description = make().describe().clone();
+            let factory = move || -> Arc<dyn Target> { Arc::new(Model::new(settings.clone())) };
+            let description = factory().describe().clone();
             Ok(Setup {
-                make: Box::new(make),
+                factory: Box::new(factory),
                 description,
                 is_own: true,
                 aws: None,
@@ -137,7 +133,7 @@ pub async fn target(
     }
 }
 
-/// Real DynamoDB in a region, or what stands in for it at `url`, once it has answered.
+/// Connects to real DynamoDB, or to a substitute at `--endpoint`, after printing the account.
 ///
 /// # Errors
 /// There are no credentials, or it does not answer, or it rejects ListTables.
@@ -146,77 +142,26 @@ pub async fn aws(
     url: Option<&str>,
     region: &str,
     lacks: impl IntoIterator<Item = Need>,
-) -> Result<Arc<Careful>, NotMade> {
-    let credentials = chain::credentials(region, args.profile_name.as_deref()).await;
+) -> Result<Arc<RateLimitedTarget>, NotMade> {
+    let credentials = credentials(region, args.profile_name.as_deref()).await;
     let credentials = credentials.map_err(|error| NotMade(error.to_string()))?;
-    let place = url.map_or_else(String::new, |url| format!(" at {url}"));
-    let account = account::line(&credentials, region, url).await;
-    lookback_command::print_diagnostic(&format!("{account}, {region}{place}"));
-    let endpoint = Endpoint::aws(credentials, region, url).without(lacks);
-    let careful = Careful::new(Arc::new(endpoint));
-    let request = Request::of("ListTables", &json!({ "Limit": 1 }));
-    let answer = retry::call(&careful, &request).await.map_err(|error| {
-        NotMade(format!(
-            "DynamoDB in {region} does not answer ({error}); check the name of the region"
-        ))
-    })?;
-    if answer.is_ok() {
-        return Ok(Arc::new(careful));
-    }
-    Err(NotMade(format!(
-        "DynamoDB in {region} rejects ListTables ({}); fix the credentials or their policy (docs/aws.md)",
-        answer.outline()
-    )))
+    let suffix = url.map_or_else(String::new, |url| format!(" at {url}"));
+    let account = describe_account(&credentials, region, url).await;
+    lookback_command::print_diagnostic(&format!("{account}, {region}{suffix}"));
+    Ok(Arc::new(
+        connect_aws(credentials, region, url, lacks).await?,
+    ))
 }
 
-fn choices(args: &CheckArgs) -> Choices {
-    let seed = args.seed.unwrap_or(0);
-    let choices = match args.choices {
-        None | Some(ChoiceMode::Exact) => Choices::exact(),
-        Some(ChoiceMode::Typical) => Choices::typical(),
-        Some(ChoiceMode::Adversarial) => Choices::adversarial(seed),
+/// The settings of an embedded model for `--choices` and `--seed`.
+pub(super) fn model_settings(mode: ChoiceMode, seed: u64) -> Settings {
+    let choices = match mode {
+        ChoiceMode::Exact => Choices::exact(),
+        ChoiceMode::Typical => Choices::typical(),
+        ChoiceMode::Adversarial => Choices::adversarial(seed),
     };
-    Choices { seed, ..choices }
-}
-
-/// Sends a harmless request: an endpoint that does not answer, or where something else than DynamoDB does, is reported
-/// before any case runs. There each case would be unsupported, which is no failure.
-pub async fn answers(endpoint: &Endpoint, url: &str) -> Result<(), NotMade> {
-    let request = Request::of("ListTables", &json!({ "Limit": 1 }));
-    let mut tries = 0;
-    loop {
-        tries += 1;
-        match endpoint.call(&request).await {
-            Ok(raw) => match lacks(&Answer::new(raw)) {
-                Some(why) => return is_dynamodb(endpoint, url, &why).await,
-                None => return Ok(()),
-            },
-            Err(Unreachable::Refused(_)) if tries < TRIES => {
-                tokio::time::sleep(Duration::from_millis(300 * tries)).await;
-            }
-            Err(error) => {
-                return Err(NotMade(format!(
-                    "{url} does not answer ({error}); start the service or correct --endpoint"
-                )));
-            }
-        }
+    Settings {
+        choices: Choices { seed, ..choices },
+        ..Settings::default()
     }
-}
-
-/// An emulator may do without ListTables. One that has no DescribeTable either could run no case.
-async fn is_dynamodb(endpoint: &Endpoint, url: &str, why: &str) -> Result<(), NotMade> {
-    let request = Request::of("DescribeTable", &json!({ "TableName": "lookback" }));
-    match endpoint.call(&request).await.map(Answer::new) {
-        Ok(answer) if lacks(&answer).is_none() => Ok(()),
-        _ => Err(NotMade(format!(
-            "{url} answers, but not as a DynamoDB does ({why}); correct --endpoint, also its path"
-        ))),
-    }
-}
-
-/// Why this is no answer of a service that has the operation.
-fn lacks(answer: &Answer) -> Option<String> {
-    let is_page = matches!(answer.raw.status, 404 | 405) && answer.json.is_none();
-    let lacks = answer.not_implemented();
-    lacks.or_else(|| is_page.then(|| answer.outline()))
 }

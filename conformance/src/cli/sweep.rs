@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use super::args::SweepArgs;
 use super::{NotMade, print, resume, setup};
-use crate::aws::clean::{Cleaned, clean, look};
-use crate::aws::names::{Wanted, now_ms};
-use crate::aws::target::Careful;
+use crate::aws::clean::{CleanupReport, clean, dry_run};
+use crate::aws::names::{ResourceFilter, now_ms};
 use crate::target::Target;
+use lookback_client::RateLimitedTarget;
 
 /// The exit status where something could not be deleted.
-const LEFT: u8 = 1;
+const EXIT_LEFTOVERS: u8 = 1;
 
 /// Runs the command; gives the exit status: 0 nothing is left, 1 something could not be deleted.
 ///
@@ -34,72 +34,74 @@ pub async fn run(args: &SweepArgs) -> Result<u8, NotMade> {
         locks.push(lock);
     }
     let target = target(args).await?;
-    let wanted = Wanted {
+    let filter = ResourceFilter {
         prefix: args.prefix.clone(),
         older_than: args.older_than,
         now_ms: now_ms(),
         resumable,
         held,
     };
-    let (mut text, cleaned) = if args.dry_run {
-        let (things, cleaned) = look(target.as_ref(), &wanted).await.map_err(NotMade)?;
-        let lines = things.iter().map(|thing| format!("would delete {thing}\n"));
-        (lines.collect(), cleaned)
+    let (mut text, report) = if args.dry_run {
+        let (resources, report) = dry_run(target.as_ref(), &filter).await.map_err(NotMade)?;
+        let lines = resources
+            .iter()
+            .map(|resource| format!("would delete {resource}\n"));
+        (lines.collect(), report)
     } else {
         let limit = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
-        let say = |line: &str| print(&format!("{line}\n"));
-        let cleaned = clean(target.as_ref(), &wanted, limit, say).await;
-        (String::new(), cleaned.map_err(NotMade)?)
+        let on_progress = |line: &str| print(&format!("{line}\n"));
+        let report = clean(target.as_ref(), &filter, limit, on_progress).await;
+        (String::new(), report.map_err(NotMade)?)
     };
-    text.push_str(&summary(args, &cleaned));
+    text.push_str(&summary(args, &report));
     print(&text);
-    Ok(if cleaned.left.is_empty() { 0 } else { LEFT })
+    Ok(if report.left.is_empty() {
+        0
+    } else {
+        EXIT_LEFTOVERS
+    })
 }
 
-fn summary(args: &SweepArgs, cleaned: &Cleaned) -> String {
+fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
     let mut text = String::new();
-    let mut line = |words: String| {
-        text.push_str(&words);
+    let mut line = |content: String| {
+        text.push_str(&content);
         text.push('\n');
     };
-    cleaned
+    report
         .left
         .iter()
         .for_each(|left| line(format!("left: {left}")));
-    cleaned
-        .unseen
-        .iter()
-        .for_each(|unseen| line(unseen.clone()));
-    cleaned.about_system().into_iter().for_each(&mut line);
-    if cleaned.young > 0 {
+    report.unseen.iter().for_each(|unseen| line(unseen.clone()));
+    report.system_backups_note().into_iter().for_each(&mut line);
+    if report.young > 0 {
         line(format!(
             "kept: {} tables, backups and buckets of runs that started less than {} s ago (--older-than)",
-            cleaned.young,
+            report.young,
             args.older_than.as_secs()
         ));
     }
-    if cleaned.held > 0 {
+    if report.held > 0 {
         line(format!(
             "kept: {} tables, backups and buckets of cases that wait, and of runs with check --resume (name such a run by \
              --resume FILE, or by --prefix to give it up)",
-            cleaned.held
+            report.held
         ));
     }
     if !args.dry_run {
-        let (deleted, left) = (cleaned.deleted.len(), cleaned.left.len());
+        let (deleted, left) = (report.deleted.len(), report.left.len());
         line(format!("{deleted} deleted, {left} left"));
     }
     text
 }
 
-async fn target(args: &SweepArgs) -> Result<Arc<Careful>, NotMade> {
+async fn target(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, NotMade> {
     let url = args.at.endpoint.as_deref();
     if args.aws.aws {
         return setup::aws(&args.aws, url, &args.at.region, []).await;
     }
     let url = url.unwrap_or_default();
     let endpoint = args.at.connect(url, "endpoint").await?;
-    setup::answers(&endpoint, url).await?;
     let target: Arc<dyn Target> = Arc::new(endpoint);
-    Ok(Arc::new(Careful::new(target)))
+    Ok(Arc::new(RateLimitedTarget::new(target)))
 }

@@ -6,26 +6,24 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
-use async_trait::async_trait;
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use lookback_client::credentials::{CredentialCache, credentials};
+use lookback_client::environment::Environment;
 use lookback_formats::laws::KeyNames;
-use object_store::CredentialProvider;
-use object_store::aws::{AwsCredential, AwsCredentialProvider};
+use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
 
 use super::at::trust;
 use super::{NotMade, print};
-use crate::aws::chain::{self, Renewed};
-use crate::aws::environment::Environment;
 use crate::verify_export::place::S3;
 use crate::verify_export::text::text;
 use crate::verify_export::{Options, verify_as};
 
-/// Something is wrong.
+/// The exit status for a damaged export.
 const NOT_SOUND: u8 = 1;
 
-/// What follows the short help.
+/// The text after the short help.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback verify-export ./AWSDynamoDB/01801627506789-0a1b2c3d
@@ -34,7 +32,7 @@ Examples:
 
 Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
-/// What follows the long help.
+/// The text after the long help.
 pub const MORE_EXAMPLES: &str = "\
 Examples:
   lookback verify-export ./AWSDynamoDB/01801627506789-0a1b2c3d
@@ -53,7 +51,7 @@ is given, or from --key; without it, items are compared as a whole.
 
 Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
-// What `-h` leaves to `--help`.
+// Headings of the options that only `--help` shows.
 const S3_HEADING: &str = "S3";
 const LIMITS: &str = "Limits";
 
@@ -104,9 +102,9 @@ pub struct VerifyExportArgs {
 
 impl VerifyExportArgs {
     fn is_in_s3(&self) -> bool {
-        let places = std::iter::once(&self.export).chain(&self.against);
-        let mut places = places.chain(&self.incrementals);
-        places.any(|place| place.starts_with("s3://"))
+        let locations = std::iter::once(&self.export).chain(&self.against);
+        let mut locations = locations.chain(&self.incrementals);
+        locations.any(|location| location.starts_with("s3://"))
     }
 }
 
@@ -124,10 +122,10 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, NotMade> {
     let endpoint = args.s3_endpoint.clone();
     let endpoint = endpoint.or_else(|| environment.s3_endpoint());
     let is_plain = |url: &String| url.starts_with("http:");
-    let speaks_tls = in_s3 && !endpoint.as_ref().is_some_and(is_plain);
-    trust(args.ca_bundle.as_deref(), speaks_tls, &environment)?;
-    let renewed = if in_s3 {
-        renewed(args, endpoint.is_some()).await?
+    let uses_tls = in_s3 && !endpoint.as_ref().is_some_and(is_plain);
+    trust(args.ca_bundle.as_deref(), uses_tls, &environment)?;
+    let provider = if in_s3 {
+        s3_credentials(args, endpoint.is_some()).await?
     } else {
         None
     };
@@ -150,7 +148,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, NotMade> {
     let runtime = Handle::current();
     let shown = bar.clone();
     let verified = tokio::task::spawn_blocking(move || {
-        verify_as(&options, renewed.as_ref(), &runtime, &shown)
+        verify_as(&options, provider.as_ref(), &runtime, &shown)
     });
     let verified = verified.await;
     bar.finish_and_clear();
@@ -174,41 +172,19 @@ fn threads(named: Option<u16>) -> NonZero<usize> {
         .unwrap_or(cores)
 }
 
-/// What object_store signs requests with.
-#[derive(Debug)]
-struct Signer(Renewed);
-
-#[async_trait]
-impl CredentialProvider for Signer {
-    type Credential = AwsCredential;
-
-    async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
-        let found = self.0.get().await;
-        let found = found.map_err(|error| object_store::Error::Generic {
-            store: "S3",
-            source: Box::new(error),
-        })?;
-        Ok(Arc::new(AwsCredential {
-            key_id: found.access_key_id().to_owned(),
-            secret_key: found.secret_access_key().to_owned(),
-            token: found.session_token().map(str::to_owned),
-        }))
-    }
-}
-
-/// An endpoint of one's own may want no credentials.
-async fn renewed(
+/// Finds S3 credentials. They are optional at a custom endpoint, which may allow anonymous access.
+async fn s3_credentials(
     args: &VerifyExportArgs,
-    own_endpoint: bool,
+    is_custom_endpoint: bool,
 ) -> Result<Option<AwsCredentialProvider>, NotMade> {
-    match chain::credentials(&args.region, args.profile_name.as_deref()).await {
-        Ok(provider) => Ok(Some(Arc::new(Signer(Renewed::new(provider))))),
-        Err(_) if own_endpoint => Ok(None),
+    match credentials(&args.region, args.profile_name.as_deref()).await {
+        Ok(provider) => Ok(Some(Arc::new(CredentialCache::new(provider)))),
+        Err(_) if is_custom_endpoint => Ok(None),
         Err(error) => Err(NotMade(error.to_string())),
     }
 }
 
-/// A bar over the bytes that are read; without a terminal nothing is shown.
+/// A progress bar of bytes read, hidden unless stderr is a terminal.
 fn bar() -> ProgressBar {
     let target = if std::io::stderr().is_terminal() {
         ProgressDrawTarget::stderr()

@@ -7,7 +7,7 @@ use std::time::Duration;
 use lookback_conformance::case::Case;
 use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{CaseRun, Options, Verdict, run_many};
-use lookback_conformance::target::http::Plain;
+use lookback_conformance::target::http::HttpClient;
 use lookback_conformance::target::{Identities, Request, Target, reference};
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
@@ -76,7 +76,7 @@ async fn one_http_500_fails_no_case_however_strong_its_evidence() {
         let url = running.url();
         let fault = json!([{ "operation": "CreateBackup", "nth": 1, "kind": "server_error" }]);
         let faults = format!("{url}/_lookback/faults");
-        let plain = Plain::new(&url);
+        let plain = HttpClient::default();
         let sent = plain.send(&faults, Some(fault.to_string())).await;
         assert_eq!(sent.unwrap().0, 200);
         let check = ["check", "--endpoint", &url, "--case", id, "--jobs", "1"];

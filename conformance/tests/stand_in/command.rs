@@ -12,8 +12,8 @@ use tokio::process::{Child, ChildStderr, Command};
 use crate::nowhere;
 use crate::service::StandIn;
 
-/// What ends at all ends within this time, also on a machine that does much else.
-const PATIENCE: Duration = Duration::from_secs(300);
+/// A timeout that is generous even on a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A command that is about to be started.
 pub struct Lookback {
@@ -21,9 +21,9 @@ pub struct Lookback {
     report: Option<PathBuf>,
 }
 
-/// `lookback` with these words, on what stands in for AWS.
-pub fn lookback(service: &StandIn, words: &[&str]) -> Lookback {
-    let mut command = plain(words);
+/// `lookback` with these arguments, directed at the stand-in.
+pub fn lookback(service: &StandIn, args: &[&str]) -> Lookback {
+    let mut command = plain(args);
     command.args(&[
         "--aws",
         "--region",
@@ -34,12 +34,11 @@ pub fn lookback(service: &StandIn, words: &[&str]) -> Lookback {
     command
 }
 
-/// `lookback` with these words and nothing else. It sees no profile and no machine role of whoever tests, and knows no way
-/// to AWS.
-pub fn plain(words: &[&str]) -> Lookback {
+/// `lookback` with only these arguments, isolated from the developer's AWS profile, from instance roles and from AWS.
+pub fn plain(args: &[&str]) -> Lookback {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
     command
-        .args(words)
+        .args(args)
         .env("AWS_ACCESS_KEY_ID", "111122223333")
         .env("AWS_SECRET_ACCESS_KEY", "lookback")
         .env("AWS_CONFIG_FILE", "/nonexistent")
@@ -63,35 +62,35 @@ pub fn plain(words: &[&str]) -> Lookback {
     }
 }
 
-/// What a command has said and how it ended.
+/// The output and the exit status of a command.
 pub struct Ended {
     /// The exit status; -1 where a signal ended it.
     pub status: i32,
     /// Standard error, then standard output.
     pub text: String,
-    /// What --json wrote; null where nothing was.
+    /// The report written by --json, or null.
     pub report: Value,
 }
 
 impl Ended {
-    /// It ended with this status and said all this.
+    /// Asserts the exit status, and that the output contains each text.
     #[track_caller]
-    pub fn is(&self, status: i32, said: &[&str]) {
+    pub fn is(&self, status: i32, printed: &[&str]) {
         assert_eq!(self.status, status, "{}", self.text);
-        for text in said {
+        for text in printed {
             assert!(self.text.contains(text), "{text}: {}", self.text);
         }
     }
 }
 
 impl Lookback {
-    pub fn arg(&mut self, word: impl AsRef<OsStr>) -> &mut Self {
-        self.command.arg(word);
+    pub fn arg(&mut self, arg: impl AsRef<OsStr>) -> &mut Self {
+        self.command.arg(arg);
         self
     }
 
-    pub fn args(&mut self, words: &[&str]) -> &mut Self {
-        self.command.args(words);
+    pub fn args(&mut self, args: &[&str]) -> &mut Self {
+        self.command.args(args);
         self
     }
 
@@ -121,7 +120,7 @@ impl Lookback {
         Running {
             child,
             errors,
-            said: String::new(),
+            printed: String::new(),
             report: self.report,
         }
     }
@@ -135,7 +134,7 @@ impl Lookback {
 pub struct Running {
     child: Child,
     errors: Lines<BufReader<ChildStderr>>,
-    said: String,
+    printed: String,
     report: Option<PathBuf>,
 }
 
@@ -147,25 +146,25 @@ impl Running {
     /// Sends a signal, such as `INT`.
     pub fn signal(&self, name: &str) {
         let id = self.child.id().expect("it has ended already");
-        // The shell's own: not every machine has a program of that name.
-        let words = format!("kill -s {name} {id}");
+        // Use the shell builtin: not every machine has a `kill` program.
+        let args = format!("kill -s {name} {id}");
         let sent = std::process::Command::new("sh")
-            .args(["-c", &words])
+            .args(["-c", &args])
             .status();
         assert!(sent.unwrap().success());
     }
 
     /// Waits until a line of standard error holds this text.
-    pub async fn until_says(&mut self, text: &str) {
+    pub async fn wait_for_stderr(&mut self, text: &str) {
         let waiting = async {
             while let Some(line) = self.errors.next_line().await.unwrap() {
-                self.said.push_str(&line);
-                self.said.push('\n');
+                self.printed.push_str(&line);
+                self.printed.push('\n');
                 if line.contains(text) {
                     return;
                 }
             }
-            panic!("it never said {text}: {}", self.said);
+            panic!("it never said {text}: {}", self.printed);
         };
         tokio::time::timeout(Duration::from_secs(120), waiting)
             .await
@@ -174,20 +173,20 @@ impl Running {
 
     pub async fn end(mut self) -> Ended {
         let mut out = self.child.stdout.take().unwrap();
-        let mut told = String::new();
+        let mut output = String::new();
         let ending = async {
             let errors = async {
                 while let Some(line) = self.errors.next_line().await.unwrap() {
-                    self.said.push_str(&line);
-                    self.said.push('\n');
+                    self.printed.push_str(&line);
+                    self.printed.push('\n');
                 }
             };
-            let (_, read) = tokio::join!(errors, out.read_to_string(&mut told));
+            let (_, read) = tokio::join!(errors, out.read_to_string(&mut output));
             read.unwrap();
             self.child.wait().await.unwrap()
         };
-        let status = tokio::time::timeout(PATIENCE, ending).await;
-        let text = format!("{}{told}", self.said);
+        let status = tokio::time::timeout(TIMEOUT, ending).await;
+        let text = format!("{}{output}", self.printed);
         let status = status.unwrap_or_else(|_| panic!("it does not end: {text}"));
         let report = self.report.and_then(|path| std::fs::read(path).ok());
         Ended {
@@ -198,7 +197,7 @@ impl Running {
     }
 }
 
-/// A table's name as a run gives them that started so long ago.
+/// A table name as a run would generate it that started `seconds` ago.
 pub fn name_of_a_run_that_started_s_ago(seconds: f64) -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     let mut rest = (now - Duration::from_secs_f64(seconds)).as_millis();

@@ -1,5 +1,5 @@
-//! What AWS Emulator is to a client: TLS by an authority of its own, keys that it has written itself, one account, one region,
-//! and S3 at the same port. Behind it is the reference server.
+//! Imitates AWS Emulator in front of the reference server: TLS with a private CA, generated keys, one account, one region, and S3
+//! on the same port.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,7 +28,7 @@ impl Emulator {
     pub async fn start() -> Self {
         let behind = Server::start(Config::default()).await.unwrap();
         let folder = tempfile::tempdir().unwrap();
-        let (acceptor, authority) = certified();
+        let (acceptor, authority) = tls_acceptor();
         std::fs::write(folder.path().join("ca.pem"), authority).unwrap();
         let keys = format!(
             "[default]\naws_access_key_id = {KEY}\naws_secret_access_key = written-at-start\n"
@@ -69,7 +69,7 @@ impl Emulator {
 }
 
 /// TLS for 127.0.0.1, and the certificate of the authority behind it as PEM.
-fn certified() -> (TlsAcceptor, String) {
+fn tls_acceptor() -> (TlsAcceptor, String) {
     let mut authority = CertificateParams::new(Vec::new()).unwrap();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().unwrap()).unwrap();
@@ -84,7 +84,7 @@ fn certified() -> (TlsAcceptor, String) {
     (TlsAcceptor::from(Arc::new(config)), authority.pem())
 }
 
-/// Hands on what is signed with its key for its region; ends the connection at anything else that is signed.
+/// Forwards requests, but closes the connection on one signed with another key or for another region.
 async fn serve(client: impl AsyncRead + AsyncWrite, server: TcpStream) {
     let (mut from_client, mut to_client) = tokio::io::split(client);
     let (mut from_server, mut to_server) = server.into_split();

@@ -1,50 +1,49 @@
-//! What stands in for DynamoDB: the reference model on a clock of its own, which runs as everywhere until a
-//! test hurries it.
+//! A stand-in for DynamoDB: the reference model, in real time until a test speeds up its clock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_conformance::aws::chain::{Credentials, SharedCredentialsProvider};
-use lookback_conformance::run::Answer as Reading;
+use lookback_conformance::run::Answer as ClientAnswer;
 use lookback_conformance::server::backend::Backend;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Running as Server, Server as Servers};
 use lookback_conformance::target::endpoint::Endpoint;
-use lookback_conformance::target::{Caller as Who, Request, Target};
+use lookback_conformance::target::{Caller as ClientCaller, Request, Target};
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Caller, Choices, Service, Settings, Throttling};
 use serde_json::{Value, json};
 
 use crate::command::{Ended, Running};
 
-/// How many times faster a hurried clock runs: a restore of 200 s takes half a second.
-const HURRY: i64 = 400;
-/// Each so many-th call of an operation that may be throttled is, whatever its rate.
-const EVERY: u64 = 9;
+/// The factor of the accelerated clock: a restore of 200 s takes half a second.
+const SPEEDUP: i64 = 400;
+/// Every n-th call of a rate-limited operation is throttled, regardless of the rate.
+const THROTTLE_EVERY: u64 = 9;
 
-/// What tests see of the service.
+/// The state shared between the service and the test.
 #[derive(Default)]
-struct Seen {
+struct Shared {
     requests: AtomicU64,
     throttled: AtomicU64,
     restores: AtomicU64,
-    hurried: AtomicBool,
+    accelerated: AtomicBool,
 }
 
-/// The model, throttling now and then beside what its rates say.
-struct Busy {
+/// The model, with additional periodic throttles.
+struct ThrottlingModel {
     service: Service,
     moody: bool,
-    seen: Arc<Seen>,
+    shared: Arc<Shared>,
     /// The last request's time on the server's clock, and on the service's.
     last_us: (i64, i64),
 }
 
-impl Busy {
+impl ThrottlingModel {
     fn now_us(&mut self, clock_us: i64) -> i64 {
-        let speed = if self.seen.hurried.load(Ordering::SeqCst) {
-            HURRY
+        let speed = if self.shared.accelerated.load(Ordering::SeqCst) {
+            SPEEDUP
         } else {
             1
         };
@@ -67,7 +66,7 @@ fn may_be_throttled(operation: &str) -> bool {
     .any(|part| operation.contains(part))
 }
 
-impl Backend for Busy {
+impl Backend for ThrottlingModel {
     fn answer(
         &mut self,
         clock_us: i64,
@@ -76,21 +75,22 @@ impl Backend for Busy {
         body: &[u8],
     ) -> Answer {
         let now_us = self.now_us(clock_us);
-        let number = self.seen.requests.fetch_add(1, Ordering::SeqCst);
+        let number = self.shared.requests.fetch_add(1, Ordering::SeqCst);
         let operation = target.unwrap_or_default();
-        let answer = if self.moody && number.is_multiple_of(EVERY) && may_be_throttled(operation) {
-            Answer::of_error(&ServiceError::new(
-                ErrorCode::ThrottlingException,
-                "Rate exceeded",
-            ))
-        } else {
-            Service::answer(&mut self.service, now_us, caller, target, body)
-        };
+        let answer =
+            if self.moody && number.is_multiple_of(THROTTLE_EVERY) && may_be_throttled(operation) {
+                Answer::of_error(&ServiceError::new(
+                    ErrorCode::ThrottlingException,
+                    "Rate exceeded",
+                ))
+            } else {
+                Service::answer(&mut self.service, now_us, caller, target, body)
+            };
         if String::from_utf8_lossy(&answer.body).contains("Rate exceeded") {
-            self.seen.throttled.fetch_add(1, Ordering::SeqCst);
+            self.shared.throttled.fetch_add(1, Ordering::SeqCst);
         }
         if operation.contains("RestoreTableFromBackup") && answer.status == 200 {
-            self.seen.restores.fetch_add(1, Ordering::SeqCst);
+            self.shared.restores.fetch_add(1, Ordering::SeqCst);
         }
         answer
     }
@@ -100,24 +100,24 @@ impl Backend for Busy {
     }
 }
 
-/// A service under way.
+/// A running stand-in.
 pub struct StandIn {
     server: Server,
-    seen: Arc<Seen>,
+    shared: Arc<Shared>,
 }
 
 impl StandIn {
     /// Typical choices, restores of 200 seconds.
     pub async fn start(throttling: Throttling) -> Self {
-        let seen = Arc::new(Seen::default());
+        let shared = Arc::new(Shared::default());
         let start_us = 1_790_000_000_000_000;
-        let backend = Busy {
+        let backend = ThrottlingModel {
             service: Service::new(Settings {
                 choices: Choices::typical(),
                 throttling,
             }),
             moody: throttling == Throttling::Observed,
-            seen: seen.clone(),
+            shared: shared.clone(),
             last_us: (start_us, start_us),
         };
         assert_eq!(Choices::typical().typical_restore_us, 200_000_000);
@@ -129,26 +129,26 @@ impl StandIn {
         let server = Servers::start_with(config, Box::new(backend))
             .await
             .unwrap();
-        Self { server, seen }
+        Self { server, shared }
     }
 
     pub fn url(&self) -> String {
         self.server.url()
     }
 
-    /// From now on its time passes fast.
-    pub fn hurry(&self) {
-        self.seen.hurried.store(true, Ordering::SeqCst);
+    /// Accelerates the service's clock from now on.
+    pub fn speed_up(&self) {
+        self.shared.accelerated.store(true, Ordering::SeqCst);
     }
 
     /// How many requests have come.
     pub fn requests(&self) -> u64 {
-        self.seen.requests.load(Ordering::SeqCst)
+        self.shared.requests.load(Ordering::SeqCst)
     }
 
     /// How many of them were throttled.
     pub fn throttled(&self) -> u64 {
-        self.seen.throttled.load(Ordering::SeqCst)
+        self.shared.throttled.load(Ordering::SeqCst)
     }
 
     /// Waits until so many requests have come.
@@ -158,7 +158,7 @@ impl StandIn {
 
     /// Waits until a table is being restored.
     pub async fn until_restoring(&self, running: &mut Running) {
-        self.until(running, || self.seen.restores.load(Ordering::SeqCst) > 0)
+        self.until(running, || self.shared.restores.load(Ordering::SeqCst) > 0)
             .await;
     }
 
@@ -193,13 +193,13 @@ impl StandIn {
             "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
             "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
         });
-        let answer = ask(&self.endpoint(), Who::Own, "CreateTable", &body).await;
+        let answer = send(&self.endpoint(), ClientCaller::Own, "CreateTable", &body).await;
         assert!(answer.is_ok(), "{}", answer.outline());
         name.to_owned()
     }
 
-    /// A command has left nothing behind.
-    pub async fn left_nothing(&self, ended: &Ended) {
+    /// Asserts that a command has left no resources behind.
+    pub async fn assert_no_leftovers(&self, ended: &Ended) {
         assert_eq!(self.left().await, Vec::<String>::new(), "{}", ended.text);
     }
 
@@ -207,10 +207,10 @@ impl StandIn {
     pub async fn left(&self) -> Vec<String> {
         let endpoint = self.endpoint();
         let mut left = Vec::new();
-        for who in [Who::Own, Who::OtherRegion] {
+        for who in [ClientCaller::Own, ClientCaller::OtherRegion] {
             for name in list(&endpoint, who, "ListTables", "TableNames").await {
                 let name = json!({ "TableName": name });
-                let table = ask(&endpoint, who, "DescribeTable", &name).await;
+                let table = send(&endpoint, who, "DescribeTable", &name).await;
                 let status = table.at("/Table/TableStatus").and_then(Value::as_str);
                 let name = name["TableName"].as_str().unwrap();
                 left.push(format!("{name} {}", status.unwrap_or("GONE")));
@@ -222,20 +222,30 @@ impl StandIn {
     }
 }
 
-/// What an operation lists: of backups those of users, unless others are asked for.
-async fn list(target: &dyn Target, caller: Who, operation: &str, member: &str) -> Vec<Value> {
-    let listed = ask(target, caller, operation, &json!({})).await;
+/// The elements that a List operation returns. ListBackups defaults to USER backups.
+async fn list(
+    target: &dyn Target,
+    caller: ClientCaller,
+    operation: &str,
+    member: &str,
+) -> Vec<Value> {
+    let listed = send(target, caller, operation, &json!({})).await;
     let listed = listed.at(&format!("/{member}")).and_then(Value::as_array);
     listed.unwrap().clone()
 }
 
-async fn ask(target: &dyn Target, caller: Who, operation: &str, body: &Value) -> Reading {
+async fn send(
+    target: &dyn Target,
+    caller: ClientCaller,
+    operation: &str,
+    body: &Value,
+) -> ClientAnswer {
     let request = Request {
         caller,
         ..Request::of(operation, body)
     };
     loop {
-        let answer = Reading::new(target.call(&request).await.unwrap());
+        let answer = ClientAnswer::new(target.call(&request).await.unwrap());
         if !answer.is_throttle() {
             return answer;
         }

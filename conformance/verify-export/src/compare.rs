@@ -1,4 +1,4 @@
-//! Goes through what was kept, key by key: keys that are there twice, and what the laws say of two exports.
+//! Goes through the spilled digests key by key, to find duplicate keys and differences between exports.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZero;
@@ -14,7 +14,10 @@ use serde::Serialize;
 use super::finding::{Check, Finding, Findings};
 use super::manifests::Export;
 use super::overlap::{self, Join};
-use super::spill::{Kept, NoRoom, PARTS, Spill, Spot, Taken};
+use super::spill::{PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError};
+
+#[allow(deprecated)]
+pub use crate::compat::{Found, Law, Stands};
 
 /// How many bytes of entries are sorted at once, by all threads together.
 const SORTED_BYTES_MAX: u64 = 64 * 1024 * 1024;
@@ -23,13 +26,13 @@ const SORTED_BYTES_MAX: u64 = 64 * 1024 * 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DifferenceKind {
-    /// It must be in the later export, and is not.
+    /// The later export lacks an expected item.
     Missing,
-    /// It must not be there, and is.
+    /// The later export has an item that should not exist.
     Unexpected,
-    /// It is there with another content.
+    /// The item's content differs.
     Differs,
-    /// An incremental export shows another image before its period than there was.
+    /// The OldImage in an incremental export is not the item's state before the period.
     OldImage,
 }
 
@@ -42,11 +45,11 @@ pub enum Side {
     New,
 }
 
-/// An image and where it stands: equal to others of the same content.
+/// An image's digest and position. Equality ignores the position.
 #[derive(Clone, Copy, Debug)]
 struct Image {
     digest: Digest,
-    spot: Spot,
+    spot: RecordPosition,
     side: Side,
 }
 
@@ -56,20 +59,20 @@ impl PartialEq for Image {
     }
 }
 
-/// Where an image stands.
-pub type Stands = (Spot, Side);
+/// The position of an image: its record, and which image of the record.
+pub type ImagePosition = (RecordPosition, Side);
 
-/// A key that differs, by where its images stand. Ordered by the digests of keys: the same ones come first every time.
+/// A difference, given by the positions of its images. Ordered by key digest, so that reports are deterministic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Found {
+pub struct KeyDifference {
     /// The key.
     pub key: Digest,
     /// How it differs.
     pub kind: DifferenceKind,
-    /// What must be there.
-    pub expected: Option<Stands>,
-    /// What is there.
-    pub found: Option<Stands>,
+    /// The expected image.
+    pub expected: Option<ImagePosition>,
+    /// The actual image.
+    pub found: Option<ImagePosition>,
 }
 
 /// All differences: how many, and the first ones.
@@ -78,28 +81,28 @@ pub struct Differences {
     /// How many of each kind.
     pub counts: BTreeMap<DifferenceKind, u64>,
     /// The first ones.
-    pub kept: BTreeSet<Found>,
+    pub kept: BTreeSet<KeyDifference>,
     /// How many keys differ in a way that overlapping periods may explain.
     pub undecided: u64,
     /// The first of them.
-    pub undecided_first: Option<Found>,
+    pub undecided_first: Option<KeyDifference>,
     /// Where the key is not known: how many items equal an earlier one of their export.
     pub repeated: u64,
     /// How many items were not compared, because more are equal than can be sorted at once.
     pub uncompared: u64,
 }
 
-/// What is compared with what.
+/// The relation that the compared exports must satisfy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Law {
+pub enum Relation {
     /// The first export with the others applied is the last one.
     LaterFull,
-    /// The records of all but the last one say together what the last one says.
+    /// All incremental exports but the last, combined, have the same effect as the last.
     Composed(View),
 }
 
-impl Law {
-    /// The law between the first and the last of some exports, or why there is none.
+impl Relation {
+    /// Chooses the relation from the types of the first and the last export.
     ///
     /// # Errors
     /// The first and the last are of different kinds, or one between them is a full export.
@@ -139,18 +142,18 @@ impl Law {
     }
 }
 
-/// Goes through everything that was kept, with so many threads.
+/// Compares all spilled records, on `threads` threads.
 ///
 /// # Errors
-/// What was kept cannot be read, or not be parted further.
+/// Reading or repartitioning a spill file failed.
 pub fn compare<const N: usize>(
     exports: &[Export],
-    law: Option<Law>,
+    law: Option<Relation>,
     spill: &Spill<N>,
     threads: NonZero<usize>,
     differences_max: usize,
     findings: &Findings,
-) -> Result<Differences, NoRoom> {
+) -> Result<Differences, SpillError> {
     compare_by(
         true,
         exports,
@@ -162,16 +165,16 @@ pub fn compare<const N: usize>(
     )
 }
 
-/// The same; without a key, full exports are multisets of items, since a projection can make items equal.
+/// Like [`compare`]. Without a key, full exports are multisets of items, since a projection can make items equal.
 pub(crate) fn compare_by<const N: usize>(
     has_key: bool,
     exports: &[Export],
-    law: Option<Law>,
+    law: Option<Relation>,
     spill: &Spill<N>,
     threads: NonZero<usize>,
     differences_max: usize,
     findings: &Findings,
-) -> Result<Differences, NoRoom> {
+) -> Result<Differences, SpillError> {
     let comparison = Comparison {
         has_key,
         joins: overlap::joins(exports),
@@ -183,7 +186,7 @@ pub(crate) fn compare_by<const N: usize>(
         differences: Mutex::default(),
     };
     let next = AtomicUsize::new(0);
-    let some = || {
+    let worker = || {
         loop {
             let number = next.fetch_add(1, Ordering::Relaxed);
             if number >= PARTS {
@@ -192,9 +195,13 @@ pub(crate) fn compare_by<const N: usize>(
             comparison.part(spill, number)?;
         }
     };
-    let done: Result<Vec<()>, NoRoom> = thread::scope(|scope| {
-        let threads: Vec<_> = (0..threads.get()).map(|_| scope.spawn(some)).collect();
-        let broken = || Err(NoRoom::from(std::io::Error::other("a thread ended early")));
+    let done: Result<Vec<()>, SpillError> = thread::scope(|scope| {
+        let threads: Vec<_> = (0..threads.get()).map(|_| scope.spawn(worker)).collect();
+        let broken = || {
+            Err(SpillError::from(std::io::Error::other(
+                "a thread ended early",
+            )))
+        };
         let joined = threads
             .into_iter()
             .map(|thread| thread.join().unwrap_or_else(|_| broken()));
@@ -209,7 +216,7 @@ struct Comparison<'c> {
     has_key: bool,
     joins: Vec<Join>,
     exports: &'c [Export],
-    law: Option<Law>,
+    law: Option<Relation>,
     entries_max: u64,
     differences_max: usize,
     findings: &'c Findings,
@@ -217,22 +224,22 @@ struct Comparison<'c> {
 }
 
 impl Comparison<'_> {
-    fn part<const N: usize>(&self, spill: &Spill<N>, number: usize) -> Result<(), NoRoom> {
+    fn part<const N: usize>(&self, spill: &Spill<N>, number: usize) -> Result<(), SpillError> {
         match spill.take(number, self.entries_max)? {
-            Taken::Sorted(entries) => self.entries(&entries),
-            Taken::Parted(finer) => {
+            PartitionContent::Sorted(entries) => self.entries(&entries),
+            PartitionContent::Parted(finer) => {
                 for number in 0..PARTS {
                     self.part(&finer, number)?;
                 }
             }
-            Taken::OneKey { entries, left_out } if self.are_whole_items(&entries) => {
+            PartitionContent::OneKey { entries, left_out } if self.are_whole_items(&entries) => {
                 let count = entries.len() as u64 + left_out;
                 match self.law {
                     Some(_) => self.differences().uncompared += count,
                     None => self.differences().repeated += count.saturating_sub(1),
                 }
             }
-            Taken::OneKey { entries, left_out } => {
+            PartitionContent::OneKey { entries, left_out } => {
                 self.entries(&entries);
                 self.findings.count(Check::Duplicate, left_out);
             }
@@ -247,7 +254,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// All records of one key, in the order of exports, files and lines.
+    /// Checks all records of one key, which are ordered by export, file and line.
     fn key<const N: usize>(&self, entries: &[[u8; N]]) {
         let single = entries.len() == 1;
         if single && self.law.is_none() {
@@ -256,17 +263,18 @@ impl Comparison<'_> {
         if self.are_whole_items(entries) {
             return self.equal_items(entries);
         }
-        let mut records: Vec<Kept> = Vec::with_capacity(entries.len());
-        for kept in entries.iter().map(Kept::from_bytes) {
+        let mut records: Vec<RecordDigests> = Vec::with_capacity(entries.len());
+        for entry in entries.iter().map(RecordDigests::from_bytes) {
             match records.last() {
-                Some(first) if first.spot.export == kept.spot.export => {
-                    self.duplicate(first.spot, kept.spot);
+                Some(first) if first.spot.export == entry.spot.export => {
+                    self.duplicate(first.spot, entry.spot);
                 }
-                _ => records.push(kept),
+                _ => records.push(entry),
             }
         }
-        records
-            .retain(|kept| self.joins.get(usize::from(kept.spot.export)) != Some(&Join::Redundant));
+        records.retain(|entry| {
+            self.joins.get(usize::from(entry.spot.export)) != Some(&Join::Redundant)
+        });
         self.judge(&records);
     }
 
@@ -274,7 +282,7 @@ impl Comparison<'_> {
     fn are_whole_items<const N: usize>(&self, entries: &[[u8; N]]) -> bool {
         let export = |entry| {
             self.exports
-                .get(usize::from(Kept::from_bytes(entry).spot.export))
+                .get(usize::from(RecordDigests::from_bytes(entry).spot.export))
         };
         !self.has_key
             && entries
@@ -285,8 +293,9 @@ impl Comparison<'_> {
 
     /// Equal items are paired off between the first and the last export; those left over are differences.
     fn equal_items<const N: usize>(&self, entries: &[[u8; N]]) {
-        let (first, last) = entries
-            .split_at(entries.partition_point(|entry| Kept::from_bytes(entry).spot.export == 0));
+        let (first, last) = entries.split_at(
+            entries.partition_point(|entry| RecordDigests::from_bytes(entry).spot.export == 0),
+        );
         let repeated = first.len().saturating_sub(1) + last.len().saturating_sub(1);
         if repeated > 0 {
             self.differences().repeated += repeated as u64;
@@ -296,16 +305,16 @@ impl Comparison<'_> {
             .skip(last.len())
             .chain(last.iter().skip(first.len()))
         {
-            self.judge(&[Kept::from_bytes(entry)]);
+            self.judge(&[RecordDigests::from_bytes(entry)]);
         }
     }
 
-    /// Applies the law to one key, of which each export has at most one record.
-    fn judge(&self, records: &[Kept]) {
+    /// Checks the relation for one key, of which each export has at most one record.
+    fn judge(&self, records: &[RecordDigests]) {
         let has_record = |number| {
             records
                 .iter()
-                .any(|kept| usize::from(kept.spot.export) == number)
+                .any(|entry| usize::from(entry.spot.export) == number)
         };
         if let (Some(law), Some(first)) = (self.law, records.first()) {
             for departure in self.departures(law, records) {
@@ -315,13 +324,13 @@ impl Comparison<'_> {
         }
     }
 
-    fn duplicate(&self, first: Spot, again: Spot) {
-        let object = |spot: Spot| {
+    fn duplicate(&self, first: RecordPosition, again: RecordPosition) {
+        let object = |spot: RecordPosition| {
             let export = self.exports.get(usize::from(spot.export));
             let file = export.and_then(|export| export.files.get(spot.file as usize));
             file.map(|file| file.shown.clone()).unwrap_or_default()
         };
-        let whose = if first.file == again.file {
+        let first_location = if first.file == again.file {
             "line".to_owned()
         } else {
             format!("{} line", object(first))
@@ -333,37 +342,37 @@ impl Comparison<'_> {
             offset: None,
             check: Check::Duplicate,
             object: object(again),
-            what: format!("has the key of {whose} {}", first.line),
+            what: format!("has the key of {first_location} {}", first.line),
         });
     }
 
-    fn departures(&self, law: Law, records: &[Kept]) -> Vec<Departure<Image>> {
-        let image = |kept: &Kept, side| {
+    fn departures(&self, law: Relation, records: &[RecordDigests]) -> Vec<Departure<Image>> {
+        let image = |entry: &RecordDigests, side| {
             let digest = match side {
-                Side::Old => kept.old?,
-                Side::New => kept.new?,
+                Side::Old => entry.old?,
+                Side::New => entry.new?,
             };
             Some(Image {
                 digest,
-                spot: kept.spot,
+                spot: entry.spot,
                 side,
             })
         };
         let record = |number: usize| {
             let record = records.iter();
-            let mut record = record.filter(|kept| usize::from(kept.spot.export) == number);
+            let mut record = record.filter(|entry| usize::from(entry.spot.export) == number);
             record.next()
         };
         let change = |number: usize| {
-            record(number).map(|kept| ImageChange {
-                old: image(kept, Side::Old),
-                new: image(kept, Side::New),
+            record(number).map(|entry| ImageChange {
+                old: image(entry, Side::Old),
+                new: image(entry, Side::New),
             })
         };
         let last = self.exports.len().saturating_sub(1);
         match law {
-            Law::LaterFull => {
-                let item = |number| record(number).and_then(|kept| image(kept, Side::New));
+            Relation::LaterFull => {
+                let item = |number| record(number).and_then(|entry| image(entry, Side::New));
                 let changes: Vec<_> = (1..last).map(change).collect();
                 let chain = self.exports.iter().zip(&self.joins).skip(1);
                 let views = chain.map(|(export, join)| match (export.kind, join) {
@@ -373,7 +382,7 @@ impl Comparison<'_> {
                 let changes = views.zip(changes.iter().map(Option::as_ref));
                 later_full_key(item(0).as_ref(), changes, item(last).as_ref())
             }
-            Law::Composed(view) => {
+            Relation::Composed(view) => {
                 let parts: Vec<_> = (0..last).map(change).collect();
                 let whole = change(last);
                 composed_key(view, parts.iter().map(Option::as_ref), whole.as_ref())
@@ -388,7 +397,7 @@ impl Comparison<'_> {
     }
 
     fn difference(&self, key: Digest, departure: Departure<Image>, is_undecided: bool) {
-        let stands = |image: Image| (image.spot, image.side);
+        let position = |image: Image| (image.spot, image.side);
         let (kind, expected, found) = match departure {
             Departure::Missing { expected } => (DifferenceKind::Missing, Some(expected), None),
             Departure::Unexpected { found } => (DifferenceKind::Unexpected, None, Some(found)),
@@ -400,11 +409,11 @@ impl Comparison<'_> {
             }
         };
         let mut differences = self.differences();
-        let found = Found {
+        let found = KeyDifference {
             key,
             kind,
-            expected: expected.map(stands),
-            found: found.map(stands),
+            expected: expected.map(position),
+            found: found.map(position),
         };
         if is_undecided {
             differences.undecided += 1;

@@ -1,29 +1,29 @@
-//! What is wrong with an export, and where.
+//! Defects of an export, with their locations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
 
-/// What was checked.
+/// The kind of check that produced a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Check {
-    /// Which objects there are, and how they are called (EXPORT-FORMAT-001..006).
+    /// The presence and names of files (EXPORT-FORMAT-001..006).
     Layout,
-    /// What the manifests say (EXPORT-FORMAT-008..016).
+    /// The content of the manifests (EXPORT-FORMAT-008..016).
     Manifest,
     /// An MD5 (EXPORT-FORMAT-009, -018).
     Checksum,
     /// An ETag (EXPORT-FORMAT-010).
     Etag,
-    /// How many items there are (EXPORT-FORMAT-017).
+    /// An item count (EXPORT-FORMAT-017).
     Count,
     /// Compression, or the end of a file (EXPORT-FORMAT-022).
     Compression,
     /// A line of a data file (EXPORT-FORMAT-019, -020, -023).
     Record,
-    /// A key that is there twice (EXPORT-INCR-011).
+    /// A duplicate key (EXPORT-INCR-011).
     Duplicate,
 }
 
@@ -43,10 +43,10 @@ impl Check {
     }
 }
 
-/// Something that is wrong, located.
+/// A defect and its location. Reports sort findings by these fields, in order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Finding {
-    /// Which export, in the order of the report; findings are told in the order of these members.
+    /// The index of the export in the report.
     pub export: usize,
     /// The number of the object within its export: manifests are 0.
     #[serde(skip)]
@@ -54,7 +54,7 @@ pub struct Finding {
     /// The line of the object, from 1, where a line is wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub line: Option<u64>,
-    /// Bytes from the beginning: of what is compressed for a damaged object, of what it holds for a line.
+    /// The byte offset: in the compressed file for gzip damage, in the decompressed text for an invalid record.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offset: Option<u64>,
     /// What was checked.
@@ -66,9 +66,9 @@ pub struct Finding {
 }
 
 /// The longest text of a finding, in characters: a damaged line may be long.
-const WHAT_CHARACTERS_MAX: usize = 400;
+const MESSAGE_CHARACTERS_MAX: usize = 400;
 
-/// Findings of many threads: all are counted, and the first ones kept.
+/// Collects findings from several threads. It counts all of them and keeps the first ones in report order.
 #[derive(Debug)]
 pub struct Findings {
     kept_max: usize,
@@ -82,7 +82,7 @@ struct Inner {
     remarks: Remarks,
 }
 
-/// Observations that are no damage.
+/// Observations that are not defects.
 #[derive(Debug, Default)]
 pub(crate) struct Remarks {
     pub notes: BTreeSet<String>,
@@ -91,7 +91,7 @@ pub(crate) struct Remarks {
 }
 
 impl Findings {
-    /// None yet; keeps so many.
+    /// An empty collection that keeps up to `kept_max` findings.
     pub fn new(kept_max: usize) -> Self {
         Self {
             kept_max,
@@ -103,9 +103,9 @@ impl Findings {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// One more.
+    /// Adds a finding, truncating a long message.
     pub fn add(&self, mut finding: Finding) {
-        if let Some((end, _)) = finding.what.char_indices().nth(WHAT_CHARACTERS_MAX) {
+        if let Some((end, _)) = finding.what.char_indices().nth(MESSAGE_CHARACTERS_MAX) {
             finding.what.truncate(end);
             finding.what.push('…');
         }
@@ -132,7 +132,7 @@ impl Findings {
         std::mem::take(&mut self.inner().remarks)
     }
 
-    /// So many more that are not told one by one.
+    /// Counts `more` findings without recording their details.
     pub fn count(&self, check: Check, more: u64) {
         if more > 0 {
             *self.inner().counts.entry(check).or_default() += more;

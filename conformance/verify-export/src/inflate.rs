@@ -1,4 +1,4 @@
-//! One data file as pieces of whole lines, with the digest of what is stored.
+//! Decompresses a data file into batches of whole lines, and computes the MD5 of its stored bytes.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::mem;
@@ -6,17 +6,20 @@ use std::mem;
 use flate2::bufread::MultiGzDecoder;
 use lookback_formats::{Md5, Md5Writer};
 
+#[allow(deprecated)]
+pub use crate::compat::{Ending, Piece};
+
 /// About how much is decompressed at a time, in bytes.
-const PIECE_BYTES: usize = 256 * 1024;
+const BATCH_BYTES: usize = 256 * 1024;
 /// How much is read at a time, in bytes.
 const READ_BYTES: usize = 64 * 1024;
-/// No line is longer: two images of 400 KB, with every character escaped.
+/// The line length limit. It allows two images of 400 KB with every character escaped.
 const LINE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// Whole lines of a data file.
 #[derive(Debug)]
-pub struct Piece {
-    /// The lines, each with its line feed; but for the last one of a file that ends without.
+pub struct LineBatch {
+    /// The lines with their line feeds. The last line of a file may lack one.
     pub lines: Vec<u8>,
     /// The number of the first line, from 1.
     pub first_line: u64,
@@ -24,29 +27,29 @@ pub struct Piece {
     pub offset: u64,
 }
 
-/// What is known of a data file once all of it was read.
+/// The totals of a data file that was read to its end.
 #[derive(Debug)]
-pub struct Ending {
-    /// Of the stored bytes.
+pub struct FileTotals {
+    /// The MD5 of the stored bytes.
     pub md5: Md5,
-    /// How many there are.
+    /// The stored size.
     pub stored_bytes: u64,
-    /// How many there are decompressed.
+    /// The decompressed size.
     pub plain_bytes: u64,
-    /// How many lines.
+    /// The number of lines.
     pub lines: u64,
-    /// Where decompressing ended too early.
+    /// Set if the file is truncated or corrupt.
     pub damage: Option<Damage>,
 }
 
-/// What is wrong with a data file as a whole.
+/// Truncation or corruption of a data file.
 #[derive(Debug)]
 pub struct Damage {
-    /// The line that it hit.
+    /// The first affected line.
     pub line: u64,
-    /// Where, in stored bytes; nothing where all of them were good.
+    /// The offset in the stored bytes, if decompression failed.
     pub offset: Option<u64>,
-    /// What.
+    /// The description.
     pub what: String,
 }
 
@@ -100,7 +103,7 @@ impl<B: BufRead> Source<B> {
 
 /// Reads one data file, as it was exported or decompressed.
 pub struct Inflater<R> {
-    source: Source<BufReader<Tap<R>>>,
+    source: Source<BufReader<Md5Reader<R>>>,
     rest: Vec<u8>,
     lines: u64,
     plain_bytes: u64,
@@ -108,26 +111,26 @@ pub struct Inflater<R> {
     damage: Option<Damage>,
 }
 
-/// What there is of a file.
+/// The result of one read.
 #[derive(Debug)]
 pub enum Step {
     /// Lines.
-    Piece(Piece),
-    /// Nothing more.
-    Ended(Ending),
+    Piece(LineBatch),
+    /// The end of the file.
+    Ended(FileTotals),
 }
 
 impl<R: Read> Inflater<R> {
     /// Reads an object.
     pub fn new(object: R) -> Self {
-        let tap = Tap {
+        let reader = Md5Reader {
             inner: object,
             digest: Md5Writer::new(io::sink()),
             bytes: 0,
-            broken: None,
+            io_error: None,
         };
         Self {
-            source: Source::new(BufReader::with_capacity(READ_BYTES, tap)),
+            source: Source::new(BufReader::with_capacity(READ_BYTES, reader)),
             rest: Vec::new(),
             lines: 0,
             plain_bytes: 0,
@@ -144,7 +147,7 @@ impl<R: Read> Inflater<R> {
     /// The next lines, or the end.
     ///
     /// # Errors
-    /// The place broke off: the object may be good.
+    /// An I/O error, which does not imply that the file is damaged.
     pub fn step(mut self) -> io::Result<(Option<Self>, Step)> {
         while !self.ended {
             self.inflate()?;
@@ -155,8 +158,8 @@ impl<R: Read> Inflater<R> {
                 None => 0,
             };
             if whole > 0 {
-                let piece = self.piece(whole);
-                return Ok((Some(self), Step::Piece(piece)));
+                let batch = self.batch(whole);
+                return Ok((Some(self), Step::Piece(batch)));
             }
             if self.rest.len() > LINE_BYTES_MAX {
                 self.damaged("the line is longer than any record can be", false);
@@ -164,12 +167,12 @@ impl<R: Read> Inflater<R> {
             }
         }
         let mut stored = self.source.into_inner();
-        // What follows the damage counts for the digest.
+        // The MD5 covers the bytes after any damage too.
         io::copy(&mut stored, &mut io::sink())?;
-        let tap = stored.into_inner();
-        let ending = Ending {
-            md5: tap.digest.finish().1,
-            stored_bytes: tap.bytes,
+        let reader = stored.into_inner();
+        let ending = FileTotals {
+            md5: reader.digest.finish().1,
+            stored_bytes: reader.bytes,
             plain_bytes: self.plain_bytes,
             lines: self.lines,
             damage: self.damage,
@@ -177,12 +180,12 @@ impl<R: Read> Inflater<R> {
         Ok((None, Step::Ended(ending)))
     }
 
-    /// Decompresses a piece more into `rest`, or finds the end.
+    /// Appends one more batch to `rest`, or detects the end of the file.
     fn inflate(&mut self) -> io::Result<()> {
         let begun = self.rest.len();
-        self.rest.reserve(PIECE_BYTES);
-        let mut piece = self.source.text().take(PIECE_BYTES as u64);
-        let read = piece.read_to_end(&mut self.rest);
+        self.rest.reserve(BATCH_BYTES);
+        let mut batch = self.source.text().take(BATCH_BYTES as u64);
+        let read = batch.read_to_end(&mut self.rest);
         self.plain_bytes += (self.rest.len() - begun) as u64;
         match read {
             Ok(0) => {
@@ -193,8 +196,8 @@ impl<R: Read> Inflater<R> {
             }
             Ok(_) => {}
             Err(error) => {
-                if let Some(broken) = self.source.get_mut().get_mut().broken.take() {
-                    return Err(broken);
+                if let Some(io_error) = self.source.get_mut().get_mut().io_error.take() {
+                    return Err(io_error);
                 }
                 self.damaged(&format!("cannot be decompressed: {error}"), true);
             }
@@ -214,7 +217,7 @@ impl<R: Read> Inflater<R> {
     }
 
     /// Takes the first bytes of `rest`.
-    fn piece(&mut self, whole: usize) -> Piece {
+    fn batch(&mut self, whole: usize) -> LineBatch {
         let offset = self.plain_bytes - self.rest.len() as u64;
         let left = self.rest.split_off(whole);
         let lines = mem::replace(&mut self.rest, left);
@@ -222,7 +225,7 @@ impl<R: Read> Inflater<R> {
         let feeds = memchr::memchr_iter(b'\n', &lines).count() as u64;
         let unended = lines.last().is_some_and(|byte| *byte != b'\n');
         self.lines += feeds + u64::from(unended);
-        Piece {
+        LineBatch {
             lines,
             first_line,
             offset,
@@ -238,23 +241,23 @@ impl<R> std::fmt::Debug for Inflater<R> {
     }
 }
 
-/// Takes the digest of what passes.
-struct Tap<R> {
+/// A reader that computes the MD5 of the bytes passing through.
+struct Md5Reader<R> {
     inner: R,
     digest: Md5Writer<io::Sink>,
     bytes: u64,
-    /// Why reading broke off, which is not the object's fault.
-    broken: Option<io::Error>,
+    /// The underlying I/O error, kept to distinguish it from a gzip error.
+    io_error: Option<io::Error>,
 }
 
-impl<R: Read> Read for Tap<R> {
+impl<R: Read> Read for Md5Reader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = match self.inner.read(buffer) {
             Ok(read) => read,
             Err(error) => {
-                let told = io::Error::new(error.kind(), error.to_string());
-                self.broken = Some(error);
-                return Err(told);
+                let copy = io::Error::new(error.kind(), error.to_string());
+                self.io_error = Some(error);
+                return Err(copy);
             }
         };
         self.bytes += read as u64;
@@ -277,34 +280,34 @@ mod tests {
         gzip.finish().unwrap()
     }
 
-    fn all(stored: &[u8]) -> (Vec<Piece>, Ending) {
-        let mut pieces = Vec::new();
+    fn all(stored: &[u8]) -> (Vec<LineBatch>, FileTotals) {
+        let mut batches = Vec::new();
         let mut inflater = Some(Inflater::new(stored));
         while let Some(at) = inflater {
             match at.step().unwrap() {
-                (next, Step::Piece(piece)) => {
-                    pieces.push(piece);
+                (next, Step::Piece(batch)) => {
+                    batches.push(batch);
                     inflater = next;
                 }
-                (_, Step::Ended(ending)) => return (pieces, ending),
+                (_, Step::Ended(ending)) => return (batches, ending),
             }
         }
         panic!("no end");
     }
 
     #[test]
-    fn lines_are_whole_and_know_where_they_stand() {
+    fn batches_hold_whole_lines_and_their_positions() {
         let text: String = (0..40_000).map(|n| format!("line {n}\n")).collect();
         let stored = zipped(text.as_bytes());
-        let (pieces, ending) = all(&stored);
-        assert!(pieces.len() > 1);
+        let (batches, ending) = all(&stored);
+        assert!(batches.len() > 1);
         let mut joined = Vec::new();
-        for piece in &pieces {
-            assert_eq!(piece.offset, joined.len() as u64);
-            let first = format!("line {}\n", piece.first_line - 1);
-            assert!(piece.lines.starts_with(first.as_bytes()));
-            assert!(piece.lines.ends_with(b"\n"));
-            joined.extend_from_slice(&piece.lines);
+        for batch in &batches {
+            assert_eq!(batch.offset, joined.len() as u64);
+            let first = format!("line {}\n", batch.first_line - 1);
+            assert!(batch.lines.starts_with(first.as_bytes()));
+            assert!(batch.lines.ends_with(b"\n"));
+            joined.extend_from_slice(&batch.lines);
         }
         assert_eq!(joined, text.as_bytes());
         assert_eq!(ending.md5, Md5::of(&stored));
@@ -316,16 +319,16 @@ mod tests {
 
     #[test]
     fn an_empty_file_has_no_lines() {
-        let (pieces, ending) = all(&zipped(b""));
-        assert!(pieces.is_empty());
+        let (batches, ending) = all(&zipped(b""));
+        assert!(batches.is_empty());
         assert_eq!(ending.lines, 0);
         assert!(ending.damage.is_none());
     }
 
     #[test]
-    fn a_last_line_without_line_feed_is_given_and_told() {
-        let (pieces, ending) = all(&zipped(b"a\nb"));
-        let lines: Vec<u8> = pieces.into_iter().flat_map(|piece| piece.lines).collect();
+    fn an_unterminated_last_line_is_returned_and_reported() {
+        let (batches, ending) = all(&zipped(b"a\nb"));
+        let lines: Vec<u8> = batches.into_iter().flat_map(|batch| batch.lines).collect();
         assert_eq!(lines, b"a\nb");
         assert_eq!(ending.lines, 2);
         let damage = ending.damage.unwrap();
@@ -334,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_or_damaged_is_told_and_digested_to_its_end() {
+    fn a_corrupt_file_is_reported_and_hashed_in_full() {
         let text: String = (0..1_000).map(|n| format!("line {n}\n")).collect();
         let stored = zipped(text.as_bytes());
         for bad in [
@@ -358,8 +361,8 @@ mod tests {
     #[test]
     fn a_line_without_end_does_not_fill_the_memory() {
         let stored = zipped(&vec![b'x'; 3 * LINE_BYTES_MAX]);
-        let (pieces, ending) = all(&stored);
-        assert!(pieces.is_empty());
+        let (batches, ending) = all(&stored);
+        assert!(batches.is_empty());
         assert!(
             ending
                 .damage
@@ -371,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_that_breaks_off_is_no_damage() {
+    fn an_io_error_is_not_reported_as_damage() {
         struct Broken;
         impl Read for Broken {
             fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {

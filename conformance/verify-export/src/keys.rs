@@ -1,4 +1,4 @@
-//! What the records show of the table's key. The manifests name neither the key nor a projection that leaves it out.
+//! Infers the table's key from records. The manifests name neither the key nor a projection that leaves it out.
 
 use lookback_command::NotMade;
 use lookback_formats::laws::KeyNames;
@@ -48,8 +48,8 @@ fn find_map<T>(
         .filter(|file| file.entry.item_count > 0 && file.listed.is_some())
     {
         let mut inflater = export.objects.open(&file.path)?.map(Inflater::new);
-        while let Some(Ok((next, Step::Piece(piece)))) = inflater.map(Inflater::step) {
-            let lines = piece.lines.split(|byte| *byte == b'\n');
+        while let Some(Ok((next, Step::Piece(batch)))) = inflater.map(Inflater::step) {
+            let lines = batch.lines.split(|byte| *byte == b'\n');
             let mut records = lines.filter_map(|line| export.format.read_record(line).ok());
             if let Some(found) = records.find_map(&mut look) {
                 return Ok(Some(found));

@@ -1,22 +1,15 @@
-//! Verifies exports as a user of DynamoDB would after a nightly export: on disk or in S3, with nothing but their bytes.
+//! Verifies DynamoDB exports on disk or in S3, using only their files.
 //!
-//! ```text
-//! place ── objects ── manifests ──┐
-//!                                 ├── pool (inflate ── scan) ── spill ── compare ── lookup ── report, text
-//! verify ─────────────────────────┘
-//! ```
+//! Call [`verify()`] with [`Options`] to get a [`Report`], and [`text::text`] to format it. The other modules are its stages:
 //!
-//! - [`place`]: a folder or `s3://bucket/...`; [`objects`]: what lies there, read from threads that may block;
-//! - [`manifests`]: summary, list of data files, layout, checksums of both;
-//! - [`inflate`]: one data file as pieces of whole lines, with its digest; [`pool`]: all cores, on many files or on one;
-//! - [`scan`]: the rules of `lookback_formats::verify` for each line; [`spill`]: what is kept of each record, parted by
-//!   the digest of its key, in memory while there is room and in files that are gone however the process ends;
-//! - [`compare`]: duplicates, and the laws of `lookback_formats::laws`, part by part; [`lookup`]: the records behind the
-//!   differences that are shown;
-//! - [`verify`]: one verification from its options to its report; [`report`] and [`text`]: what is told.
+//! 1. [`place`] and [`objects`] open a folder or a bucket; [`manifests`] checks the manifests and the layout.
+//! 2. [`pool`] runs [`inflate`] (decompression) and [`scan`] (validation of each record) on all cores.
+//! 3. [`spill`] stores digests of the records, partitioned by key, in memory and then in temporary files.
+//! 4. [`compare`] finds duplicate keys and differences between exports; [`lookup`] rereads the records to report.
 //!
-//! Of a record 32 bytes are kept, 64 where exports are compared: memory is bounded whatever the size of an export.
+//! A record takes 32 bytes of spill, or 64 when exports are compared, so memory is bounded for exports of any size.
 
+mod compat;
 mod keys;
 mod locate;
 mod overlap;

@@ -1,4 +1,4 @@
-//! Finds the one export at or below the place that a user named.
+//! Finds the single export at or below a location.
 
 use std::collections::VecDeque;
 
@@ -7,7 +7,7 @@ use lookback_command::NotMade;
 use crate::manifests::{STARTED, SUMMARY, joined};
 use crate::objects::Objects;
 
-/// How many exports are named where one has to be chosen.
+/// How many exports the error for an ambiguous location lists.
 const CHOICES_MAX: usize = 10;
 /// How many folders are searched: in S3 each costs three requests.
 const FOLDERS_MAX: usize = 1_000;
@@ -18,7 +18,7 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, NotMade> {
     let mut queue = VecDeque::from([(objects.place.folder.clone(), 0)]);
     let (mut searched, mut has_near) = (0, false);
     while let Some((folder, depth)) = queue.pop_front() {
-        // An export with exactly the named prefix is meant, whatever lies under longer prefixes.
+        // An export directly under the given prefix takes precedence over deeper ones.
         if has_near && depth > 1 {
             continue;
         }
@@ -68,8 +68,8 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, NotMade> {
     )))
 }
 
-/// The error for a place without an export.
-pub fn nothing(named: &str) -> NotMade {
+/// The error for a location without an export.
+pub fn not_found(named: &str) -> NotMade {
     NotMade(format!(
         "{named}: there is no export here; give the folder with _started and manifest-summary.json, \
          which is called AWSDynamoDB/<export id>"
@@ -78,7 +78,7 @@ pub fn nothing(named: &str) -> NotMade {
 
 fn is_export(objects: &Objects, folder: &str) -> Result<bool, NotMade> {
     for name in [SUMMARY, STARTED] {
-        if objects.small(&joined(folder, name))?.is_some() {
+        if objects.read_manifest(&joined(folder, name))?.is_some() {
             return Ok(true);
         }
     }

@@ -1,4 +1,4 @@
-//! The records behind the differences that are shown: their lines are read again.
+//! Rereads the records of reported differences, since the comparison only has their digests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,23 +8,26 @@ use lookback_protocol::value::{AttributeValue, Item};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::compare::{DifferenceKind, Found, Side, Stands};
+use super::compare::{DifferenceKind, ImagePosition, KeyDifference, Side};
 use super::inflate::{Inflater, Step};
 use super::manifests::Export;
-use super::spill::Spot;
+use super::spill::RecordPosition;
 use lookback_command::NotMade;
 
-/// A difference as it is told.
+#[allow(deprecated)]
+pub use crate::compat::tell;
+
+/// A difference, with the details for a report.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Difference {
     /// How the key differs.
     pub kind: DifferenceKind,
     /// The key attributes; the whole item where the key is not known.
     pub key: Value,
-    /// Where stands what must be there.
+    /// The record with the expected image.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected_at: Option<Location>,
-    /// Where stands what is there.
+    /// The record with the actual image.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found_at: Option<Location>,
     /// The attributes that differ.
@@ -46,26 +49,26 @@ pub struct Location {
 pub struct AttributeDifference {
     /// Its name.
     pub name: String,
-    /// Its value as it must be; none: it must not be there.
+    /// The expected value, or `None` if the attribute should be absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<Value>,
-    /// Its value as it is; none: it is not there.
+    /// The actual value, or `None` if the attribute is absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found: Option<Value>,
 }
 
-/// Tells differences by their records.
+/// Adds keys, locations and differing attributes to differences.
 ///
 /// # Errors
-/// A place does not answer.
-pub fn tell(
+/// A data file cannot be read.
+pub fn describe_differences(
     exports: &[Export],
     key: Option<&KeyNames>,
-    differences: &BTreeSet<Found>,
+    differences: &BTreeSet<KeyDifference>,
 ) -> Result<Vec<Difference>, NotMade> {
     let mut wanted: BTreeMap<(u16, u32), BTreeSet<u64>> = BTreeMap::new();
-    for stands in differences.iter().flat_map(|one| [one.expected, one.found]) {
-        let Some((spot, _)) = stands else { continue };
+    for position in differences.iter().flat_map(|one| [one.expected, one.found]) {
+        let Some((spot, _)) = position else { continue };
         let lines = wanted.entry((spot.export, spot.file)).or_default();
         lines.insert(spot.line);
     }
@@ -78,7 +81,7 @@ pub fn tell(
         key,
         records,
     };
-    Ok(differences.iter().map(|one| lookup.tell(one)).collect())
+    Ok(differences.iter().map(|one| lookup.describe(one)).collect())
 }
 
 /// The records on some lines of a data file.
@@ -87,7 +90,7 @@ fn read(
     number: u16,
     file: u32,
     lines: &BTreeSet<u64>,
-    records: &mut BTreeMap<Spot, ExportRecord>,
+    records: &mut BTreeMap<RecordPosition, ExportRecord>,
 ) -> Result<(), NotMade> {
     let Some(export) = exports.get(usize::from(number)) else {
         return Ok(());
@@ -109,15 +112,15 @@ fn read(
             ))
         })?;
         inflater = next;
-        let Step::Piece(piece) = step else { break };
-        let all = piece.lines.split_inclusive(|byte| *byte == b'\n');
-        for (line, bytes) in (piece.first_line..).zip(all) {
+        let Step::Piece(batch) = step else { break };
+        let all = batch.lines.split_inclusive(|byte| *byte == b'\n');
+        for (line, bytes) in (batch.first_line..).zip(all) {
             if !left.remove(&line) {
                 continue;
             }
             let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
             if let Ok(record) = export.format.read_record(text) {
-                let spot = Spot {
+                let spot = RecordPosition {
                     export: number,
                     file,
                     line,
@@ -132,27 +135,27 @@ fn read(
 struct Lookup<'l> {
     exports: &'l [Export],
     key: Option<&'l KeyNames>,
-    records: BTreeMap<Spot, ExportRecord>,
+    records: BTreeMap<RecordPosition, ExportRecord>,
 }
 
 impl Lookup<'_> {
-    fn tell(&self, found: &Found) -> Difference {
+    fn describe(&self, found: &KeyDifference) -> Difference {
         let either = found.expected.or(found.found);
-        let expected = found.expected.and_then(|stands| self.image(stands));
-        let told = found.found.and_then(|stands| self.image(stands));
+        let expected = found.expected.and_then(|position| self.image(position));
+        let actual = found.found.and_then(|position| self.image(position));
         Difference {
             kind: found.kind,
             key: either.map_or(Value::Null, |(spot, _)| self.key(spot)),
-            expected_at: found.expected.map(|stands| self.location(stands)),
-            found_at: found.found.map(|stands| self.location(stands)),
-            attributes: match (expected, told) {
-                (Some(expected), Some(told)) => attributes(expected, told),
+            expected_at: found.expected.map(|position| self.location(position)),
+            found_at: found.found.map(|position| self.location(position)),
+            attributes: match (expected, actual) {
+                (Some(expected), Some(actual)) => attributes(expected, actual),
                 _ => Vec::new(),
             },
         }
     }
 
-    fn image(&self, (spot, side): Stands) -> Option<&Item> {
+    fn image(&self, (spot, side): ImagePosition) -> Option<&Item> {
         match (self.records.get(&spot)?, side) {
             (ExportRecord::Item(item), _) => Some(item),
             (ExportRecord::Change(change), Side::Old) => change.old_image.as_deref(),
@@ -160,7 +163,7 @@ impl Lookup<'_> {
         }
     }
 
-    fn key(&self, spot: Spot) -> Value {
+    fn key(&self, spot: RecordPosition) -> Value {
         match self.records.get(&spot) {
             Some(ExportRecord::Change(change)) => json(&change.keys),
             Some(ExportRecord::Item(item)) => {
@@ -171,7 +174,7 @@ impl Lookup<'_> {
         }
     }
 
-    fn location(&self, (spot, _): Stands) -> Location {
+    fn location(&self, (spot, _): ImagePosition) -> Location {
         let export = self.exports.get(usize::from(spot.export));
         let file = export.and_then(|export| export.files.get(spot.file as usize));
         Location {
@@ -191,7 +194,7 @@ fn value_json(value: &AttributeValue) -> Value {
     serde_json::to_value(value).unwrap_or_default()
 }
 
-/// The attributes that two items have not in common.
+/// The attributes in which two items differ.
 fn attributes(expected: &Item, found: &Item) -> Vec<AttributeDifference> {
     let names: BTreeSet<&String> = expected
         .iter()

@@ -1,4 +1,4 @@
-//! The manifests of an export and its layout: which objects there are, and what is said of them.
+//! Reads and checks the manifests of an export, and compares them with the files that exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,15 +8,15 @@ use lookback_formats::{Format, FormatError, Md5};
 use lookback_protocol::export::ExportLayout;
 
 use super::finding::{Check, Finding, Findings};
-use super::objects::{Listed, Objects};
+use super::objects::{ListedFile, Objects};
 use crate::{locate, reformatted};
 use lookback_command::NotMade;
 
 pub(crate) const SUMMARY: &str = "manifest-summary.json";
 const FILES: &str = "manifest-files.json";
 pub(crate) const STARTED: &str = "_started";
-/// The objects in the folder of an export, its data files apart (EXPORT-FORMAT-002).
-const IN_FOLDER: [&str; 5] = [
+/// The files of an export other than data files (EXPORT-FORMAT-002).
+const METADATA_FILES: [&str; 5] = [
     STARTED,
     SUMMARY,
     "manifest-summary.md5",
@@ -27,17 +27,17 @@ const IN_FOLDER: [&str; 5] = [
 /// An export whose manifests could be read.
 #[derive(Clone, Debug)]
 pub struct Export {
-    /// Which one, in the order of the report.
+    /// The index of the export in the report.
     pub number: usize,
-    /// Where it lies.
+    /// Access to its files.
     pub objects: Objects,
     /// Its folder, as a path of the store.
     pub folder: String,
-    /// What its summary says.
+    /// The content of manifest-summary.json.
     pub summary: Summary,
-    /// What kind of export that is.
+    /// Full or incremental, with the times.
     pub kind: ExportKind,
-    /// How its records are written.
+    /// The record format.
     pub format: Format,
     /// Its data files.
     pub files: Vec<DataFile>,
@@ -48,45 +48,44 @@ pub struct Export {
 pub struct DataFile {
     /// Its path in the store.
     pub path: String,
-    /// The name of its object for users.
+    /// Its location, for messages.
     pub shown: String,
-    /// What the list says of it.
+    /// Its entry in manifest-files.json.
     pub entry: FileEntry,
-    /// What lies there; nothing: it is missing.
-    pub listed: Option<Listed>,
+    /// Its entry in the store's listing, or `None` if the file is missing.
+    pub listed: Option<ListedFile>,
 }
 
-/// Finds and reads the manifests of an export. `None`: they are such that nothing else can be checked; that is among the
-/// findings.
+/// Finds and reads the manifests of an export. Returns `None`, after adding findings, if they are unusable.
 ///
 /// # Errors
-/// There is no export, or more than one, or the place does not answer.
+/// There is not exactly one export at the location, or reading fails.
 pub fn load(
     number: usize,
     objects: Objects,
     named: &str,
     findings: &Findings,
 ) -> Result<Option<Export>, NotMade> {
-    let folder = locate::find(&objects, named)?.ok_or_else(|| locate::nothing(named))?;
-    let loading = Loading {
+    let folder = locate::find(&objects, named)?.ok_or_else(|| locate::not_found(named))?;
+    let loader = ManifestLoader {
         number,
         objects: &objects,
         folder: &folder,
         findings,
         listed: objects.list(&folder)?,
     };
-    let Some((summary, files)) = loading.manifests()? else {
+    let Some((summary, files)) = loader.manifests()? else {
         return Ok(None);
     };
-    let told = |what: String| loading.finding(SUMMARY, None, Check::Manifest, what);
+    let report = |what: String| loader.finding(SUMMARY, None, Check::Manifest, what);
     for fault in summary_faults(&summary) {
-        told(fault);
+        report(fault);
     }
     let (Ok(kind), Some(format)) = (summary.kind(), Format::from_name(&summary.output_format))
     else {
         return Ok(None);
     };
-    let files = loading.data_files(&summary, kind, format, files)?;
+    let files = loader.data_files(&summary, kind, format, files)?;
     Ok(Some(Export {
         number,
         folder: folder.clone(),
@@ -107,20 +106,20 @@ pub(crate) fn joined(folder: &str, name: &str) -> String {
 }
 
 /// Whether a file is one that desktops put into every folder.
-fn is_of_the_system(name: &str) -> bool {
+fn is_desktop_metadata(name: &str) -> bool {
     let name = name.rsplit('/').next().unwrap_or(name);
     name.starts_with('.') || matches!(name, "Thumbs.db" | "desktop.ini")
 }
 
-struct Loading<'l> {
+struct ManifestLoader<'l> {
     number: usize,
     objects: &'l Objects,
     folder: &'l str,
     findings: &'l Findings,
-    listed: BTreeMap<String, Listed>,
+    listed: BTreeMap<String, ListedFile>,
 }
 
-impl Loading<'_> {
+impl ManifestLoader<'_> {
     fn path(&self, name: &str) -> String {
         joined(self.folder, name)
     }
@@ -137,20 +136,20 @@ impl Loading<'_> {
         });
     }
 
-    /// A JSON object and its checksum, which lie side by side.
+    /// Reads a manifest and verifies it against its checksum file.
     fn with_checksum(&self, name: &str) -> Result<Option<bytes::Bytes>, NotMade> {
-        let Some(bytes) = self.objects.small(&self.path(name))? else {
+        let Some(bytes) = self.objects.read_manifest(&self.path(name))? else {
             self.finding(name, None, Check::Layout, "is missing".to_owned());
             return Ok(None);
         };
         let stem = name.strip_suffix(".json").unwrap_or(name);
         let md5_name = format!("{stem}.md5");
         // The guide calls it .checksum; the service has been seen to write .md5 (EXPORT-FORMAT-003).
-        let found = match self.objects.small(&self.path(&md5_name))? {
+        let found = match self.objects.read_manifest(&self.path(&md5_name))? {
             Some(found) => Some(found),
             None => self
                 .objects
-                .small(&self.path(&format!("{stem}.checksum")))?,
+                .read_manifest(&self.path(&format!("{stem}.checksum")))?,
         };
         let (shown, is_list) = (self.objects.shown(&self.path(name)), name == FILES);
         let Some(found) = found else {
@@ -183,7 +182,7 @@ impl Loading<'_> {
     }
 
     fn manifests(&self) -> Result<Option<(Summary, Vec<FileEntry>)>, NotMade> {
-        // It may be deleted once the export has begun.
+        // A missing `_started` is fine: it may be deleted once the export has begun.
         if let Some(started) = self.listed.get(&self.path(STARTED))
             && started.size > 0
         {
@@ -215,7 +214,7 @@ impl Loading<'_> {
         }
     }
 
-    /// The data files: those that are listed against those that are there.
+    /// Matches the entries of manifest-files.json with the data files that exist.
     fn data_files(
         &self,
         summary: &Summary,
@@ -227,9 +226,9 @@ impl Loading<'_> {
         let layout = ExportLayout::new(summary.s3_prefix.as_deref(), id, kind.is_incremental());
         let key_folder = layout.data_file("");
         let folder = self.data_folder(kind);
-        let mut there = self.listed.clone();
+        let mut existing = self.listed.clone();
         if kind.is_incremental() {
-            there.extend(self.objects.list(&folder)?);
+            existing.extend(self.objects.list(&folder)?);
         }
         // A copy in another bucket has ETags of its own.
         let is_original = self.objects.place.bucket.as_ref() == Some(&summary.s3_bucket);
@@ -237,31 +236,31 @@ impl Loading<'_> {
         let mut files = Vec::new();
         for (number, entry) in entries.into_iter().enumerate() {
             let line = Some(number as u64 + 1);
-            let wrong = |check, what| self.finding(FILES, line, check, what);
+            let report = |check, what| self.finding(FILES, line, check, what);
             for fault in entry_faults(&entry, &layout, format) {
-                wrong(Check::Manifest, fault);
+                report(Check::Manifest, fault);
             }
             if !seen.insert(entry.data_file_s3_key.clone()) {
                 let what = format!("{} is listed twice", entry.data_file_s3_key);
-                wrong(Check::Manifest, what);
+                report(Check::Manifest, what);
                 continue;
             }
-            // A copy may lie elsewhere than the export was written: the names of its files stay.
+            // A copy may have a different prefix than the original, but keeps the file names.
             let name = entry.data_file_s3_key.strip_prefix(&key_folder);
             let name = name.or_else(|| entry.data_file_s3_key.rsplit('/').next());
-            let path = self.data_path(&folder, name.unwrap_or_default(), &there);
-            let listed = there.get(&path).cloned();
+            let path = self.data_path(&folder, name.unwrap_or_default(), &existing);
+            let listed = existing.get(&path).cloned();
             let shown = self.objects.shown(&path);
             match &listed {
                 None => self.missing(number + 1, &shown),
-                Some(Listed {
+                Some(ListedFile {
                     etag: Some(etag), ..
                 }) if is_original
                     && path.ends_with(".gz")
                     && !etag.eq_ignore_ascii_case(&entry.etag) =>
                 {
                     let what = format!("etag is {}, and that of the object {etag}", entry.etag);
-                    wrong(Check::Etag, what);
+                    report(Check::Etag, what);
                 }
                 Some(_) => {}
             }
@@ -282,18 +281,23 @@ impl Loading<'_> {
             self.finding(SUMMARY, None, Check::Count, what);
         }
         if !kind.is_incremental() {
-            self.strangers(&files);
+            self.check_unlisted_files(&files);
         }
         Ok(files)
     }
 
     /// Where a data file is: in its usual folder or where a download puts it, with or without `.gz`.
-    fn data_path(&self, usual: &str, name: &str, there: &BTreeMap<String, Listed>) -> String {
+    fn data_path(
+        &self,
+        usual: &str,
+        name: &str,
+        existing: &BTreeMap<String, ListedFile>,
+    ) -> String {
         let folders = [usual, &self.path("data"), self.folder];
         for name in [name, name.trim_end_matches(".gz")] {
             let Some(folder) = folders
                 .iter()
-                .find(|folder| there.contains_key(&joined(folder, name)))
+                .find(|folder| existing.contains_key(&joined(folder, name)))
             else {
                 continue;
             };
@@ -320,7 +324,7 @@ impl Loading<'_> {
         });
     }
 
-    /// Where the data files lie: in a folder of the export's own, or in one beside it (EXPORT-FORMAT-005, -006).
+    /// The folder of the data files: inside a full export's folder, beside an incremental one's (EXPORT-FORMAT-005, -006).
     fn data_folder(&self, kind: ExportKind) -> String {
         let within = if kind.is_incremental() {
             self.folder
@@ -333,7 +337,7 @@ impl Loading<'_> {
     }
 
     /// Objects that the manifests do not list. A data file is a finding, since an import of `data/` would read it.
-    fn strangers(&self, files: &[DataFile]) {
+    fn check_unlisted_files(&self, files: &[DataFile]) {
         let known: BTreeSet<&str> = files
             .iter()
             .map(|file| file.path.trim_end_matches(".gz"))
@@ -342,8 +346,8 @@ impl Loading<'_> {
         for (path, listed) in &self.listed {
             let name = path.strip_prefix(&format!("{}/", self.folder));
             let name = name.unwrap_or(path);
-            let is_own = IN_FOLDER.contains(&name) || name.ends_with(".checksum");
-            if is_own || is_of_the_system(name) || known.contains(path.trim_end_matches(".gz")) {
+            let is_own = METADATA_FILES.contains(&name) || name.ends_with(".checksum");
+            if is_own || is_desktop_metadata(name) || known.contains(path.trim_end_matches(".gz")) {
                 continue;
             }
             if name.starts_with("data/")

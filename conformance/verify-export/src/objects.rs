@@ -1,4 +1,4 @@
-//! The objects of a place, read from threads that may block.
+//! Blocking access to the files of an export.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -11,27 +11,30 @@ use object_store::{Error, GetResultPayload, ObjectStoreExt};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
-use super::place::Place;
+use super::place::ExportLocation;
 use lookback_command::NotMade;
 use lookback_command::chain;
 
-/// The largest manifest, in MiB: it lists about a million data files.
-const SMALL_MIB_MAX: u64 = 256;
-/// How many pieces of an object that comes over a network are fetched ahead.
-const PIECES_AHEAD: usize = 16;
+#[allow(deprecated)]
+pub use crate::compat::Listed;
 
-/// The objects of a place.
+/// The largest manifest, in MiB: it lists about a million data files.
+const MANIFEST_MIB_MAX: u64 = 256;
+/// How many chunks of a download are prefetched.
+const PREFETCH_CHUNKS: usize = 16;
+
+/// A blocking reader for the objects at a location.
 #[derive(Clone, Debug)]
 pub struct Objects {
-    /// Where they are.
-    pub place: Place,
-    /// Who runs what does not block.
+    /// The location.
+    pub place: ExportLocation,
+    /// The runtime that drives the store's asynchronous I/O.
     pub runtime: Handle,
 }
 
-/// What a list says of an object.
+/// An object's entry in a listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Listed {
+pub struct ListedFile {
     /// Its size in bytes.
     pub size: u64,
     /// Its ETag in S3, without quotes.
@@ -39,12 +42,12 @@ pub struct Listed {
 }
 
 impl Objects {
-    /// A path of the store as a user finds it.
+    /// Formats a store path for messages.
     pub fn shown(&self, path: &str) -> String {
         format!("{}{path}", self.place.shown)
     }
 
-    fn not_made(&self, path: &str, error: &Error) -> NotMade {
+    fn read_error(&self, path: &str, error: &Error) -> NotMade {
         NotMade(format!(
             "cannot read {}: {}; see that it can be read, and try again",
             self.shown(path),
@@ -57,16 +60,16 @@ impl Objects {
             .map_err(|error| NotMade(format!("{} cannot be read: {error}", self.shown(path))))
     }
 
-    /// A small object as a whole; `None`: there is none.
+    /// Reads a manifest or a checksum file into memory. Returns `None` if it does not exist.
     ///
     /// # Errors
-    /// The place does not answer, or not to this caller.
-    pub fn small(&self, path: &str) -> Result<Option<Bytes>, NotMade> {
+    /// The read fails, or the object exceeds 256 MiB.
+    pub fn read_manifest(&self, path: &str) -> Result<Option<Bytes>, NotMade> {
         let location = self.path(path)?;
         let read = async {
             let object = self.place.store.get(&location).await?;
-            if object.meta.size > SMALL_MIB_MAX << 20 {
-                let source = format!("larger than the limit of {SMALL_MIB_MAX} MiB").into();
+            if object.meta.size > MANIFEST_MIB_MAX << 20 {
+                let source = format!("larger than the limit of {MANIFEST_MIB_MAX} MiB").into();
                 return Err(Error::Generic {
                     store: "manifest",
                     source,
@@ -77,22 +80,22 @@ impl Objects {
         match self.runtime.block_on(read) {
             Ok(bytes) => Ok(Some(bytes)),
             Err(Error::NotFound { .. }) => Ok(None),
-            Err(error) => Err(self.not_made(path, &error)),
+            Err(error) => Err(self.read_error(path, &error)),
         }
     }
 
-    /// Everything in a folder and below it, by path.
+    /// Lists a folder recursively, by path.
     ///
     /// # Errors
-    /// As for [`Objects::small`].
-    pub fn list(&self, folder: &str) -> Result<BTreeMap<String, Listed>, NotMade> {
+    /// The listing fails or does not end.
+    pub fn list(&self, folder: &str) -> Result<BTreeMap<String, ListedFile>, NotMade> {
         let prefix = self.path(folder)?;
         let listed = self.place.store.list(Some(&prefix)).try_collect::<Vec<_>>();
         let listed = self.runtime.block_on(listed);
-        let listed = listed.map_err(|error| self.not_made(folder, &error))?;
+        let listed = listed.map_err(|error| self.read_error(folder, &error))?;
         let one = |meta: object_store::ObjectMeta| {
             let etag = meta.e_tag.filter(|_| self.place.bucket.is_some());
-            let listed = Listed {
+            let listed = ListedFile {
                 size: meta.size,
                 etag: etag.map(|etag| etag.trim_matches('"').to_owned()),
             };
@@ -101,40 +104,40 @@ impl Objects {
         Ok(listed.into_iter().map(one).collect())
     }
 
-    /// The folders in a folder.
+    /// Lists the direct subfolders of a folder.
     ///
     /// # Errors
-    /// As for [`Objects::small`].
+    /// The listing fails or does not end.
     pub fn folders(&self, folder: &str) -> Result<Vec<String>, NotMade> {
         let prefix = self.path(folder)?;
         let listed = self.place.store.list_with_delimiter(Some(&prefix));
         let listed = self.runtime.block_on(listed);
-        let listed = listed.map_err(|error| self.not_made(folder, &error))?;
+        let listed = listed.map_err(|error| self.read_error(folder, &error))?;
         let folders = listed.common_prefixes.into_iter();
         Ok(folders.map(|path| path.to_string()).collect())
     }
 
-    /// An object to be read from its beginning; `None`: there is none.
+    /// Opens an object for streaming. Returns `None` if it does not exist.
     ///
     /// # Errors
-    /// As for [`Objects::small`].
+    /// The object cannot be opened.
     pub fn open(&self, path: &str) -> Result<Option<Object>, NotMade> {
         let location = self.path(path)?;
         let got = match self.runtime.block_on(self.place.store.get(&location)) {
             Ok(got) => got,
             Err(Error::NotFound { .. }) => return Ok(None),
-            Err(error) => return Err(self.not_made(path, &error)),
+            Err(error) => return Err(self.read_error(path, &error)),
         };
-        let mut pieces = match got.payload {
+        let mut chunks = match got.payload {
             GetResultPayload::File(file, _) => return Ok(Some(Object::File(file))),
-            GetResultPayload::Stream(pieces) => pieces,
+            GetResultPayload::Stream(chunks) => chunks,
         };
-        let (send, receive) = mpsc::channel(PIECES_AHEAD);
+        let (send, receive) = mpsc::channel(PREFETCH_CHUNKS);
         self.runtime.spawn(async move {
-            while let Some(piece) = pieces.next().await {
-                let broken = piece.is_err();
-                let piece = piece.map_err(|error| chain(&error));
-                if send.send(piece).await.is_err() || broken {
+            while let Some(chunk) = chunks.next().await {
+                let broken = chunk.is_err();
+                let chunk = chunk.map_err(|error| chain(&error));
+                if send.send(chunk).await.is_err() || broken {
                     break;
                 }
             }
@@ -153,9 +156,9 @@ pub enum Object {
     File(File),
     /// Over a network.
     Pieces {
-        /// What was fetched ahead.
+        /// Prefetched chunks.
         receive: mpsc::Receiver<Result<Bytes, String>>,
-        /// What is left of the piece at hand.
+        /// The unread part of the current chunk.
         rest: Bytes,
     },
 }
@@ -167,15 +170,15 @@ impl Read for Object {
             Self::Pieces { receive, rest } => {
                 while rest.is_empty() {
                     match receive.blocking_recv() {
-                        Some(Ok(piece)) => *rest = piece,
+                        Some(Ok(chunk)) => *rest = chunk,
                         Some(Err(why)) => return Err(io::Error::other(why)),
                         None => return Ok(0),
                     }
                 }
                 let count = rest.len().min(buffer.len());
-                let piece = rest.split_to(count);
+                let chunk = rest.split_to(count);
                 if let Some(target) = buffer.get_mut(..count) {
-                    target.copy_from_slice(&piece);
+                    target.copy_from_slice(&chunk);
                 }
                 Ok(count)
             }

@@ -1,4 +1,4 @@
-//! How the periods of a chain of exports join, and what an overlap leaves open.
+//! Classifies overlaps between the periods of incremental exports, and the differences that an overlap may cause.
 
 use lookback_formats::laws::Departure;
 use lookback_formats::manifest::ExportKind;
@@ -42,8 +42,8 @@ pub fn joins(exports: &[Export]) -> Vec<Join> {
     exports.iter().enumerate().map(join).collect()
 }
 
-/// Whether correct exports can show this departure. An item that is created within an overlap and deleted before the
-/// overlapping period ends has no record in that period, and so seems to vanish.
+/// Whether correct exports can show this difference. An item that is created within an overlap and deleted before the overlapping
+/// period ends has no record in that period, and so seems to vanish.
 pub fn explains<V>(
     joins: &[Join],
     departure: &Departure<V>,

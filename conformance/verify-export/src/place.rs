@@ -1,4 +1,4 @@
-//! Where an export lies, as a user words it: a folder, or `s3://bucket/prefix`.
+//! Parses the location of an export: a folder, or `s3://bucket/prefix`.
 
 use std::path::Path as FilePath;
 use std::sync::Arc;
@@ -11,7 +11,10 @@ use object_store::path::Path;
 use object_store::{ObjectStore, StaticCredentialProvider};
 use url::Url;
 
-/// Who is asked for objects in S3.
+#[allow(deprecated)]
+pub use crate::compat::Place;
+
+/// S3 connection settings.
 #[derive(Clone, Debug, Default)]
 pub struct S3 {
     /// An endpoint other than that of AWS.
@@ -22,14 +25,14 @@ pub struct S3 {
     pub region: String,
 }
 
-/// A place with objects.
+/// A folder on disk or in S3.
 #[derive(Clone, Debug)]
-pub struct Place {
-    /// Who has the objects.
+pub struct ExportLocation {
+    /// The file system or the bucket.
     pub store: Arc<dyn ObjectStore>,
-    /// The folder that was named, as a path of the store: nothing at its ends.
+    /// The folder's path in the store, without leading or trailing slashes.
     pub folder: String,
-    /// What goes before a path of the store to tell a user where that is.
+    /// The prefix that turns a store path into a location for messages.
     pub shown: String,
     /// The bucket, in S3.
     pub bucket: Option<String>,
@@ -46,26 +49,26 @@ fn endpoint_url(text: &str) -> Result<Url, NotMade> {
     }
 }
 
-impl Place {
-    /// The place that a user named.
+impl ExportLocation {
+    /// Parses a location given by the user.
     ///
     /// # Errors
-    /// There is no such folder, or the address cannot be.
+    /// The folder does not exist, or the address is invalid.
     pub fn find(text: &str, s3: &S3) -> Result<Self, NotMade> {
         Self::find_as(text, s3, None)
     }
 
-    /// The same, with credentials that are asked for again before they expire.
+    /// Like [`Self::find`], with a provider that refreshes credentials.
     ///
     /// # Errors
-    /// As for [`Place::find`].
+    /// As for [`ExportLocation::find`].
     pub fn find_as(
         text: &str,
         s3: &S3,
-        renewed: Option<&AwsCredentialProvider>,
+        provider: Option<&AwsCredentialProvider>,
     ) -> Result<Self, NotMade> {
         match text.split_once("://") {
-            Some(("s3", rest)) => Self::in_s3(text, rest, s3, renewed, KeyRoot::Bucket),
+            Some(("s3", rest)) => Self::in_s3(text, rest, s3, provider, KeyRoot::Bucket),
             Some((scheme, _)) => Err(NotMade(format!(
                 "{text}: objects are not read through {scheme}; give a folder or s3://BUCKET/PREFIX"
             ))),
@@ -80,30 +83,36 @@ impl Place {
         }
     }
 
-    /// The places that a name can mean, the literal one first: the keys of an export in S3 may begin with a slash.
+    /// The locations that `text` may refer to, the literal one first: the keys of an export in S3 may begin with a slash.
     pub(crate) fn candidates(
         text: &str,
         s3: &S3,
-        renewed: Option<&AwsCredentialProvider>,
+        provider: Option<&AwsCredentialProvider>,
     ) -> Result<Vec<Self>, NotMade> {
-        let mut places = vec![Self::find_as(text, s3, renewed)?];
+        let mut locations = vec![Self::find_as(text, s3, provider)?];
         if let Some(rest) = text.strip_prefix("s3://") {
-            places.push(Self::in_s3(text, rest, s3, renewed, KeyRoot::LeadingSlash)?);
+            locations.push(Self::in_s3(
+                text,
+                rest,
+                s3,
+                provider,
+                KeyRoot::LeadingSlash,
+            )?);
             if rest.contains("//") {
-                places.reverse();
+                locations.reverse();
             }
         }
-        Ok(places)
+        Ok(locations)
     }
 
     fn on_disk(text: &str) -> Result<Self, NotMade> {
-        let wrong = |why: &dyn std::fmt::Display| {
+        let invalid = |why: &dyn std::fmt::Display| {
             NotMade(format!(
                 "{text}: {why}; give the folder of an export, or one that it lies in"
             ))
         };
         let named = FilePath::new(text);
-        // Whoever names the summary means the export.
+        // The path of a manifest stands for its folder.
         let folder = match named.file_name() {
             Some(name) if name == "manifest-summary.json" || name == "manifest-files.json" => {
                 named.parent().unwrap_or(FilePath::new("."))
@@ -115,11 +124,11 @@ impl Place {
         } else {
             folder
         };
-        let meta = std::fs::metadata(folder).map_err(|error| wrong(&error))?;
+        let meta = std::fs::metadata(folder).map_err(|error| invalid(&error))?;
         if !meta.is_dir() {
-            return Err(wrong(&"this is a file"));
+            return Err(invalid(&"this is a file"));
         }
-        let path = Path::from_filesystem_path(folder).map_err(|error| wrong(&error))?;
+        let path = Path::from_filesystem_path(folder).map_err(|error| invalid(&error))?;
         Ok(Self {
             store: Arc::new(LocalFileSystem::new()),
             folder: path.to_string(),
@@ -132,23 +141,23 @@ impl Place {
         text: &str,
         rest: &str,
         s3: &S3,
-        renewed: Option<&AwsCredentialProvider>,
+        provider: Option<&AwsCredentialProvider>,
         root: KeyRoot,
     ) -> Result<Self, NotMade> {
-        let wrong = |why: &dyn std::fmt::Display| {
+        let invalid = |why: &dyn std::fmt::Display| {
             NotMade(format!("{text}: {why}; give s3://BUCKET/PREFIX"))
         };
         let (bucket, folder) = rest.split_once('/').unwrap_or((rest, ""));
         if bucket.is_empty() {
-            return Err(wrong(&"there is no bucket in it"));
+            return Err(invalid(&"there is no bucket in it"));
         }
         let folder = folder
             .strip_suffix("manifest-summary.json")
             .or_else(|| folder.strip_suffix("manifest-files.json"))
             .unwrap_or(folder);
-        let folder = Path::parse(folder).map_err(|error| wrong(&error))?;
+        let folder = Path::parse(folder).map_err(|error| invalid(&error))?;
         let endpoint = s3.endpoint.as_deref().map(endpoint_url).transpose()?;
-        let credentials = renewed.cloned().or_else(|| {
+        let credentials = provider.cloned().or_else(|| {
             let (key_id, secret_key, token) = s3.credentials.clone()?;
             Some(Arc::new(StaticCredentialProvider::new(AwsCredential {
                 key_id,
@@ -158,7 +167,7 @@ impl Place {
         });
         let store = BucketReader::open(endpoint.as_ref(), &s3.region, credentials, bucket, root);
         Ok(Self {
-            store: Arc::new(store.map_err(|error| wrong(&error))?),
+            store: Arc::new(store.map_err(|error| invalid(&error))?),
             folder: folder.to_string(),
             shown: format!("s3://{bucket}/{}", root.prefix()),
             bucket: Some(bucket.to_owned()),

@@ -1,53 +1,56 @@
-//! All cores on the data files, however many there are: a thread that finds lines judges them, and any other one
-//! decompresses further. So one large file keeps two cores busy, and few lines wait in memory.
+//! A thread pool for data files. A thread validates pending lines if there are any, and decompresses more otherwise. So even a
+//! single large file keeps two cores busy, and few lines wait in memory.
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use super::inflate::{Ending, Inflater, Piece, Step};
+use super::inflate::{FileTotals, Inflater, LineBatch, Step};
 use super::objects::Object;
 use lookback_command::NotMade;
 
-/// What is done with the data files.
-pub trait Work: Sync {
-    /// What a thread has of its own.
+#[allow(deprecated)]
+pub use crate::compat::Work;
+
+/// The callbacks that process data files.
+pub trait FileProcessor: Sync {
+    /// Per-thread state.
     type Own: Send;
 
-    /// A new thread's own.
+    /// Creates the state of a new thread.
     fn own(&self) -> Self::Own;
 
-    /// Opens the file of this number; `None`: there is nothing to read.
+    /// Opens the file with this index. `None` skips it.
     ///
     /// # Errors
-    /// The place does not answer.
+    /// The file cannot be opened.
     fn open(&self, file: usize) -> Result<Option<Object>, NotMade>;
 
-    /// So many stored bytes more were read.
+    /// Reports progress: this many more stored bytes were read.
     fn read(&self, bytes: u64);
 
-    /// Lines of a file, in any order.
+    /// Processes a batch of lines. Batches arrive in any order.
     ///
     /// # Errors
-    /// What is kept of them cannot be kept.
-    fn lines(&self, own: &mut Self::Own, file: usize, piece: &Piece) -> Result<(), NotMade>;
+    /// Writing the spill file failed.
+    fn lines(&self, own: &mut Self::Own, file: usize, batch: &LineBatch) -> Result<(), NotMade>;
 
-    /// A file was read to its end.
-    fn ended(&self, file: usize, ending: Ending);
+    /// Called when a file has been read to its end.
+    fn ended(&self, file: usize, ending: FileTotals);
 
-    /// Reading broke off.
+    /// Converts an I/O error on a file into the command's error.
     fn broken(&self, file: usize, error: &std::io::Error) -> NotMade;
 
-    /// A thread has nothing more to do.
+    /// Flushes a thread's state when no work is left.
     ///
     /// # Errors
-    /// What it kept cannot be kept.
+    /// Writing the spill file failed.
     fn finish(&self, own: Self::Own) -> Result<(), NotMade>;
 }
 
-/// What there is to do.
+/// A unit of work, with the index of its file.
 enum Task {
-    Lines(usize, Piece),
+    Lines(usize, LineBatch),
     Inflate(usize, Inflater<Object>),
     Open(usize),
 }
@@ -55,9 +58,9 @@ enum Task {
 struct State {
     files: usize,
     next: usize,
-    lines: VecDeque<(usize, Piece)>,
+    lines: VecDeque<(usize, LineBatch)>,
     inflaters: Vec<(usize, Inflater<Object>)>,
-    /// Threads that may still bring lines.
+    /// The number of threads that are decompressing, and so may produce more tasks.
     inflating: usize,
     failed: Option<NotMade>,
 }
@@ -68,11 +71,11 @@ struct Pool<'w, W> {
     more: Condvar,
 }
 
-/// Reads so many files with so many threads.
+/// Processes the files with indexes `0..files` on `threads` threads.
 ///
 /// # Errors
-/// The first thing that makes going on useless.
-pub fn run<W: Work>(work: &W, files: usize, threads: usize) -> Result<(), NotMade> {
+/// The first error of a callback or a read, which stops all threads.
+pub fn run<W: FileProcessor>(work: &W, files: usize, threads: usize) -> Result<(), NotMade> {
     let pool = Pool {
         work,
         state: Mutex::new(State {
@@ -97,7 +100,7 @@ pub fn run<W: Work>(work: &W, files: usize, threads: usize) -> Result<(), NotMad
     }
 }
 
-impl<W: Work> Pool<'_, W> {
+impl<W: FileProcessor> Pool<'_, W> {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -119,15 +122,15 @@ impl<W: Work> Pool<'_, W> {
         self.more.notify_all();
     }
 
-    /// Lines first, so that few wait; then what is open, so that few files are.
+    /// Waits for a task. Pending lines come first, to bound memory; then open files, to bound file handles.
     fn next(&self) -> Option<Task> {
         let mut state = self.state();
         loop {
             if state.failed.is_some() {
                 return None;
             }
-            if let Some((file, piece)) = state.lines.pop_front() {
-                return Some(Task::Lines(file, piece));
+            if let Some((file, batch)) = state.lines.pop_front() {
+                return Some(Task::Lines(file, batch));
             }
             if let Some((file, inflater)) = state.inflaters.pop() {
                 state.inflating += 1;
@@ -151,7 +154,7 @@ impl<W: Work> Pool<'_, W> {
 
     fn perform(&self, own: &mut W::Own, task: Task) -> Result<(), NotMade> {
         match task {
-            Task::Lines(file, piece) => self.work.lines(own, file, &piece),
+            Task::Lines(file, batch) => self.work.lines(own, file, &batch),
             Task::Open(file) => match self.work.open(file)? {
                 Some(object) => self.inflate(file, Inflater::new(object)),
                 None => {
@@ -168,10 +171,10 @@ impl<W: Work> Pool<'_, W> {
         let step = inflater.step();
         let (rest, step) = step.map_err(|error| self.work.broken(file, &error))?;
         match step {
-            Step::Piece(piece) => {
+            Step::Piece(batch) => {
                 let read = rest.as_ref().map_or(before, Inflater::stored_bytes);
                 self.work.read(read - before);
-                self.put_back(Some((file, piece)), rest.map(|rest| (file, rest)));
+                self.put_back(Some((file, batch)), rest.map(|rest| (file, rest)));
             }
             Step::Ended(ending) => {
                 self.work.read(ending.stored_bytes - before);
@@ -182,7 +185,11 @@ impl<W: Work> Pool<'_, W> {
         Ok(())
     }
 
-    fn put_back(&self, lines: Option<(usize, Piece)>, inflater: Option<(usize, Inflater<Object>)>) {
+    fn put_back(
+        &self,
+        lines: Option<(usize, LineBatch)>,
+        inflater: Option<(usize, Inflater<Object>)>,
+    ) {
         let mut state = self.state();
         state.inflating -= 1;
         state.lines.extend(lines);

@@ -1,4 +1,4 @@
-//! What a verification tells, for programs.
+//! The result of a verification, as `--json` prints it.
 
 use std::collections::BTreeMap;
 
@@ -26,28 +26,28 @@ pub struct Report {
     /// How the exports compare.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub comparison: Option<Comparison>,
-    /// What a reader should know.
+    /// Observations that are not defects, and checks that could not be made.
     pub notes: Vec<String>,
 }
 
-/// What was read of an export.
+/// One export in a report.
 #[derive(Clone, Debug, Serialize)]
 pub struct ExportReport {
-    /// Where it lies.
+    /// Its location.
     pub place: String,
-    /// What its manifest says; none: it could not be read.
+    /// Its statistics, or `None` if unusable manifests prevented reading the data.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read: Option<ExportRead>,
 }
 
-/// What is told of an export.
+/// The identity and size of an export.
 #[derive(Clone, Debug, Serialize)]
 pub struct ExportRead {
     /// ExportArn.
     pub export_arn: String,
     /// The kind of export with its times.
     pub kind: String,
-    /// How its records are written.
+    /// The record format.
     pub format: String,
     /// How many data files are listed.
     pub files: u64,
@@ -59,14 +59,14 @@ pub struct ExportRead {
     pub plain_bytes: u64,
 }
 
-/// How exports compare.
+/// The result of comparing exports.
 #[derive(Clone, Debug, Serialize)]
 pub struct Comparison {
-    /// What was compared, in words.
+    /// A description of the relation that was checked.
     pub law: String,
     /// Whether it holds.
     pub holds: bool,
-    /// How many keys differ, by how.
+    /// The number of differences of each kind.
     pub difference_counts: BTreeMap<DifferenceKind, u64>,
     /// The first differences.
     pub differences: Vec<Difference>,
@@ -82,7 +82,7 @@ impl Report {
                 .any(|one| !one.difference_counts.is_empty())
     }
 
-    /// As a JSON text, for people to read as well.
+    /// The report as indented JSON.
     pub fn json(&self) -> String {
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }

@@ -1,4 +1,4 @@
-//! Reads the data files of exports: digests, counts, and every line by the rules of its export.
+//! Validates data files: checksums, item counts and every record.
 
 use std::io::Read;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
@@ -10,18 +10,18 @@ use lookback_formats::verify::{ETag, KeyKinds, RecordRules, Shape};
 use lookback_protocol::key::KeyType;
 
 use super::finding::{Check, Finding, Findings};
-use super::inflate::{Ending, Piece, is_plain};
+use super::inflate::{FileTotals, LineBatch, is_plain};
 use super::manifests::{DataFile, Export};
 use super::objects::Object;
-use super::pool::Work;
-use super::spill::{IMAGES_BYTES, Kept, NoRoom, Spill, Spot, Writer};
+use super::pool::FileProcessor;
+use super::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill, SpillError, Writer};
 use lookback_command::NotMade;
 
-/// All data files of some exports, and what is found in them.
+/// One pass over the data files of several exports.
 #[derive(Debug)]
 pub struct Scan<'s, const N: usize> {
     exports: &'s [Export],
-    /// Export and file, the largest first: the last ones shall not keep one core waiting for another.
+    /// Export and file indexes. The largest files come first, so that the threads finish at about the same time.
     files: Vec<(usize, usize)>,
     rules: Vec<RecordRules>,
     /// The exports whose images have no key attributes.
@@ -32,21 +32,21 @@ pub struct Scan<'s, const N: usize> {
     bar: &'s ProgressBar,
 }
 
-/// What was read of an export.
+/// Running totals of one export.
 #[derive(Debug, Default)]
 pub struct Totals {
     /// Lines.
     pub records: AtomicU64,
-    /// As they are stored.
+    /// The compressed size.
     pub stored_bytes: AtomicU64,
-    /// Decompressed.
+    /// The decompressed size.
     pub plain_bytes: AtomicU64,
-    /// Types of the key attributes as they were seen first.
+    /// The first type seen for each key attribute, as `KeyType` plus 1; 0 until then.
     kinds: [AtomicU8; 2],
 }
 
 impl<'s, const N: usize> Scan<'s, N> {
-    /// All data files of these exports, whose key is this.
+    /// Prepares a pass over these exports of a table with the given key.
     pub fn new(
         exports: &'s [Export],
         key: Option<&KeyNames>,
@@ -89,12 +89,12 @@ impl<'s, const N: usize> Scan<'s, N> {
         self.files.len()
     }
 
-    /// What was read of each export.
+    /// The totals of each export.
     pub fn totals(&self) -> &[Totals] {
         &self.totals
     }
 
-    fn at(&self, file: usize) -> Option<(usize, usize, &Export, &DataFile)> {
+    fn file_at(&self, file: usize) -> Option<(usize, usize, &Export, &DataFile)> {
         let (number, file) = *self.files.get(file)?;
         let export = self.exports.get(number)?;
         Some((number, file, export, export.files.get(file)?))
@@ -108,7 +108,7 @@ impl<'s, const N: usize> Scan<'s, N> {
         offset: Option<u64>,
         what: String,
     ) {
-        let Some((number, file, _, data_file)) = self.at(file) else {
+        let Some((number, file, _, data_file)) = self.file_at(file) else {
             return;
         };
         self.findings.add(Finding {
@@ -122,9 +122,9 @@ impl<'s, const N: usize> Scan<'s, N> {
         });
     }
 
-    /// The digest against the list's. What S3 encrypts by a key of KMS has ETags that are no digests.
-    fn digests(&self, file: usize, md5: Md5) {
-        let Some((_, _, export, data_file)) = self.at(file) else {
+    /// Checks a file's MD5 and ETag against the manifest. With KMS encryption, ETags are not derived from the MD5.
+    fn check_digests(&self, file: usize, md5: Md5) {
+        let Some((_, _, export, data_file)) = self.file_at(file) else {
             return;
         };
         let entry = &data_file.entry;
@@ -146,7 +146,7 @@ impl<'s, const N: usize> Scan<'s, N> {
         }
     }
 
-    /// All records of an export have keys of the same types.
+    /// Checks that all records of an export have keys of the same types.
     fn kinds(&self, number: usize, kinds: KeyKinds) -> Result<(), String> {
         let Some(totals) = self.totals.get(number) else {
             return Ok(());
@@ -190,13 +190,13 @@ fn is_decompressed(export: &Export, file: &DataFile) -> bool {
     object.is_some_and(|mut object| object.read_exact(&mut first).is_ok()) && is_plain(&first)
 }
 
-impl From<NoRoom> for NotMade {
-    fn from(error: NoRoom) -> Self {
+impl From<SpillError> for NotMade {
+    fn from(error: SpillError) -> Self {
         Self(error.to_string())
     }
 }
 
-impl<'s, const N: usize> Work for Scan<'s, N> {
+impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
     type Own = Writer<'s, N>;
 
     fn own(&self) -> Self::Own {
@@ -204,7 +204,7 @@ impl<'s, const N: usize> Work for Scan<'s, N> {
     }
 
     fn open(&self, file: usize) -> Result<Option<Object>, NotMade> {
-        match self.at(file) {
+        match self.file_at(file) {
             Some((_, _, export, data_file)) if data_file.listed.is_some() => {
                 export.objects.open(&data_file.path)
             }
@@ -216,8 +216,8 @@ impl<'s, const N: usize> Work for Scan<'s, N> {
         self.bar.inc(bytes);
     }
 
-    fn lines(&self, own: &mut Self::Own, file: usize, piece: &Piece) -> Result<(), NotMade> {
-        let Some((number, in_export, ..)) = self.at(file) else {
+    fn lines(&self, own: &mut Self::Own, file: usize, batch: &LineBatch) -> Result<(), NotMade> {
+        let Some((number, in_export, ..)) = self.file_at(file) else {
             return Ok(());
         };
         let Some(rules) = self.rules.get(number) else {
@@ -227,9 +227,9 @@ impl<'s, const N: usize> Work for Scan<'s, N> {
             true => RecordRules::scan_projected,
             false => RecordRules::scan,
         };
-        let mut offset = piece.offset;
+        let mut offset = batch.offset;
         for (line, bytes) in
-            (piece.first_line..).zip(piece.lines.split_inclusive(|byte| *byte == b'\n'))
+            (batch.first_line..).zip(batch.lines.split_inclusive(|byte| *byte == b'\n'))
         {
             let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
             let scanned = scan(rules, text).and_then(|scanned| {
@@ -238,9 +238,9 @@ impl<'s, const N: usize> Work for Scan<'s, N> {
             });
             match scanned {
                 Ok(scanned) => own.put(
-                    Kept {
+                    RecordDigests {
                         key: scanned.key,
-                        spot: Spot {
+                        spot: RecordPosition {
                             export: number as u16,
                             file: in_export as u32,
                             line,
@@ -257,8 +257,8 @@ impl<'s, const N: usize> Work for Scan<'s, N> {
         Ok(())
     }
 
-    fn ended(&self, file: usize, ending: Ending) {
-        let Some((number, _, export, data_file)) = self.at(file) else {
+    fn ended(&self, file: usize, ending: FileTotals) {
+        let Some((number, _, export, data_file)) = self.file_at(file) else {
             return;
         };
         if let Some(totals) = self.totals.get(number) {
@@ -273,7 +273,7 @@ impl<'s, const N: usize> Work for Scan<'s, N> {
         let is_decompressed =
             ending.stored_bytes == ending.plain_bytes && is_decompressed(export, data_file);
         if !is_decompressed {
-            self.digests(file, ending.md5);
+            self.check_digests(file, ending.md5);
         } else if Md5::from_base64(&data_file.entry.md5_checksum) == Some(ending.md5) {
             let what = "was exported without gzip".to_owned();
             self.finding(file, Check::Compression, None, None, what);
@@ -299,7 +299,7 @@ impl<'s, const N: usize> Work for Scan<'s, N> {
 
     fn broken(&self, file: usize, error: &std::io::Error) -> NotMade {
         let object = self
-            .at(file)
+            .file_at(file)
             .map_or("", |(.., data_file)| data_file.shown.as_str());
         NotMade(format!("reading {object} broke off: {error}; try again"))
     }

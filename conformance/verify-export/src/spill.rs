@@ -1,48 +1,51 @@
-//! What is kept of each record, parted by the digest of its key: in memory while there is room, then in files.
+//! Stores record digests, partitioned by key digest: in memory up to a limit, then in temporary files.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-mod kept;
+mod record;
 
-pub use kept::{IMAGES_BYTES, Kept, PLAIN_BYTES, Spot};
+pub use record::{IMAGES_BYTES, PLAIN_BYTES, RecordDigests, RecordPosition};
 
-use kept::take;
+use record::take;
 
-/// How many parts there are on a level: few enough files for any machine.
+#[allow(deprecated)]
+pub use crate::compat::{Kept, NoRoom, Spot, Taken};
+
+/// The number of partitions per level, small enough for any limit on open files.
 pub const PARTS: usize = 64;
-/// The bits of a digest that tell the part.
+/// The number of digest bits that select a partition.
 const PART_BITS: u32 = 6;
-/// What a part keeps in memory before it goes to a file, in bytes: 64 parts keep 64 MB.
+/// The memory of one partition before it spills to a file: 64 MiB for all partitions together.
 const PART_MEMORY_BYTES: usize = 1024 * 1024;
-/// What a thread collects for a part before it hands it over, in bytes.
-const HAND_OVER_BYTES: usize = 8 * 1024;
+/// The size of a thread's buffer for one partition.
+const WRITE_BUFFER_BYTES: usize = 8 * 1024;
 
-/// Parts of what is kept, as entries of `N` bytes.
+/// Partitioned entries of `N` bytes each.
 #[derive(Debug)]
 pub struct Spill<const N: usize> {
     folder: Option<PathBuf>,
     level: u32,
-    parts: Vec<Mutex<Part>>,
+    parts: Vec<Mutex<Partition>>,
 }
 
 #[derive(Debug, Default)]
-struct Part {
+struct Partition {
     memory: Vec<u8>,
     file: Option<File>,
     entries: u64,
 }
 
-/// Why nothing can be kept.
+/// Writing or reading a spill file failed.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot write temporary files: {0}; name a folder with more room by --temp-dir")]
-pub struct NoRoom(#[from] io::Error);
+pub struct SpillError(#[from] io::Error);
 
 impl<const N: usize> Spill<N> {
-    /// Nothing yet. Files are made in this folder, or where the system makes temporary files; they have no names, so
-    /// they are gone however the process ends.
+    /// An empty store that spills to `folder`, by default the system's temporary folder. The files are unnamed, so they disappear
+    /// however the process ends.
     pub fn new(folder: Option<&Path>) -> Self {
         Self::of_level(folder, 0)
     }
@@ -55,20 +58,20 @@ impl<const N: usize> Spill<N> {
         }
     }
 
-    fn part(&self, number: usize) -> Option<MutexGuard<'_, Part>> {
+    fn part(&self, number: usize) -> Option<MutexGuard<'_, Partition>> {
         let part = self.parts.get(number)?;
         Some(part.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The part of a key.
-    fn part_of(&self, entry: &[u8; N]) -> usize {
+    /// The index of an entry's partition.
+    fn partition_of(&self, entry: &[u8; N]) -> usize {
         let mut rest = entry.as_slice();
         let key = u128::from_be_bytes(take(&mut rest));
         let shift = 128_u32.saturating_sub(PART_BITS * (self.level + 1));
         (key >> shift) as usize % PARTS
     }
 
-    fn append(&self, number: usize, entries: &[u8]) -> Result<(), NoRoom> {
+    fn append(&self, number: usize, entries: &[u8]) -> Result<(), SpillError> {
         let Some(mut part) = self.part(number) else {
             return Ok(());
         };
@@ -77,7 +80,7 @@ impl<const N: usize> Spill<N> {
         if part.memory.len() < PART_MEMORY_BYTES {
             return Ok(());
         }
-        let Part { memory, file, .. } = &mut *part;
+        let Partition { memory, file, .. } = &mut *part;
         let file = match file {
             Some(file) => file,
             None => file.insert(match &self.folder {
@@ -90,21 +93,21 @@ impl<const N: usize> Spill<N> {
         Ok(())
     }
 
-    /// How many entries a part has.
+    /// The number of entries in a partition.
     pub fn entries(&self, number: usize) -> u64 {
         self.part(number).map_or(0, |part| part.entries)
     }
 
-    /// Takes the entries of a part, in blocks of any size, and forgets them.
+    /// Empties a partition, passing its entries to `block` in batches.
     fn drain(
         &self,
         number: usize,
-        mut block: impl FnMut(&[[u8; N]]) -> Result<(), NoRoom>,
-    ) -> Result<(), NoRoom> {
+        mut block: impl FnMut(&[[u8; N]]) -> Result<(), SpillError>,
+    ) -> Result<(), SpillError> {
         let Some(mut part) = self.part(number) else {
             return Ok(());
         };
-        let Part { memory, file, .. } = std::mem::take(&mut *part);
+        let Partition { memory, file, .. } = std::mem::take(&mut *part);
         drop(part);
         if let Some(mut file) = file {
             file.seek(SeekFrom::Start(0))?;
@@ -121,11 +124,11 @@ impl<const N: usize> Spill<N> {
         block(memory.as_chunks::<N>().0)
     }
 
-    /// The entries of a part, sorted; `None`: there are more than this, and they are parted further.
+    /// Removes and sorts a partition. One with more than `entries_max` entries is partitioned further instead.
     ///
     /// # Errors
-    /// They cannot be read.
-    pub fn take(&self, number: usize, entries_max: u64) -> Result<Taken<N>, NoRoom> {
+    /// Reading or writing a spill file failed.
+    pub fn take(&self, number: usize, entries_max: u64) -> Result<PartitionContent<N>, SpillError> {
         let entries = self.entries(number);
         if entries <= entries_max {
             let mut all = Vec::with_capacity(entries as usize);
@@ -134,12 +137,12 @@ impl<const N: usize> Spill<N> {
                 Ok(())
             })?;
             all.sort_unstable();
-            return Ok(Taken::Sorted(all));
+            return Ok(PartitionContent::Sorted(all));
         }
         let finer = Self::of_level(self.folder.as_deref(), self.level + 1);
         let deepest = PART_BITS * (self.level + 2) > 48;
         if deepest {
-            // So many entries have 48 bits in common: they are of one key.
+            // This many entries only share 48 digest bits if they have the same key.
             let mut some = Vec::new();
             self.drain(number, |block| {
                 let room = (entries_max as usize).saturating_sub(some.len());
@@ -147,7 +150,7 @@ impl<const N: usize> Spill<N> {
                 Ok(())
             })?;
             some.sort_unstable();
-            return Ok(Taken::OneKey {
+            return Ok(PartitionContent::OneKey {
                 left_out: entries - some.len() as u64,
                 entries: some,
             });
@@ -157,20 +160,20 @@ impl<const N: usize> Spill<N> {
             block.iter().try_for_each(|entry| writer.put(*entry))
         })?;
         writer.finish()?;
-        Ok(Taken::Parted(finer))
+        Ok(PartitionContent::Parted(finer))
     }
 }
 
-/// What a part holds.
+/// The content of a partition.
 #[derive(Debug)]
-pub enum Taken<const N: usize> {
-    /// All of it, sorted.
+pub enum PartitionContent<const N: usize> {
+    /// All entries, sorted.
     Sorted(Vec<[u8; N]>),
-    /// Parts of it.
+    /// Subpartitions, because the entries do not fit into memory.
     Parted(Spill<N>),
-    /// More of one key than fits into memory.
+    /// More entries with the same key than fit into memory.
     OneKey {
-        /// Some of it, sorted.
+        /// The entries that fit, sorted.
         entries: Vec<[u8; N]>,
         /// How many more there are.
         left_out: u64,
@@ -188,7 +191,7 @@ fn fill(file: &mut File, buffer: &mut [u8]) -> io::Result<usize> {
     Ok(filled)
 }
 
-/// What one thread keeps.
+/// One thread's buffered writer to a [`Spill`].
 #[derive(Debug)]
 pub struct Writer<'s, const N: usize> {
     spill: &'s Spill<N>,
@@ -196,7 +199,7 @@ pub struct Writer<'s, const N: usize> {
 }
 
 impl<'s, const N: usize> Writer<'s, N> {
-    /// Writes to this.
+    /// A writer with empty buffers.
     pub fn new(spill: &'s Spill<N>) -> Self {
         Self {
             spill,
@@ -204,15 +207,15 @@ impl<'s, const N: usize> Writer<'s, N> {
         }
     }
 
-    /// Keeps an entry.
+    /// Adds an entry.
     ///
     /// # Errors
-    /// There is no room.
-    pub fn put(&mut self, entry: [u8; N]) -> Result<(), NoRoom> {
-        let number = self.spill.part_of(&entry);
+    /// Writing the spill file failed.
+    pub fn put(&mut self, entry: [u8; N]) -> Result<(), SpillError> {
+        let number = self.spill.partition_of(&entry);
         if let Some(part) = self.parts.get_mut(number) {
             part.extend_from_slice(&entry);
-            if part.len() >= HAND_OVER_BYTES {
+            if part.len() >= WRITE_BUFFER_BYTES {
                 self.spill.append(number, part)?;
                 part.clear();
             }
@@ -220,11 +223,11 @@ impl<'s, const N: usize> Writer<'s, N> {
         Ok(())
     }
 
-    /// Hands over the rest.
+    /// Flushes the buffers.
     ///
     /// # Errors
-    /// There is no room.
-    pub fn finish(self) -> Result<(), NoRoom> {
+    /// Writing the spill file failed.
+    pub fn finish(self) -> Result<(), SpillError> {
         for (number, part) in self.parts.iter().enumerate() {
             if !part.is_empty() {
                 self.spill.append(number, part)?;
@@ -240,13 +243,13 @@ mod tests {
 
     use super::*;
 
-    fn kept(key: u128, line: u64) -> Kept {
-        let spot = Spot {
+    fn record(key: u128, line: u64) -> RecordDigests {
+        let spot = RecordPosition {
             export: 3,
             file: 70_000,
             line,
         };
-        Kept {
+        RecordDigests {
             key: Digest(key),
             spot,
             old: None,
@@ -254,18 +257,18 @@ mod tests {
         }
     }
 
-    /// Everything of a spill, part by part.
-    fn all(spill: &Spill<PLAIN_BYTES>, entries_max: u64, found: &mut Vec<Kept>) -> u64 {
+    /// Collects all entries into `found`, and returns how many were left out.
+    fn all(spill: &Spill<PLAIN_BYTES>, entries_max: u64, found: &mut Vec<RecordDigests>) -> u64 {
         let mut left_out_sum = 0;
         for number in 0..PARTS {
             match spill.take(number, entries_max).unwrap() {
-                Taken::Sorted(entries) => {
+                PartitionContent::Sorted(entries) => {
                     assert!(entries.is_sorted());
-                    found.extend(entries.iter().map(Kept::from_bytes));
+                    found.extend(entries.iter().map(RecordDigests::from_bytes));
                 }
-                Taken::Parted(finer) => left_out_sum += all(&finer, entries_max, found),
-                Taken::OneKey { entries, left_out } => {
-                    found.extend(entries.iter().map(Kept::from_bytes));
+                PartitionContent::Parted(finer) => left_out_sum += all(&finer, entries_max, found),
+                PartitionContent::OneKey { entries, left_out } => {
+                    found.extend(entries.iter().map(RecordDigests::from_bytes));
                     left_out_sum += left_out;
                 }
             }
@@ -277,10 +280,10 @@ mod tests {
     fn nothing_is_lost_in_files_and_finer_parts() {
         let spill = Spill::<PLAIN_BYTES>::new(None);
         let mut writer = Writer::new(&spill);
-        // All in one part at first: more than it keeps in memory, and more than is taken at a time.
+        // All entries start in one partition, and exceed both its memory and `entries_max`.
         let count = 100_000_u64;
         for n in 0..count {
-            let entry = kept(u128::from(n) << 90, n).to_bytes();
+            let entry = record(u128::from(n) << 90, n).to_bytes();
             writer.put(entry).unwrap();
         }
         writer.finish().unwrap();
@@ -292,11 +295,11 @@ mod tests {
     }
 
     #[test]
-    fn a_crowd_of_one_key_is_counted() {
+    fn excess_entries_of_one_key_are_counted() {
         let spill = Spill::<PLAIN_BYTES>::new(None);
         let mut writer = Writer::new(&spill);
         for n in 0..1_000 {
-            writer.put(kept(5, n).to_bytes()).unwrap();
+            writer.put(record(5, n).to_bytes()).unwrap();
         }
         writer.finish().unwrap();
         let mut found = Vec::new();

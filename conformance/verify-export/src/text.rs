@@ -1,4 +1,4 @@
-//! What a verification tells, for people.
+//! Formats a report for the terminal.
 
 use std::fmt::Write;
 
@@ -16,7 +16,7 @@ const VALUE_CHARACTERS_MAX: usize = 60;
 pub fn text(report: &Report) -> String {
     let mut text = String::new();
     for export in &report.exports {
-        told(&mut text, export);
+        write_export(&mut text, export);
     }
     let _ = match &report.key {
         Some(key) => writeln!(text, "key         {}", key.join(", ")),
@@ -32,9 +32,9 @@ pub fn text(report: &Report) -> String {
         finding(&mut text, one);
     }
     let found: u64 = report.finding_counts.values().sum();
-    more(&mut text, found, report.findings.len(), "--findings");
+    write_omitted_count(&mut text, found, report.findings.len(), "--findings");
     if let Some(comparison) = &report.comparison {
-        compared(&mut text, comparison);
+        write_comparison(&mut text, comparison);
     }
     text.push('\n');
     text.push_str(&verdict(report, found));
@@ -42,7 +42,7 @@ pub fn text(report: &Report) -> String {
     text
 }
 
-fn told(text: &mut String, export: &ExportReport) {
+fn write_export(text: &mut String, export: &ExportReport) {
     let _ = writeln!(text, "{}", export.place);
     let Some(read) = &export.read else {
         let _ = writeln!(text, "            its manifests cannot be used");
@@ -75,14 +75,14 @@ fn finding(text: &mut String, one: &Finding) {
     );
 }
 
-fn more(text: &mut String, all: u64, shown: usize, option: &str) {
+fn write_omitted_count(text: &mut String, all: u64, shown: usize, option: &str) {
     let left = all.saturating_sub(shown as u64);
     if left > 0 {
         let _ = writeln!(text, "            and {left} more: see them by {option}");
     }
 }
 
-fn compared(text: &mut String, comparison: &Comparison) {
+fn write_comparison(text: &mut String, comparison: &Comparison) {
     let outcome = match (comparison.holds, comparison.difference_counts.is_empty()) {
         (true, _) => "",
         (false, true) => "it is not known whether ",
@@ -93,7 +93,7 @@ fn compared(text: &mut String, comparison: &Comparison) {
         difference(text, one);
     }
     let all: u64 = comparison.difference_counts.values().sum();
-    more(text, all, comparison.differences.len(), "--differences");
+    write_omitted_count(text, all, comparison.differences.len(), "--differences");
 }
 
 fn difference(text: &mut String, one: &Difference) {

@@ -10,11 +10,11 @@ use lookback_formats::manifest::{ExportKind, View};
 use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
 
-use super::compare::{self, Differences, Law};
+use super::compare::{self, Differences, Relation};
 use super::finding::Findings;
 use super::manifests::{self, Export};
 use super::objects::Objects;
-use super::place::{Place, S3};
+use super::place::{ExportLocation, S3};
 use super::pool;
 use super::report::{Comparison, ExportRead, ExportReport, Report};
 use super::scan::Scan;
@@ -24,9 +24,9 @@ use crate::{keys, locate, lookup};
 use lookback_command::NotMade;
 
 /// Instants that a user gave in whole seconds may differ from those of a manifest by as much.
-const SECOND_US: i64 = 1_000_000;
+const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
 
-/// What is to be verified.
+/// The inputs and limits of a verification.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The export.
@@ -43,27 +43,27 @@ pub struct Options {
     pub findings_max: usize,
     /// How many threads read.
     pub threads: NonZero<usize>,
-    /// Where temporary files go; none: where the system has them.
+    /// The folder for temporary files; by default the system's.
     pub temp_dir: Option<PathBuf>,
-    /// Who is asked for objects in S3.
+    /// S3 connection settings.
     pub s3: S3,
 }
 
-/// Verifies. To be called from a thread that may block; `bar` shows how many stored bytes were read.
+/// Verifies exports. This blocks, so call it outside the runtime's worker threads. `bar` shows the stored bytes read.
 ///
 /// # Errors
-/// There is no export, or it cannot be read: nothing can be said.
+/// An export cannot be found or read, or the exports cannot be compared with each other.
 pub fn verify(options: &Options, runtime: &Handle, bar: &ProgressBar) -> Result<Report, NotMade> {
     verify_as(options, None, runtime, bar)
 }
 
-/// The same, with credentials that are asked for again before they expire.
+/// Like [`verify`], with a provider that refreshes credentials.
 ///
 /// # Errors
 /// As for [`verify`].
 pub fn verify_as(
     options: &Options,
-    renewed: Option<&AwsCredentialProvider>,
+    provider: Option<&AwsCredentialProvider>,
     runtime: &Handle,
     bar: &ProgressBar,
 ) -> Result<Report, NotMade> {
@@ -72,16 +72,16 @@ pub fn verify_as(
     names.extend(&options.incrementals);
     names.extend(&options.against);
     let mut exports = Vec::new();
-    let mut places = Vec::new();
+    let mut locations = Vec::new();
     for (number, name) in names.iter().enumerate() {
         let objects = located(
             name,
-            Place::candidates(name, &options.s3, renewed)?,
+            ExportLocation::candidates(name, &options.s3, provider)?,
             runtime,
         )?;
         let place = objects.shown(&objects.place.folder);
         let export = manifests::load(number, objects, name, &findings)?;
-        places.push(
+        locations.push(
             export
                 .as_ref()
                 .map_or(place, |export| export.objects.shown(&export.folder)),
@@ -90,14 +90,14 @@ pub fn verify_as(
     }
     let readable: Option<Vec<Export>> = exports.into_iter().collect();
     let Some(mut exports) = readable else {
-        return Ok(unreadable(places, findings));
+        return Ok(unreadable(locations, findings));
     };
     let mut notes = Vec::new();
     let law = match options.against {
         Some(_) => {
-            in_order(&mut exports, &mut places);
-            let law = Law::of(&exports).map_err(NotMade)?;
-            notes.extend(periods(&exports, law)?);
+            sort_by_period(&mut exports, &mut locations);
+            let law = Relation::of(&exports).map_err(NotMade)?;
+            notes.extend(check_periods(&exports, law)?);
             Some(law)
         }
         None => None,
@@ -109,7 +109,7 @@ pub fn verify_as(
     let run = Run {
         options,
         exports,
-        places,
+        locations,
         key,
         law,
         notes,
@@ -117,24 +117,24 @@ pub fn verify_as(
         bar,
     };
     match law {
-        Some(_) => run.with::<IMAGES_BYTES>(),
-        None => run.with::<PLAIN_BYTES>(),
+        Some(_) => run.execute::<IMAGES_BYTES>(),
+        None => run.execute::<PLAIN_BYTES>(),
     }
 }
 
 struct Run<'r> {
     options: &'r Options,
     exports: Vec<Export>,
-    places: Vec<String>,
+    locations: Vec<String>,
     key: Option<KeyNames>,
-    law: Option<Law>,
+    law: Option<Relation>,
     notes: Vec<String>,
     findings: Findings,
     bar: &'r ProgressBar,
 }
 
 impl Run<'_> {
-    fn with<const N: usize>(mut self) -> Result<Report, NotMade> {
+    fn execute<const N: usize>(mut self) -> Result<Report, NotMade> {
         let spill = Spill::<N>::new(self.options.temp_dir.as_deref());
         let projected = self.projected()?;
         let threads = self.options.threads;
@@ -147,7 +147,7 @@ impl Run<'_> {
         );
         scan.projected = projected;
         pool::run(&scan, scan.files(), threads.get())?;
-        let told = self
+        let statistics = self
             .exports
             .iter()
             .zip(scan.totals())
@@ -160,7 +160,7 @@ impl Run<'_> {
                 stored_bytes: totals.stored_bytes.load(Ordering::Relaxed),
                 plain_bytes: totals.plain_bytes.load(Ordering::Relaxed),
             });
-        let told: Vec<ExportRead> = told.collect();
+        let statistics: Vec<ExportRead> = statistics.collect();
         drop(scan);
         self.bar.set_message("comparing");
         let differences = compare::compare_by(
@@ -172,7 +172,7 @@ impl Run<'_> {
             self.options.differences_max,
             &self.findings,
         )?;
-        self.remark_on(&differences)?;
+        self.note_undecided(&differences)?;
         let comparison = match self.law {
             Some(law) => Some(self.comparison(law, &differences)?),
             None => None,
@@ -192,7 +192,7 @@ impl Run<'_> {
         self.notes.extend(remarks.notes);
         let (finding_counts, findings) = self.findings.finish();
         let holds = comparison.as_ref().is_none_or(|one| one.holds);
-        let exports = self.places.into_iter().zip(told);
+        let exports = self.locations.into_iter().zip(statistics);
         Ok(Report {
             sound: finding_counts.is_empty() && holds && !remarks.is_incomplete,
             exports: exports
@@ -216,7 +216,7 @@ impl Run<'_> {
             return Ok(projected);
         };
         let names = key.iter().collect::<Vec<_>>().join(",");
-        for (number, (export, place)) in self.exports.iter().zip(&self.places).enumerate() {
+        for (number, (export, place)) in self.exports.iter().zip(&self.locations).enumerate() {
             if !keys::is_projected(export, &key)? {
                 continue;
             }
@@ -241,7 +241,7 @@ impl Run<'_> {
     }
 
     /// Notes what the comparison could not decide.
-    fn remark_on(&self, differences: &Differences) -> Result<(), NotMade> {
+    fn note_undecided(&self, differences: &Differences) -> Result<(), NotMade> {
         let Differences {
             repeated,
             uncompared,
@@ -260,7 +260,7 @@ impl Run<'_> {
             ));
         }
         let first = differences.undecided_first.into_iter().collect();
-        for example in lookup::tell(&self.exports, self.key.as_ref(), &first)? {
+        for example in lookup::describe_differences(&self.exports, self.key.as_ref(), &first)? {
             self.findings.unverified(&format!(
                 "items that vanish without a record: {undecided}, such as {}. They are lost, or were created where periods \
                  overlap and then deleted; periods that adjoin exactly would show which",
@@ -270,21 +270,21 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn comparison(&self, law: Law, differences: &Differences) -> Result<Comparison, NotMade> {
+    fn comparison(&self, law: Relation, differences: &Differences) -> Result<Comparison, NotMade> {
         let between = self.exports.len().saturating_sub(2);
         let law = match (law, between) {
-            (Law::LaterFull, 0) => "both full exports hold the same items".to_owned(),
-            (Law::LaterFull, 1) => {
+            (Relation::LaterFull, 0) => "both full exports hold the same items".to_owned(),
+            (Relation::LaterFull, 1) => {
                 "the first full export with the incremental one applied equals the last one"
                     .to_owned()
             }
-            (Law::LaterFull, _) => format!(
+            (Relation::LaterFull, _) => format!(
                 "the first full export with {between} incremental ones applied equals the last one"
             ),
-            (Law::Composed(View::NewAndOldImages), _) => {
+            (Relation::Composed(View::NewAndOldImages), _) => {
                 "the incremental exports add up to the last one".to_owned()
             }
-            (Law::Composed(View::NewImage), _) => {
+            (Relation::Composed(View::NewImage), _) => {
                 "the incremental exports do not contradict the last one".to_owned()
             }
         };
@@ -293,17 +293,21 @@ impl Run<'_> {
             holds: differences.counts.is_empty()
                 && differences.undecided + differences.uncompared == 0,
             difference_counts: differences.counts.clone(),
-            differences: lookup::tell(&self.exports, self.key.as_ref(), &differences.kept)?,
+            differences: lookup::describe_differences(
+                &self.exports,
+                self.key.as_ref(),
+                &differences.kept,
+            )?,
         })
     }
 }
 
-/// A report on exports of which one has no manifests that can be used.
-fn unreadable(places: Vec<String>, findings: Findings) -> Report {
+/// The report for the case that some export's manifests are unusable.
+fn unreadable(locations: Vec<String>, findings: Findings) -> Report {
     let (finding_counts, findings) = findings.finish();
     Report {
         sound: false,
-        exports: places
+        exports: locations
             .into_iter()
             .map(|place| ExportReport { place, read: None })
             .collect(),
@@ -316,32 +320,32 @@ fn unreadable(places: Vec<String>, findings: Findings) -> Report {
 }
 
 /// Puts the exports between the first and the last one into the order of their periods.
-fn in_order(exports: &mut [Export], places: &mut [String]) {
+fn sort_by_period(exports: &mut [Export], locations: &mut [String]) {
     let last = exports.len().saturating_sub(1);
     let mut pairs: Vec<(Export, String)> = exports
         .iter()
         .cloned()
-        .zip(places.iter().cloned())
+        .zip(locations.iter().cloned())
         .collect();
     if let Some(between) = pairs.get_mut(1..last) {
         between.sort_by_key(|(export, _)| export.kind.ends());
     }
     for ((export, place), (target, target_place)) in
-        pairs.into_iter().zip(exports.iter_mut().zip(places))
+        pairs.into_iter().zip(exports.iter_mut().zip(locations))
     {
         *target = export;
         *target_place = place;
     }
 }
 
-/// Whether the periods join from the first export to the last one: nothing can be said of what lies in a gap.
-fn periods(exports: &[Export], law: Law) -> Result<Vec<String>, NotMade> {
+/// Checks that the periods cover the time from the first export to the last without a gap. Returns notes for the report.
+fn check_periods(exports: &[Export], law: Relation) -> Result<Vec<String>, NotMade> {
     let mut notes = Vec::new();
     let (Some(first), Some(last)) = (exports.first(), exports.last()) else {
         return Ok(notes);
     };
     let between = exports.get(1..exports.len() - 1).unwrap_or_default();
-    if law == Law::LaterFull && between.is_empty() {
+    if law == Relation::LaterFull && between.is_empty() {
         if first.kind.ends() != last.kind.ends() {
             notes.push(format!(
                 "the exports are of {} and of {}: what was written between them makes them differ",
@@ -367,13 +371,13 @@ fn periods(exports: &[Export], law: Law) -> Result<Vec<String>, NotMade> {
                 continue;
             }
         }
-        if from.0 > reached.0.saturating_add(SECOND_US) {
+        if from.0 > reached.0.saturating_add(TOLERANCE_US) {
             return Err(gap(reached, from));
         }
         reached = reached.max(to);
     }
     let end = last.kind.ends();
-    if (end.0 - reached.0).abs() > SECOND_US {
+    if (end.0 - reached.0).abs() > TOLERANCE_US {
         return Err(if end > reached {
             gap(reached, end)
         } else {
@@ -390,7 +394,7 @@ fn periods(exports: &[Export], law: Law) -> Result<Vec<String>, NotMade> {
         ));
     }
     if let (
-        Law::Composed(_),
+        Relation::Composed(_),
         ExportKind::Incremental { from, .. },
         ExportKind::Incremental { from: whole, .. },
     ) = (law, first.kind, last.kind)
@@ -418,9 +422,13 @@ fn gap(
     ))
 }
 
-/// The first of these places that has an export, narrowed to the export's folder.
-fn located(name: &str, places: Vec<Place>, runtime: &Handle) -> Result<Objects, NotMade> {
-    for place in places {
+/// The first of these locations that has an export, narrowed to the export's folder.
+fn located(
+    name: &str,
+    locations: Vec<ExportLocation>,
+    runtime: &Handle,
+) -> Result<Objects, NotMade> {
+    for place in locations {
         let mut objects = Objects {
             place,
             runtime: runtime.clone(),
@@ -430,5 +438,5 @@ fn located(name: &str, places: Vec<Place>, runtime: &Handle) -> Result<Objects, 
             return Ok(objects);
         }
     }
-    Err(locate::nothing(name))
+    Err(locate::not_found(name))
 }

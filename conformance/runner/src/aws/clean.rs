@@ -1,35 +1,38 @@
-//! Deletes whatever runs have made and left behind.
+//! Deletes the tables, backups and buckets that runs have left behind.
 //!
-//! The listings say what exists. They are read until two in a row show nothing. Nothing that a run remembered is
-//! needed, so that a killed run is cleaned up like any other.
+//! Resources are found through the service's listings, which are read until two in a row show none. No state of the run is needed,
+//! so this also works after a run was killed.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use super::listing::{Found, list};
-use super::names::Wanted;
-use super::removal::{Outcome, Thing, remove};
+use super::listing::{Inventory, list};
+use super::names::ResourceFilter;
+use super::removal::{Outcome, Resource, remove};
 use crate::target::Target;
+
+#[allow(deprecated)]
+pub use crate::compat::client::{Cleaned, look};
 
 /// The first pause between two rounds, in seconds; it grows by half.
 const FIRST_PAUSE_S: f64 = 1.0;
 /// The longest pause between two rounds, in seconds.
 const PAUSE_S_MAX: f64 = 10.0;
-/// How many listings in a row must show nothing: one alone may be late.
+/// How many consecutive listings must be empty. A single one may be stale.
 const EMPTY_LISTINGS: u32 = 2;
-/// How often a listing or a deletion is tried that fails for a reason that time does not fix.
+/// How often a failed listing or a rejected deletion is attempted.
 const TRIES: u32 = 3;
 
-/// What came of a clean-up.
+/// The result of a clean-up.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Cleaned {
-    /// Tables, backups and buckets that were deleted, in words.
+pub struct CleanupReport {
+    /// Descriptions of the deleted tables, backups and buckets.
     pub deleted: Vec<String>,
     /// Tables, backups and buckets that are still there, and why.
     pub left: Vec<String>,
-    /// Tables, backups and buckets of runs that started too recently, which were kept.
+    /// How many resources were kept because their run started too recently.
     pub young: usize,
-    /// Tables, backups and buckets of cases that wait, and of runs with `--resume` that were not named, which were kept.
+    /// How many resources were kept for suspended cases, or for `--resume` runs that were not selected.
     pub held: usize,
     /// SYSTEM backups: they cannot be deleted and expire by themselves.
     pub system: usize,
@@ -37,9 +40,9 @@ pub struct Cleaned {
     pub unseen: Vec<String>,
 }
 
-impl Cleaned {
-    /// One line about what cannot be deleted, if there is any.
-    pub fn about_system(&self) -> Option<String> {
+impl CleanupReport {
+    /// A line about the remaining SYSTEM backups, if there are any.
+    pub fn system_backups_note(&self) -> Option<String> {
         (self.system > 0).then(|| {
             format!(
                 "{} SYSTEM backups stay: they cannot be deleted, and expire 35 days after their tables were deleted",
@@ -49,66 +52,69 @@ impl Cleaned {
     }
 }
 
-/// Only looks: gives what a clean-up would delete, in words, with all else as [`clean`] gives it.
+/// Lists what [`clean`] would delete, and counts what it would keep.
 ///
 /// # Errors
 /// The listings cannot be read.
-pub async fn look(target: &dyn Target, wanted: &Wanted) -> Result<(Vec<String>, Cleaned), String> {
-    let found = list(target, wanted).await?;
-    let things = found.things.iter().map(ToString::to_string).collect();
-    let mut cleaned = Cleaned::default();
-    cleaned.note(found);
-    Ok((things, cleaned))
+pub async fn dry_run(
+    target: &dyn Target,
+    filter: &ResourceFilter,
+) -> Result<(Vec<String>, CleanupReport), String> {
+    let found = list(target, filter).await?;
+    let resources = found.resources.iter().map(ToString::to_string).collect();
+    let mut report = CleanupReport::default();
+    report.record(found);
+    Ok((resources, report))
 }
 
-/// Deletes what is wanted, and waits until it is gone, for at most `limit`. Each line that `say` gets is for
-/// a person.
+/// Deletes the selected resources and waits up to `limit` until they are gone. `on_progress` receives progress messages.
 ///
 /// # Errors
 /// The listings cannot be read: what is left is unknown.
 pub async fn clean(
     target: &dyn Target,
-    wanted: &Wanted,
+    filter: &ResourceFilter,
     limit: Duration,
-    mut say: impl FnMut(&str),
-) -> Result<Cleaned, String> {
-    let mut round = Round::new(limit);
-    let mut cleaned = Cleaned::default();
-    let mut states: BTreeMap<Thing, State> = BTreeMap::new();
+    mut on_progress: impl FnMut(&str),
+) -> Result<CleanupReport, String> {
+    let mut timer = RoundTimer::new(limit);
+    let mut report = CleanupReport::default();
+    let mut states: BTreeMap<Resource, DeletionState> = BTreeMap::new();
     let mut empty = 0;
     loop {
-        let mut found = round.list(target, wanted).await?;
-        let things = std::mem::take(&mut found.things);
-        cleaned.note(found);
-        empty = if things.is_empty() { empty + 1 } else { 0 };
+        let mut found = timer.list(target, filter).await?;
+        let resources = std::mem::take(&mut found.resources);
+        report.record(found);
+        empty = if resources.is_empty() { empty + 1 } else { 0 };
         if empty >= EMPTY_LISTINGS {
             break;
         }
-        let mut hopeless = !things.is_empty();
-        for thing in &things {
-            let state = states.entry(thing.clone()).or_default();
-            if state.refusals < TRIES {
-                state.note(thing, remove(target, thing).await, &mut say);
+        let mut all_rejected = !resources.is_empty();
+        for resource in &resources {
+            let state = states.entry(resource.clone()).or_default();
+            if state.rejections < TRIES {
+                state.record(resource, remove(target, resource).await, &mut on_progress);
             }
-            hopeless &= state.refusals >= TRIES;
+            all_rejected &= state.rejections >= TRIES;
         }
-        if hopeless || round.is_over() {
-            let why = |thing: &Thing| states.get(thing).map_or("", |state| state.why.as_str());
-            let left = things
+        if all_rejected || timer.is_over() {
+            let why =
+                |resource: &Resource| states.get(resource).map_or("", |state| state.why.as_str());
+            let left = resources
                 .iter()
-                .map(|thing| format!("{thing}: {}", why(thing)));
-            cleaned.left = left.collect();
-            states.retain(|thing, _| !things.contains(thing));
+                .map(|resource| format!("{resource}: {}", why(resource)));
+            report.left = left.collect();
+            states.retain(|resource, _| !resources.contains(resource));
             break;
         }
-        round.pause(target).await?;
+        timer.pause(target).await?;
     }
-    cleaned.deleted = states.keys().map(ToString::to_string).collect();
-    Ok(cleaned)
+    report.deleted = states.keys().map(ToString::to_string).collect();
+    Ok(report)
 }
 
-impl Cleaned {
-    fn note(&mut self, found: Found) {
+impl CleanupReport {
+    fn record(&mut self, found: Inventory) {
         self.young = found.young;
         self.held = found.held;
         self.system = found.system.max(self.system);
@@ -116,52 +122,57 @@ impl Cleaned {
     }
 }
 
-/// What became of one thing so far.
+/// The progress of deleting one resource.
 #[derive(Debug, Default)]
-struct State {
+struct DeletionState {
     accepted: bool,
     waited: bool,
-    refusals: u32,
+    rejections: u32,
     why: String,
 }
 
-impl State {
-    fn note(&mut self, thing: &Thing, outcome: Outcome, say: &mut impl FnMut(&str)) {
+impl DeletionState {
+    fn record(
+        &mut self,
+        resource: &Resource,
+        outcome: Outcome,
+        on_progress: &mut impl FnMut(&str),
+    ) {
         match outcome {
             Outcome::Accepted | Outcome::Gone => {
                 if !self.accepted {
-                    say(&format!("deleting {thing}"));
+                    on_progress(&format!("deleting {resource}"));
                 }
                 self.accepted = true;
-                self.refusals = 0;
+                self.rejections = 0;
                 self.why = "deleted, and still listed".to_owned();
             }
             Outcome::Busy(why) => {
-                // Whatever is DELETING is in use, too, and was reported before.
+                // A DELETING table also counts as in use, but was already reported.
                 if !self.accepted && !self.waited {
-                    say(&format!("waiting for {thing} ({why})"));
+                    on_progress(&format!("waiting for {resource} ({why})"));
                 }
                 self.waited = true;
-                self.refusals = 0;
+                self.rejections = 0;
                 self.why = why;
             }
             Outcome::Refused(why) => {
-                self.refusals += 1;
+                self.rejections += 1;
                 self.why = why;
             }
         }
     }
 }
 
-/// Pauses between rounds, bounded in the time of both clocks.
-struct Round {
+/// Growing pauses between rounds of deletions, within a time limit.
+struct RoundTimer {
     started: Instant,
     limit: Duration,
     passed_s: f64,
     next_s: f64,
 }
 
-impl Round {
+impl RoundTimer {
     fn new(limit: Duration) -> Self {
         Self {
             started: Instant::now(),
@@ -171,7 +182,7 @@ impl Round {
         }
     }
 
-    /// A movable clock lets no real time pass.
+    /// Checks both the sum of the pauses and real time, since pauses on a movable clock take no real time.
     fn is_over(&self) -> bool {
         self.passed_s.max(self.started.elapsed().as_secs_f64()) >= self.limit.as_secs_f64()
     }
@@ -183,11 +194,15 @@ impl Round {
         target.wait(pause).await.map_err(|error| error.to_string())
     }
 
-    async fn list(&mut self, target: &dyn Target, wanted: &Wanted) -> Result<Found, String> {
+    async fn list(
+        &mut self,
+        target: &dyn Target,
+        filter: &ResourceFilter,
+    ) -> Result<Inventory, String> {
         let mut tries = 0;
         loop {
             tries += 1;
-            match list(target, wanted).await {
+            match list(target, filter).await {
                 Err(_) if tries < TRIES => self.pause(target).await?,
                 listed => return listed,
             }

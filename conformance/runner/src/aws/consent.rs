@@ -4,10 +4,13 @@ use serde_json::Value;
 
 use crate::case::Case;
 
-/// What the cases of a run make, roughly: polls and repetitions are not counted.
+#[allow(deprecated)]
+pub use crate::compat::client::Bill;
+
+/// A rough count of the resources that a run creates. Steps in loops are counted once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Bill {
-    /// Cases that are run, rather than left out for want of a movable clock or a second account.
+pub struct ResourceEstimate {
+    /// The number of cases that will run.
     pub cases: usize,
     /// Tables.
     pub tables: usize,
@@ -17,16 +20,16 @@ pub struct Bill {
     pub restores: usize,
 }
 
-impl Bill {
-    /// Of these cases.
+impl ResourceEstimate {
+    /// Counts the resources of these cases.
     pub fn of<'a>(cases: impl IntoIterator<Item = &'a Case>) -> Self {
-        let mut bill = Self::default();
+        let mut estimate = Self::default();
         for case in cases {
-            bill.cases += 1;
-            bill.tables += case.tables.len();
-            bill.add(case.source.get("steps").unwrap_or(&Value::Null));
+            estimate.cases += 1;
+            estimate.tables += case.tables.len();
+            estimate.add(case.source.get("steps").unwrap_or(&Value::Null));
         }
-        bill
+        estimate
     }
 
     fn add(&mut self, value: &Value) {
@@ -58,8 +61,8 @@ impl Bill {
         }
     }
 
-    /// One line: what is made, and how to agree.
-    pub fn refusal(&self, region: &str) -> String {
+    /// The message that lists the resources and says how to accept the costs.
+    pub fn consent_message(&self, region: &str) -> String {
         let Self {
             cases,
             tables,
@@ -78,12 +81,12 @@ impl Bill {
 mod tests {
     use serde_json::json;
 
-    use super::Bill;
+    use super::ResourceEstimate;
 
     #[test]
-    fn what_is_made_is_counted_and_what_is_refused_is_not() {
-        let mut bill = Bill::default();
-        bill.add(&json!([
+    fn calls_expected_to_fail_are_not_counted() {
+        let mut estimate = ResourceEstimate::default();
+        estimate.add(&json!([
             { "call": "CreateTable", "in": {} },
             { "call": "CreateBackup", "in": {} },
             { "call": "CreateBackup", "in": {}, "expect": { "error": "TableNotFoundException" } },
@@ -91,8 +94,8 @@ mod tests {
             { "wait_s": 61 },
         ]));
         assert_eq!(
-            bill,
-            Bill {
+            estimate,
+            ResourceEstimate {
                 cases: 0,
                 tables: 1,
                 backups: 1,
@@ -103,12 +106,12 @@ mod tests {
 
     #[test]
     fn the_refusal_is_one_line_that_says_how_to_agree() {
-        let bill = Bill {
+        let estimate = ResourceEstimate {
             cases: 7,
             tables: 8,
             backups: 5,
             restores: 2,
         };
-        insta::assert_snapshot!(bill.refusal("eu-west-1"));
+        insta::assert_snapshot!(estimate.consent_message("eu-west-1"));
     }
 }

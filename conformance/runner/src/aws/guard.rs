@@ -1,41 +1,44 @@
-//! Runs cases in somebody's account, and takes away what they have made, however the run ends.
+//! Runs cases in a real account and deletes their resources, however the run ends.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::clean::{Cleaned, clean};
-use super::names::Wanted;
-use super::target::Careful;
+use super::clean::{CleanupReport, clean};
+use super::names::ResourceFilter;
 use crate::case::Case;
 use crate::run::{CaseRun, Options, Verdict, run_many};
 use crate::target::Target;
+use lookback_client::RateLimitedTarget;
 use lookback_command::Signals;
 
-/// How long calls that are under way may take to end, before the clean-up looks around.
-const CALLS_END_WITHIN: Duration = Duration::from_secs(40);
+#[allow(deprecated)]
+pub use crate::compat::client::Ended;
 
-/// How the cases ended.
+/// How long the clean-up waits for in-flight requests before it lists resources.
+const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(40);
+
+/// How a run ended.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Ended {
-    /// All of them were run.
+pub enum RunEnd {
+    /// All cases finished.
     Whole,
-    /// By a signal.
+    /// A signal interrupted the run.
     Interrupted,
-    /// The target is gone; why.
+    /// The target became unreachable, for this reason.
     Lost(String),
 }
 
 /// Runs the cases until the last one, the first signal, or the loss of the target. Cases that were not run
 /// to their end are *indeterminate*.
 pub async fn run(
-    target: &Arc<Careful>,
+    target: &Arc<RateLimitedTarget>,
     cases: &[&Case],
     jobs: usize,
     options: &Options,
     signals: &mut Signals,
     mut done: impl FnMut(&CaseRun),
-) -> (Vec<CaseRun>, Ended) {
+) -> (Vec<CaseRun>, RunEnd) {
     let finished = Mutex::new(Vec::new());
     let shared: Arc<dyn Target> = target.clone();
     let running = run_many(
@@ -51,10 +54,10 @@ pub async fn run(
     );
     let ended = tokio::select! {
         runs = running => match runs {
-            Ok(runs) => return (runs, Ended::Whole),
-            Err(lost) => Ended::Lost(lost.to_string()),
+            Ok(runs) => return (runs, RunEnd::Whole),
+            Err(lost) => RunEnd::Lost(lost.to_string()),
         },
-        () = signals.next() => Ended::Interrupted,
+        () = signals.next() => RunEnd::Interrupted,
     };
     let mut runs = finished
         .into_inner()
@@ -78,25 +81,25 @@ fn not_run(case: &Case) -> CaseRun {
     }
 }
 
-/// Deletes whatever the run has made. `None`: a signal came first, and all that was left is left.
+/// Deletes the run's resources. Returns `None` if a signal interrupts the clean-up.
 pub async fn clean_up(
-    target: &Careful,
+    target: &RateLimitedTarget,
     options: &Options,
     limit: Duration,
     signals: &mut Signals,
-    say: impl FnMut(&str),
-) -> Option<Result<Cleaned, String>> {
+    on_progress: impl FnMut(&str),
+) -> Option<Result<CleanupReport, String>> {
     let held = options.keeper.as_ref().map(|keeper| keeper.held());
-    let wanted = Wanted {
+    let filter = ResourceFilter {
         held: held.unwrap_or_default(),
-        ..Wanted::of_run(&options.prefix)
+        ..ResourceFilter::of_run(&options.prefix)
     };
     let cleaning = async {
-        target.quiet(CALLS_END_WITHIN).await;
-        clean(target, &wanted, limit, say).await
+        target.wait_until_idle(IN_FLIGHT_TIMEOUT).await;
+        clean(target, &filter, limit, on_progress).await
     };
     tokio::select! {
-        cleaned = cleaning => Some(cleaned),
+        report = cleaning => Some(report),
         () = signals.next() => None,
     }
 }

@@ -1,38 +1,38 @@
-//! What there is to delete, by ListTables and ListBackups to their last page, and the names of buckets.
+//! Finds leftover resources through ListTables, ListBackups and ListBuckets.
 
 use serde_json::{Value, json};
 
-use super::names::{Standing, Wanted};
-use super::removal::Thing;
-use crate::target::buckets::Trouble;
-use crate::target::cursors::Cursors;
+use super::names::{Disposition, ResourceFilter};
+use super::removal::Resource;
+use crate::target::buckets::S3Error;
 use crate::target::{Caller, Request, Target, retry};
+use lookback_client::pagination::Cursors;
 
-/// The most pages of one listing.
-const PAGES_MAX: usize = 10_000;
-
-/// What the listings show.
+/// The resources of runs that the listings show.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct Inventory {
     /// Tables, USER backups and buckets to delete; backups first.
-    pub things: Vec<Thing>,
+    pub resources: Vec<Resource>,
     /// Tables, USER backups and buckets of runs that started too recently.
     pub young: usize,
-    /// Tables, USER backups and buckets of cases that wait, and of runs with `--resume` that nobody has named.
+    /// Resources of suspended cases, and of `--resume` runs that were not selected.
     pub held: usize,
-    /// SYSTEM backups of tables that would be deleted: nobody can delete them.
+    /// SYSTEM backups of selected tables. They cannot be deleted.
     pub system: usize,
-    /// Regions that could not be looked at, and why.
+    /// Regions that could not be listed, and why.
     pub unseen: Vec<String>,
 }
 
-/// Lists what is wanted, in the run's region and in the other one that cases use.
+/// Lists the selected resources, in the run's region and in the second region that cases use.
 ///
 /// Errors: the run's own region cannot be listed.
-pub(super) async fn list(target: &dyn Target, wanted: &Wanted) -> Result<Found, String> {
-    let mut found = Found::default();
+pub(super) async fn list(
+    target: &dyn Target,
+    filter: &ResourceFilter,
+) -> Result<Inventory, String> {
+    let mut found = Inventory::default();
     for caller in [Caller::Own, Caller::OtherRegion] {
-        if let Err(why) = list_as(target, caller, wanted, &mut found).await {
+        if let Err(why) = list_as(target, caller, filter, &mut found).await {
             let region = target.describe().identities.of(caller).2.to_owned();
             let why = format!("cannot list what is in {region}: {why}");
             if caller == Caller::Own {
@@ -41,32 +41,32 @@ pub(super) async fn list(target: &dyn Target, wanted: &Wanted) -> Result<Found, 
             found.unseen.push(why);
         }
     }
-    if let Err(why) = list_buckets(target, wanted, &mut found).await {
+    if let Err(why) = list_buckets(target, filter, &mut found).await {
         found.unseen.push(format!("cannot list the buckets: {why}"));
     }
-    found.things.sort();
+    found.resources.sort();
     Ok(found)
 }
 
-/// Where there is no S3, no run has made a bucket.
+/// Adds the buckets of runs. A target without S3 has none.
 async fn list_buckets(
     target: &dyn Target,
-    wanted: &Wanted,
-    found: &mut Found,
-) -> Result<(), Trouble> {
+    filter: &ResourceFilter,
+    found: &mut Inventory,
+) -> Result<(), S3Error> {
     let Some(buckets) = target.buckets() else {
         return Ok(());
     };
     let names = match buckets.names().await {
-        Err(Trouble::NoS3(_)) => return Ok(()),
+        Err(S3Error::NoS3(_)) => return Ok(()),
         names => names?,
     };
     for name in names {
-        match wanted.standing(&name) {
-            Standing::Wanted => found.things.push(Thing::Bucket(name)),
-            Standing::Young => found.young += 1,
-            Standing::Held => found.held += 1,
-            Standing::Foreign => {}
+        match filter.classify(&name) {
+            Disposition::Wanted => found.resources.push(Resource::Bucket(name)),
+            Disposition::Young => found.young += 1,
+            Disposition::Held => found.held += 1,
+            Disposition::Foreign => {}
         }
     }
     Ok(())
@@ -75,16 +75,18 @@ async fn list_buckets(
 async fn list_as(
     target: &dyn Target,
     caller: Caller,
-    wanted: &Wanted,
-    found: &mut Found,
+    filter: &ResourceFilter,
+    found: &mut Inventory,
 ) -> Result<(), String> {
     for name in pages(target, caller, &TABLES).await? {
         let Some(name) = name.as_str() else { continue };
-        match wanted.standing(name) {
-            Standing::Wanted => found.things.push(Thing::Table(caller, name.to_owned())),
-            Standing::Young => found.young += 1,
-            Standing::Held => found.held += 1,
-            Standing::Foreign => {}
+        match filter.classify(name) {
+            Disposition::Wanted => found
+                .resources
+                .push(Resource::Table(caller, name.to_owned())),
+            Disposition::Young => found.young += 1,
+            Disposition::Held => found.held += 1,
+            Disposition::Foreign => {}
         }
     }
     for backup in pages(target, caller, &BACKUPS).await? {
@@ -93,11 +95,13 @@ async fn list_as(
             continue;
         };
         let is_system = text("BackupType") == Some("SYSTEM");
-        match wanted.standing(table) {
-            Standing::Wanted if is_system => found.system += 1,
-            Standing::Wanted => found.things.push(Thing::Backup(caller, arn.to_owned())),
-            Standing::Young if !is_system => found.young += 1,
-            Standing::Held if !is_system => found.held += 1,
+        match filter.classify(table) {
+            Disposition::Wanted if is_system => found.system += 1,
+            Disposition::Wanted => found
+                .resources
+                .push(Resource::Backup(caller, arn.to_owned())),
+            Disposition::Young if !is_system => found.young += 1,
+            Disposition::Held if !is_system => found.held += 1,
             _ => {}
         }
     }
@@ -153,7 +157,7 @@ async fn pages(
     let mut elements = Vec::new();
     let mut cursor: Option<Value> = None;
     let mut cursors = Cursors::default();
-    for _ in 0..PAGES_MAX {
+    loop {
         let mut body = json!({ "Limit": 100 });
         if let Some(body) = body.as_object_mut() {
             if let Some((name, value)) = listing.with {
@@ -194,11 +198,7 @@ async fn pages(
         let Some(cursor) = &cursor else {
             return Ok(elements);
         };
-        let advanced = cursors.advance(cursor);
+        let advanced = cursors.advance_within_limits(cursor, elements.len());
         advanced.map_err(|got| format!("{} returns {got}", listing.operation))?;
     }
-    Err(format!(
-        "{}: more than {PAGES_MAX} pages",
-        listing.operation
-    ))
 }

@@ -1,23 +1,25 @@
 //! Which names belong to a run of Lookback: `lb-<run id>-<number of the case>...`.
 //!
-//! The run id is the time at which the run started, in milliseconds and base 36: so that leftovers can be
-//! told from what a run that is still going on has made. Whoever deletes by name has to be sure: a name
-//! whose id is no time since 2026 is somebody else's. In the id of a run with `--resume` an `r` comes first: its cases may
-//! wait for weeks, so that its names are let alone by whoever does not name the run or its FILE.
+//! The run id is the run's start time in milliseconds, in base 36, which distinguishes leftovers from the resources of a run in
+//! progress. Deleting by name must be conservative, so a name only matches if its id is a plausible time since 2026. The ids of
+//! `--resume` runs start with `r`. Their cases may wait for weeks, so their resources are kept unless selected explicitly.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// What every name of every run starts with.
+#[allow(deprecated)]
+pub use crate::compat::client::{Standing, Wanted};
+
+/// The prefix of all resource names.
 pub const PREFIX: &str = "lb-";
 
-/// What the id of a run with `--resume` starts with.
+/// The first character of the id of a `--resume` run.
 const RESUMABLE: char = 'r';
 
 /// The start of 2026, before which there were no runs, in milliseconds since the Unix epoch.
 const FIRST_MS: u64 = 1_767_225_600_000;
-/// How far ahead of this machine's clock the one of another may be.
-const AHEAD_MS: u64 = 86_400_000;
+/// The tolerated clock skew between machines.
+const CLOCK_SKEW_MS_MAX: u64 = 86_400_000;
 
 /// This machine's time in milliseconds since the Unix epoch.
 pub fn now_ms() -> u64 {
@@ -28,7 +30,7 @@ pub fn now_ms() -> u64 {
         .unwrap_or(0)
 }
 
-/// When the run started that made this name, in milliseconds since the Unix epoch; none if no run did.
+/// The start time in a resource name, in milliseconds since the Unix epoch. `None` if it is not a name that runs create.
 pub fn started_ms(name: &str, now_ms: u64) -> Option<u64> {
     let rest = name.strip_prefix(PREFIX)?;
     let (id, rest) = rest
@@ -44,41 +46,41 @@ pub fn started_ms(name: &str, now_ms: u64) -> Option<u64> {
     let started = u64::from_str_radix(id, 36)
         .ok()
         .filter(|_| in_base_36 && is_numbered)?;
-    (FIRST_MS..=now_ms.saturating_add(AHEAD_MS))
+    (FIRST_MS..=now_ms.saturating_add(CLOCK_SKEW_MS_MAX))
         .contains(&started)
         .then_some(started)
 }
 
-/// Which leftovers are meant.
+/// Selects the resources that a clean-up deletes.
 #[derive(Clone, Debug, Default)]
-pub struct Wanted {
-    /// What their names start with.
+pub struct ResourceFilter {
+    /// The required name prefix.
     pub prefix: String,
-    /// Only those of runs that started at least so long ago.
+    /// The minimum time since the start of the run.
     pub older_than: Duration,
     /// This machine's time, in milliseconds since the Unix epoch.
     pub now_ms: u64,
-    /// Runs with `--resume` (`lb-r<run id>`) whose leftovers are meant, too.
+    /// The `--resume` runs (`lb-r<run id>`) to include.
     pub resumable: BTreeSet<String>,
-    /// What the names of cases that wait begin with: they are let alone.
+    /// The name prefixes of suspended cases, whose resources are kept.
     pub held: BTreeSet<String>,
 }
 
-/// What a name is to a clean-up.
+/// How a clean-up treats a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
-    /// Somebody else's, or not asked for.
+pub enum Disposition {
+    /// Ignored: not created by Lookback, or outside the prefix.
     Foreign,
-    /// Of a run that started too recently.
+    /// Kept: its run started too recently.
     Young,
-    /// Of a case that waits, or of a run with `--resume` that nobody has named.
+    /// Kept: it belongs to a suspended case, or to a `--resume` run that was not selected.
     Held,
     /// To be deleted.
     Wanted,
 }
 
-impl Wanted {
-    /// Whatever the run with this prefix (`lb-<run id>`) has made.
+impl ResourceFilter {
+    /// Selects all resources of the run with this prefix (`lb-<run id>`).
     pub fn of_run(prefix: &str) -> Self {
         Self {
             prefix: format!("{prefix}-"),
@@ -88,34 +90,34 @@ impl Wanted {
         }
     }
 
-    /// What a table's name is.
-    pub fn standing(&self, name: &str) -> Standing {
+    /// Classifies a table or bucket by its name.
+    pub fn classify(&self, name: &str) -> Disposition {
         match started_ms(name, self.now_ms).filter(|_| name.starts_with(&self.prefix)) {
-            None => Standing::Foreign,
-            Some(_) if self.is_held(name) => Standing::Held,
+            None => Disposition::Foreign,
+            Some(_) if self.is_held(name) => Disposition::Held,
             Some(started) => {
                 let age = Duration::from_millis(self.now_ms.saturating_sub(started));
                 if age >= self.older_than {
-                    Standing::Wanted
+                    Disposition::Wanted
                 } else {
-                    Standing::Young
+                    Disposition::Young
                 }
             }
         }
     }
 }
 
-impl Wanted {
+impl ResourceFilter {
     fn is_held(&self, name: &str) -> bool {
-        let waits = self.held.iter().any(|case| is_of(name, case));
+        let waits = self.held.iter().any(|case| belongs_to_case(name, case));
         let asked_for = self.prefix.starts_with(&format!("{PREFIX}{RESUMABLE}"));
         let named = |run: &str| asked_for || self.resumable.contains(run);
         waits || resumable_run(name).is_some_and(|run| !named(run))
     }
 }
 
-/// Whether a case with this prefix has given the name: `lb-r1-1` has given `lb-r1-1-music`, and not `lb-r1-12-music`.
-fn is_of(name: &str, case: &str) -> bool {
+/// Whether a name belongs to the case with this prefix: `lb-r1-1` owns `lb-r1-1-music`, but not `lb-r1-12-music`.
+fn belongs_to_case(name: &str, case: &str) -> bool {
     name.strip_prefix(case)
         .is_some_and(|rest| !rest.starts_with(|letter: char| letter.is_ascii_alphanumeric()))
 }
@@ -145,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_tells_when_its_run_started() {
+    fn a_name_contains_the_start_time_of_its_run() {
         for rest in ["7", "7-music", "12.restored", "12_x"] {
             assert_eq!(
                 started_ms(&name(5, rest), NOW_MS),
@@ -162,13 +164,13 @@ mod tests {
         let age = now_ms().abs_diff(started_ms(&name, now_ms()).unwrap());
         assert!(age < 60_000);
         assert_eq!(
-            Wanted::of_run(&options.prefix).standing(&name),
-            Standing::Wanted
+            ResourceFilter::of_run(&options.prefix).classify(&name),
+            Disposition::Wanted
         );
     }
 
     #[test]
-    fn names_of_others_are_let_alone() {
+    fn foreign_names_do_not_match() {
         for name in [
             "music",
             "lb-",
@@ -191,64 +193,67 @@ mod tests {
 
     #[test]
     fn a_run_that_may_still_be_going_on_is_young() {
-        let wanted = Wanted {
+        let filter = ResourceFilter {
             prefix: PREFIX.to_owned(),
             older_than: Duration::from_secs(3600),
             now_ms: NOW_MS,
-            ..Wanted::default()
+            ..ResourceFilter::default()
         };
-        assert_eq!(wanted.standing(&name(3_599_999, "1-t")), Standing::Young);
-        assert_eq!(wanted.standing(&name(3_600_000, "1-t")), Standing::Wanted);
-        assert_eq!(wanted.standing("music"), Standing::Foreign);
+        assert_eq!(filter.classify(&name(3_599_999, "1-t")), Disposition::Young);
+        assert_eq!(
+            filter.classify(&name(3_600_000, "1-t")),
+            Disposition::Wanted
+        );
+        assert_eq!(filter.classify("music"), Disposition::Foreign);
     }
 
     #[test]
-    fn one_run_does_not_take_what_another_has_made() {
+    fn the_filter_of_one_run_ignores_other_runs() {
         let mine = name(1_000, "1-t");
         let prefix = mine.trim_end_matches("-1-t");
-        let wanted = Wanted {
+        let filter = ResourceFilter {
             now_ms: NOW_MS,
-            ..Wanted::of_run(prefix)
+            ..ResourceFilter::of_run(prefix)
         };
-        assert_eq!(wanted.standing(&mine), Standing::Wanted);
-        assert_eq!(wanted.standing(&name(1_001, "1-t")), Standing::Foreign);
+        assert_eq!(filter.classify(&mine), Disposition::Wanted);
+        assert_eq!(filter.classify(&name(1_001, "1-t")), Disposition::Foreign);
     }
 
     #[test]
-    fn a_run_with_resume_is_let_alone_unless_it_is_named() {
+    fn a_resumable_run_is_kept_unless_selected() {
         let of_run = name(5, "1-t").replacen("lb-", "lb-r", 1);
         let run = of_run.trim_end_matches("-1-t").to_owned();
-        let wanted = Wanted {
+        let filter = ResourceFilter {
             prefix: PREFIX.to_owned(),
             now_ms: NOW_MS,
-            ..Wanted::default()
+            ..ResourceFilter::default()
         };
         assert_eq!(started_ms(&of_run, NOW_MS), Some(NOW_MS - 5));
-        assert_eq!(wanted.standing(&of_run), Standing::Held);
-        let by_prefix = Wanted {
+        assert_eq!(filter.classify(&of_run), Disposition::Held);
+        let by_prefix = ResourceFilter {
             prefix: format!("{run}-"),
-            ..wanted.clone()
+            ..filter.clone()
         };
-        assert_eq!(by_prefix.standing(&of_run), Standing::Wanted);
-        let by_file = Wanted {
+        assert_eq!(by_prefix.classify(&of_run), Disposition::Wanted);
+        let by_file = ResourceFilter {
             resumable: [run].into(),
-            ..wanted
+            ..filter
         };
-        assert_eq!(by_file.standing(&of_run), Standing::Wanted);
+        assert_eq!(by_file.classify(&of_run), Disposition::Wanted);
     }
 
     #[test]
-    fn what_a_waiting_case_has_made_is_let_alone() {
+    fn resources_of_a_suspended_case_are_kept() {
         let mine = name(5, "1-t").replacen("lb-", "lb-r", 1);
         let run = mine.trim_end_matches("-1-t").to_owned();
-        let wanted = Wanted {
+        let filter = ResourceFilter {
             prefix: format!("{run}-"),
             now_ms: NOW_MS,
             held: [format!("{run}-1")].into(),
-            ..Wanted::default()
+            ..ResourceFilter::default()
         };
-        assert_eq!(wanted.standing(&mine), Standing::Held);
-        assert_eq!(wanted.standing(&format!("{run}-1.copy")), Standing::Held);
-        assert_eq!(wanted.standing(&format!("{run}-12-t")), Standing::Wanted);
+        assert_eq!(filter.classify(&mine), Disposition::Held);
+        assert_eq!(filter.classify(&format!("{run}-1.copy")), Disposition::Held);
+        assert_eq!(filter.classify(&format!("{run}-12-t")), Disposition::Wanted);
     }
 }

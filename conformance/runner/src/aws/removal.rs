@@ -1,4 +1,4 @@
-//! Deletes one table, one backup or one bucket, as far as it can be deleted now.
+//! One attempt to delete a table, a backup or a bucket.
 
 use std::fmt;
 
@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use crate::target::{Caller, Request, Target, retry};
 
-/// A table or a backup, and who sees it; or a bucket.
+/// A resource to delete. Tables and backups carry the caller whose region they are in.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Thing {
+pub(super) enum Resource {
     /// A backup's ARN.
     Backup(Caller, String),
     /// A table's name.
@@ -17,7 +17,7 @@ pub(super) enum Thing {
     Bucket(String),
 }
 
-impl fmt::Display for Thing {
+impl fmt::Display for Resource {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Backup(_, arn) => write!(formatter, "backup {arn}"),
@@ -28,35 +28,35 @@ impl fmt::Display for Thing {
     }
 }
 
-/// What came of a deletion.
+/// The result of a deletion request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// It is on its way out.
+    /// The deletion has started.
     Accepted,
     /// It was gone already.
     Gone,
-    /// Not now: it is CREATING, feeds a restore, or too much is going on.
+    /// Retry later: the resource is CREATING or in use by a restore, or a limit is reached.
     Busy(String),
-    /// Asking again would hardly help.
+    /// A failure that waiting is unlikely to fix.
     Refused(String),
 }
 
-/// Asks for one deletion; lifts deletion protection where that is in the way.
-pub(super) async fn remove(target: &dyn Target, thing: &Thing) -> Outcome {
-    let (caller, operation, body) = match thing {
-        Thing::Backup(caller, arn) => (*caller, "DeleteBackup", json!({ "BackupArn": arn })),
-        Thing::Table(caller, name) => (*caller, "DeleteTable", json!({ "TableName": name })),
-        Thing::Bucket(name) => return remove_bucket(target, name).await,
+/// Requests one deletion, and disables deletion protection if that prevents it.
+pub(super) async fn remove(target: &dyn Target, resource: &Resource) -> Outcome {
+    let (caller, operation, body) = match resource {
+        Resource::Backup(caller, arn) => (*caller, "DeleteBackup", json!({ "BackupArn": arn })),
+        Resource::Table(caller, name) => (*caller, "DeleteTable", json!({ "TableName": name })),
+        Resource::Bucket(name) => return remove_bucket(target, name).await,
     };
-    let outcome = ask(target, caller, operation, &body).await;
-    match (thing, &outcome) {
-        (Thing::Table(_, name), (Outcome::Refused(_), Some(error)))
+    let outcome = send(target, caller, operation, &body).await;
+    match (resource, &outcome) {
+        (Resource::Table(_, name), (Outcome::Refused(_), Some(error)))
             if error == "ValidationException" =>
         {
             let update = json!({ "TableName": name, "DeletionProtectionEnabled": false });
-            match ask(target, caller, "UpdateTable", &update).await.0 {
+            match send(target, caller, "UpdateTable", &update).await.0 {
                 Outcome::Accepted => Outcome::Busy("deletion protection was on".to_owned()),
-                // There was nothing to lift: the first refusal is the one to tell.
+                // Protection was not the cause, so report the original error.
                 Outcome::Refused(_) => outcome.0,
                 other => other,
             }
@@ -71,11 +71,11 @@ async fn remove_bucket(target: &dyn Target, name: &str) -> Outcome {
     };
     match buckets.remove(name).await {
         Ok(()) => Outcome::Accepted,
-        Err(trouble) => Outcome::Refused(trouble.to_string()),
+        Err(error) => Outcome::Refused(error.to_string()),
     }
 }
 
-async fn ask(
+async fn send(
     target: &dyn Target,
     caller: Caller,
     operation: &str,

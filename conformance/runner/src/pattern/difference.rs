@@ -61,11 +61,4 @@ pub fn shown(value: &Value) -> String {
     shortened(&value.to_string(), SHOWN_CHARS)
 }
 
-/// A text, shortened at its end where it has more than `limit` characters.
-pub fn shortened(text: &str, limit: usize) -> String {
-    if text.chars().count() <= limit {
-        return text.to_owned();
-    }
-    let kept: String = text.chars().take(limit).collect();
-    format!("{kept}... ({} characters)", text.chars().count())
-}
+pub use lookback_client::shortened;

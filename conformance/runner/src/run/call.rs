@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::answer::Answer;
+use super::Answer;
 use super::judge;
 use super::poll::Poll;
 use super::session::{Session, Stop};

@@ -8,7 +8,7 @@ use lookback_protocol::export::ExportRecord;
 use lookback_protocol::value::Item;
 use serde_json::{Map, Value, json};
 
-use super::answer::Answer;
+use super::Answer;
 use super::files::{plain, read_answer};
 use super::generated::ExportCheck;
 use super::poll::Poll;

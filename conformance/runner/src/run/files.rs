@@ -8,7 +8,7 @@ use flate2::write::GzEncoder;
 use lookback_formats::Md5;
 use serde_json::{Map, Value, json};
 
-use super::answer::Answer;
+use super::Answer;
 use super::judge;
 use super::session::{Session, Stop};
 use crate::case::files::{Compress, ObjectStep, ObjectsStep, PutStep};

@@ -8,7 +8,7 @@ use crate::case::{ItemsStep, generated};
 use crate::pattern::difference::shown;
 use crate::pattern::{Difference, item};
 use crate::target::Request;
-use crate::target::cursors::Cursors;
+use lookback_client::pagination::Cursors;
 
 /// How long an index is polled where a step does not say, in seconds.
 const INDEX_WITHIN_S: f64 = 30.0;
@@ -87,7 +87,8 @@ impl Session<'_> {
             match answer.at("/LastEvaluatedKey").filter(|key| key.is_object()) {
                 Some(key) => {
                     let advanced = cursors.advance(key);
-                    advanced.map_err(|got| self.fail_words("a Scan that ends", &got))?;
+                    advanced
+                        .map_err(|got| self.fail_words("a Scan that ends", &got.to_string()))?;
                     body.insert("ExclusiveStartKey".to_owned(), key.clone())
                 }
                 None => return Ok(items),

@@ -3,7 +3,7 @@
 use regex::Regex;
 use serde_json::Value;
 
-use super::answer::Answer;
+use super::Answer;
 use crate::bind::{BindError, Bindings};
 use crate::case::expectation::CrcMode;
 use crate::case::{Crc, Expectation, OneOrMany, Quantity};

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::answer::Answer;
+use super::Answer;
 use super::session::{Session, Stop};
 use super::verdict::{Failure, Verdict};
 use crate::bind::BindError;

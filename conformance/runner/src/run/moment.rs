@@ -3,7 +3,7 @@
 //! Only an answer that shows this is asked for again, and only for so long. What is wrong for good fails as ever, and
 //! a case that is about the first moments says `until` with a `within_s` of its own.
 
-use super::answer::Answer;
+use super::Answer;
 use super::poll::Poll;
 use super::session::{Session, Stop};
 use crate::case::Expectation;

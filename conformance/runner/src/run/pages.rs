@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::answer::Answer;
+use super::Answer;
 use super::judge;
 use super::session::{Session, Stop};
 use super::transient::without_progress;
 use crate::case::{Expectation, PagesStep};
-use crate::target::cursors::Cursors;
 use crate::target::{RawAnswer, Request};
+use lookback_client::pagination::Cursors;
 
 /// The most pages that a listing may have.
 const PAGES_MAX: usize = 1_000;
@@ -60,7 +60,7 @@ impl Session<'_> {
                 return self.judge_all(step, expectation, collected, &answer);
             };
             let advanced = cursors.advance(&cursor);
-            advanced.map_err(|got| self.fail_words("a listing that ends", &got))?;
+            advanced.map_err(|got| self.fail_words("a listing that ends", &got.to_string()))?;
             if let Value::Object(members) = &mut body {
                 members.insert(step.as_input.clone(), cursor);
             }

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use super::answer::Answer;
+use super::Answer;
 use super::session::{Session, Stop};
 use super::suspend::Pause;
 use super::verdict::CUT_SHORT;

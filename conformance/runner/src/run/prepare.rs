@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
 
-use super::answer::Answer;
+use super::Answer;
 use super::poll::Poll;
 use super::session::{Session, Stop};
 use crate::case::TableSpec;

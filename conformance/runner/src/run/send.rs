@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
+use super::Answer;
 use super::Options;
-use super::answer::Answer;
 use super::attempt::Uncertain;
 use super::moment;
 use super::session::{Session, Stop};

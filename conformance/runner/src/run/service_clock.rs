@@ -3,7 +3,7 @@
 use jiff::fmt::rfc2822::DateTimeParser;
 use serde_json::json;
 
-use super::answer::Answer;
+use super::Answer;
 use crate::target::{Request, Target, Unreachable};
 
 /// The target's clock in seconds since the Unix epoch: the Date header of an answer, whole seconds rounded down; the

@@ -5,8 +5,8 @@ use std::sync::atomic::Ordering;
 
 use serde_json::Value;
 
+use super::Answer;
 use super::Options;
-use super::answer::Answer;
 use super::attempt::Attempt;
 use super::judge;
 use super::mismatch::Mismatches;

@@ -6,7 +6,7 @@ use std::time::Instant;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::answer::Answer;
+use super::Answer;
 use super::service_clock::service_now_s;
 use super::session::{Session, Stop};
 use super::teardown::Made;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::answer::Answer;
+use super::Answer;
 use super::poll::Poll;
 use super::session::{Session, Stop};
 use crate::case::TableStep;

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::Answer;
 use super::Options;
-use super::answer::Answer;
 use super::send::comes_back;
 use crate::aws::listing;
 use crate::target::buckets::{Buckets, Trouble};

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::answer::Answer;
+use super::Answer;
 use super::session::{Session, Stop};
 use super::verdict::{MISSED, NOT_SHOWN};
 use crate::case::{CallStep, Expectation};

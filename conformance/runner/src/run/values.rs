@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::answer::Answer;
+use super::Answer;
 use super::session::{Session, Stop};
 use crate::bind::{BindError, compute};
 use crate::case::LetStep;

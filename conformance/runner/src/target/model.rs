@@ -4,24 +4,24 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures::future::{BoxFuture, ready};
-use lookback_reference::{Buckets as Places, Caller as ModelCaller, Service, Settings};
+use lookback_reference::{Buckets as BucketMode, Caller as ModelCaller, Service, Settings};
 use tokio::runtime::Handle;
 
-use super::buckets::{Buckets, Local};
+use super::buckets::{Buckets, LocalBuckets};
 use super::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 use lookback_server::s3::{Office, Store, is_due, work_off};
 use lookback_server::server::backend::Backend;
 
 /// Where the clock starts: 1 January 2026, in microseconds since the Unix epoch.
 const START_US: i64 = 1_767_225_600_000_000;
-/// What passes with each call, in microseconds: two calls never share a millisecond, as on any real network.
+/// How far each call advances the clock, so that no two calls share a millisecond.
 const CALL_US: i64 = 1_000;
 
-/// The model, or something that behaves like it, behind the trait that endpoints have.
+/// The reference model, or another backend, as an in-process [`Target`].
 pub struct Model {
     description: Description,
     state: Arc<Mutex<State>>,
-    local: Local,
+    local: LocalBuckets,
 }
 
 struct State {
@@ -32,11 +32,11 @@ struct State {
 impl Model {
     /// The reference model, with buckets in memory.
     pub fn new(settings: Settings) -> Self {
-        let service = Service::new(settings).with_buckets(Places::Served);
+        let service = Service::new(settings).with_buckets(BucketMode::Served);
         Self::with(Box::new(service))
     }
 
-    /// Any backend: a mutant of the model, for one.
+    /// Wraps any backend, such as a model with a deliberate defect.
     pub fn with(backend: Box<dyn Backend>) -> Self {
         let description = Description {
             name: "model".to_owned(),
@@ -46,7 +46,7 @@ impl Model {
             lacks: [].into(),
             identities: Identities::default(),
         };
-        let local = Local {
+        let local = LocalBuckets {
             store: Arc::new(Store::memory()),
             owner: description.identities.access_key.clone(),
         };
@@ -60,21 +60,21 @@ impl Model {
         }
     }
 
-    /// The same with these buckets.
+    /// Replaces the in-memory buckets.
     #[must_use]
     pub fn with_store(mut self, store: Store) -> Self {
         self.local.store = Arc::new(store);
         self
     }
 
-    /// Begins and writes the exports and reads the imports that have come due, on a thread that may block.
-    async fn settle(&self) -> Result<(), Unreachable> {
-        let room = Room(Arc::clone(&self.state));
-        if !is_due(&room) {
+    /// Runs the exports and imports that are due, on a blocking thread.
+    async fn run_due_jobs(&self) -> Result<(), Unreachable> {
+        let shared = SharedState(Arc::clone(&self.state));
+        if !is_due(&shared) {
             return Ok(());
         }
         let (store, runtime) = (Arc::clone(&self.local.store), Handle::current());
-        let work = tokio::task::spawn_blocking(move || work_off(&room, &store, &runtime));
+        let work = tokio::task::spawn_blocking(move || work_off(&shared, &store, &runtime));
         work.await
             .map_err(|error| Unreachable::Broken(error.to_string()))
     }
@@ -106,10 +106,10 @@ impl Target for Model {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
-            self.settle().await?;
+            self.run_due_jobs().await?;
             let answer = self.answer(request);
-            // An export that has begun shows it before anything else happens.
-            self.settle().await?;
+            // If the request started an export, write its `_started` marker before returning.
+            self.run_due_jobs().await?;
             Ok(answer)
         })
     }
@@ -119,7 +119,7 @@ impl Target for Model {
         let passed_us = i64::try_from(time.as_micros()).unwrap_or(i64::MAX);
         state.now_us = state.now_us.saturating_add(passed_us);
         drop(state);
-        Box::pin(self.settle())
+        Box::pin(self.run_due_jobs())
     }
 
     fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
@@ -132,10 +132,10 @@ impl Target for Model {
     }
 }
 
-/// The way to the model for whoever works on files.
-struct Room(Arc<Mutex<State>>);
+/// Gives the export and import workers access to the model.
+struct SharedState(Arc<Mutex<State>>);
 
-impl Office for Room {
+impl Office for SharedState {
     fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now_us = state.now_us;

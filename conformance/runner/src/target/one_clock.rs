@@ -1,8 +1,7 @@
-//! Whether a movable clock is one for all accounts and regions, before cases rely on it.
+//! Checks that advancing a target's clock affects all accounts and regions.
 //!
-//! What is compared is what the service itself says about its time: the CreationDateTime of tables that are made before and
-//! after a move, for each account and region. A constant offset between a service and its clock does not matter, and nor
-//! does the Date header, which many emulators leave to their web server.
+//! For each caller, the check compares the CreationDateTime of two tables, created before and after the clock is advanced. It
+//! ignores a constant offset between service and clock, and the Date header, which many emulators leave to their web server.
 
 use std::time::Duration;
 
@@ -18,11 +17,11 @@ const TOLERANCE_S: f64 = 2.0;
 /// The most deletions that are tried for one table.
 const TRIES: u32 = 20;
 
-/// Moves the clock by a minute and looks whether that minute passes for everybody. The tables that are made for it have
-/// names with this prefix, and are deleted again.
+/// Advances the clock by a minute and checks that the minute passes for every caller. Creates and deletes tables whose names start
+/// with `prefix`.
 ///
 /// # Errors
-/// The clock moves for some accounts or regions only, or for none; the text says for whom not. Or it cannot be moved.
+/// The clock cannot be advanced, or time stands still for some caller, which the text names.
 pub async fn check(target: &dyn Target, prefix: &str) -> Result<(), Unreachable> {
     let callers = callers(target);
     let mut before = Vec::new();
@@ -33,7 +32,7 @@ pub async fn check(target: &dyn Target, prefix: &str) -> Result<(), Unreachable>
     let mut passed = Vec::new();
     for (caller, before_s) in callers.iter().zip(&before) {
         let after_s = created_s(target, *caller, &name(prefix, *caller, "after")).await;
-        // A caller that cannot create tables sees no time, and relies on none.
+        // Skip callers that cannot create tables: their time cannot be observed.
         if let (Some(before_s), Some(after_s)) = (before_s, after_s) {
             passed.push((*caller, after_s - before_s));
         }
@@ -67,7 +66,7 @@ fn name(prefix: &str, caller: Caller, when: &str) -> String {
     format!("{prefix}-clock-{who}-{when}")
 }
 
-/// Says for whom time did not pass.
+/// Fails with a message that names the first caller for which time did not pass.
 fn verdict(target: &dyn Target, passed: &[(Caller, f64)]) -> Result<(), Unreachable> {
     let lags = |passed_s: f64| passed_s < MOVE_S as f64 - TOLERANCE_S;
     let (behind, with): (Vec<_>, Vec<_>) = passed.iter().partition(|(_, passed_s)| lags(*passed_s));
@@ -80,7 +79,7 @@ fn verdict(target: &dyn Target, passed: &[(Caller, f64)]) -> Result<(), Unreacha
         format!("account {account} in {region}")
     };
     let seconds = |passed_s: f64| format!("{} s", (passed_s * 1000.0).round() / 1000.0);
-    let (fault, told) = match with.first() {
+    let (fault, message) = match with.first() {
         None => ("moves, and the service does not", String::new()),
         Some((other, passed_s)) => {
             let fault = match caller {
@@ -94,7 +93,7 @@ fn verdict(target: &dyn Target, passed: &[(Caller, f64)]) -> Result<(), Unreacha
         }
     };
     Err(Unreachable::Clock(format!(
-        "the clock of {} {fault}: between two tables made before and after advance_s {MOVE_S}, {told}{} saw {} by their \
+        "the clock of {} {fault}: between two tables made before and after advance_s {MOVE_S}, {message}{} saw {} by their \
          CreationDateTime; one clock is for all accounts and regions, see `The clock` in docs/server.md",
         description.url.as_deref().unwrap_or(&description.name),
         who(*caller),
@@ -102,19 +101,19 @@ fn verdict(target: &dyn Target, passed: &[(Caller, f64)]) -> Result<(), Unreacha
     )))
 }
 
-/// Makes a table; gives when that was, as its answer says.
+/// Creates a table and returns its CreationDateTime.
 async fn created_s(target: &dyn Target, caller: Caller, name: &str) -> Option<f64> {
     let spec: TableSpec = serde_json::from_value(json!({})).ok()?;
-    let answer = ask(target, caller, "CreateTable", &spec.create_body(name)).await?;
+    let answer = send(target, caller, "CreateTable", &spec.create_body(name)).await?;
     answer
         .pointer("/TableDescription/CreationDateTime")?
         .as_f64()
 }
 
-/// Deletes a table, which may still be in creation. What cannot be deleted is found by a sweep.
+/// Deletes a table, waiting while it is CREATING. Failures are left to `lookback sweep`.
 async fn delete(target: &dyn Target, caller: Caller, name: &str) {
     for _ in 0..TRIES {
-        let answer = ask(target, caller, "DeleteTable", &json!({ "TableName": name })).await;
+        let answer = send(target, caller, "DeleteTable", &json!({ "TableName": name })).await;
         let error = answer.and_then(|answer| Some(answer.get("__type")?.as_str()?.to_owned()));
         let is_busy = error.is_some_and(|error| error.contains("InUse"));
         if !is_busy || target.wait(Duration::from_secs(1)).await.is_err() {
@@ -123,7 +122,7 @@ async fn delete(target: &dyn Target, caller: Caller, name: &str) {
     }
 }
 
-async fn ask(target: &dyn Target, caller: Caller, operation: &str, body: &Value) -> Option<Value> {
+async fn send(target: &dyn Target, caller: Caller, operation: &str, body: &Value) -> Option<Value> {
     let request = Request {
         caller,
         ..Request::of(operation, body)
@@ -133,7 +132,7 @@ async fn ask(target: &dyn Target, caller: Caller, operation: &str, body: &Value)
 
 #[cfg(test)]
 mod tests {
-    use lookback_reference::{Answer, Caller as Who, Service, Settings};
+    use lookback_reference::{Answer, Caller as ModelCaller, Service, Settings};
 
     use super::*;
     use crate::target::Identities;
@@ -146,8 +145,8 @@ mod tests {
     struct Frozen {
         model: Service,
         others: Service,
-        /// Whose time passes.
-        moves_for: fn(&Who) -> bool,
+        /// Selects the callers for which time passes.
+        moves_for: fn(&ModelCaller) -> bool,
         first_us: Option<i64>,
     }
 
@@ -155,7 +154,7 @@ mod tests {
         fn answer(
             &mut self,
             now_us: i64,
-            caller: &Who,
+            caller: &ModelCaller,
             target: Option<&str>,
             body: &[u8],
         ) -> Answer {
@@ -172,7 +171,7 @@ mod tests {
         }
     }
 
-    async fn service(moves_for: fn(&Who) -> bool) -> (Running, Endpoint) {
+    async fn service(moves_for: fn(&ModelCaller) -> bool) -> (Running, Endpoint) {
         let backend = Frozen {
             model: Service::new(Settings::default()),
             others: Service::new(Settings::default()),
@@ -188,7 +187,7 @@ mod tests {
         (running, endpoint.unwrap())
     }
 
-    async fn fault(moves_for: fn(&Who) -> bool) -> String {
+    async fn fault(moves_for: fn(&ModelCaller) -> bool) -> String {
         let (running, endpoint) = service(moves_for).await;
         match check(&endpoint, "lb-mlz5s0ao-0").await {
             Ok(()) => "none".to_owned(),
@@ -197,12 +196,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_clock_that_is_one_for_all_is_trusted_and_nothing_is_left() {
+    async fn a_shared_clock_passes_and_no_table_is_left() {
         let (_running, endpoint) = service(|_| true).await;
         check(&endpoint, "lb-mlz5s0ao-0").await.unwrap();
         endpoint.wait(Duration::from_secs(60)).await.unwrap();
         for caller in [Caller::Own, Caller::OtherAccount, Caller::OtherRegion] {
-            let tables = ask(&endpoint, caller, "ListTables", &json!({}))
+            let tables = send(&endpoint, caller, "ListTables", &json!({}))
                 .await
                 .unwrap();
             assert_eq!(tables, json!({ "TableNames": [] }), "{caller:?}");
@@ -216,32 +215,35 @@ mod tests {
 
     #[tokio::test]
     async fn a_clock_that_moves_for_another_account_only_is_named() {
-        let told = fault(|who| who.account == "444455556666").await;
-        assert!(told.contains("moves for one account only"), "{told}");
+        let message = fault(|who| who.account == "444455556666").await;
+        assert!(message.contains("moves for one account only"), "{message}");
         assert!(
-            told.contains("account 111122223333 in us-east-1 saw 0 s"),
-            "{told}"
+            message.contains("account 111122223333 in us-east-1 saw 0 s"),
+            "{message}"
         );
     }
 
     #[tokio::test]
     async fn a_clock_that_moves_for_one_region_only_is_named() {
-        let told = fault(|who| who.region == "us-east-1").await;
-        assert!(told.contains("moves for one region only"), "{told}");
+        let message = fault(|who| who.region == "us-east-1").await;
+        assert!(message.contains("moves for one region only"), "{message}");
         assert!(
-            told.contains("account 111122223333 in us-west-2 saw 0 s"),
-            "{told}"
+            message.contains("account 111122223333 in us-west-2 saw 0 s"),
+            "{message}"
         );
     }
 
     #[tokio::test]
     async fn a_clock_that_moves_nothing_but_itself_is_named() {
-        let told = fault(|_| false).await;
-        assert!(told.contains("moves, and the service does not: "), "{told}");
+        let message = fault(|_| false).await;
+        assert!(
+            message.contains("moves, and the service does not: "),
+            "{message}"
+        );
     }
 
     #[tokio::test]
-    async fn who_has_one_account_and_one_region_is_asked_for_no_other() {
+    async fn missing_accounts_and_regions_are_not_probed() {
         let (_running, endpoint) =
             service(|who| who.account == "111122223333" && who.region == "us-east-1").await;
         let endpoint = endpoint.without([Need::TwoAccounts, Need::TwoRegions]);
@@ -249,10 +251,10 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_makes_no_tables_is_not_suspected() {
-        struct Refuses;
-        impl Backend for Refuses {
-            fn answer(&mut self, _: i64, _: &Who, _: Option<&str>, _: &[u8]) -> Answer {
+    async fn a_target_without_create_table_passes() {
+        struct RejectsEverything;
+        impl Backend for RejectsEverything {
+            fn answer(&mut self, _: i64, _: &ModelCaller, _: Option<&str>, _: &[u8]) -> Answer {
                 let code = lookback_protocol::error::ErrorCode::UnknownOperationException;
                 Answer::of_error(&lookback_protocol::error::ServiceError::new(code, ""))
             }
@@ -261,7 +263,7 @@ mod tests {
                 None
             }
         }
-        let running = Server::start_with(Config::default(), Box::new(Refuses))
+        let running = Server::start_with(Config::default(), Box::new(RejectsEverything))
             .await
             .unwrap();
         let endpoint = Endpoint::connect(&running.url(), "test", Identities::default(), None).await;

@@ -7,15 +7,15 @@ use super::{Identities, Unreachable};
 use lookback_server::server::clock::ClockKind;
 use lookback_server::server::{Config, Error, Running, Server};
 
-/// A reference server and the endpoint that it is.
+/// An embedded reference server and a connection to it.
 pub struct Reference {
     /// Ends the server when it is dropped.
     pub running: Running,
-    /// What cases are run against.
+    /// The connection to the server.
     pub endpoint: Endpoint,
 }
 
-/// Why there is no reference server to run against.
+/// Why the embedded reference server is unavailable.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// It does not start.

@@ -1,4 +1,4 @@
-//! One export against another.
+//! Comparisons of exports, with `--against`.
 
 use std::path::{Path, PathBuf};
 
@@ -73,7 +73,7 @@ fn full_and_incrementals_are_the_later_full() {
     let noon = table(100);
     for view in [BOTH, "NEW_IMAGE"] {
         let day = day([&table(200), &noon, &evening], &evening, view);
-        // In any order: their periods tell theirs.
+        // The order of the options does not matter: exports are sorted by period.
         for between in [
             [&day.halves[0], &day.halves[1]],
             [&day.halves[1], &day.halves[0]],
@@ -87,7 +87,7 @@ fn full_and_incrementals_are_the_later_full() {
 }
 
 #[test]
-fn what_differs_is_told_by_key_and_attribute() {
+fn what_differs_is_reported_by_key_and_attribute() {
     let after = table(100);
     let mut evening = after.clone();
     evening.remove(&1);
@@ -224,33 +224,33 @@ fn a_gap_between_periods_proves_nothing() {
             "2027-02-03T17:00:00.000Z to 2027-02-04T05:00:00.000Z",
         ),
     ] {
-        let told = verified(&compared(&day.morning, &between, &day.evening))
+        let reported = verified(&compared(&day.morning, &between, &day.evening))
             .unwrap_err()
             .0;
         assert!(
-            told.contains(gap) && told.contains("--incremental"),
-            "{told}"
+            reported.contains(gap) && reported.contains("--incremental"),
+            "{reported}"
         );
     }
 }
 
 #[test]
-fn exports_that_cannot_be_compared_are_told() {
+fn exports_that_cannot_be_compared_are_reported() {
     let day = day([&table(1), &table(2), &table(3)], &table(3), BOTH);
-    let told = |first: &Path, between: &[&PathBuf], last: &Path| {
+    let reported = |first: &Path, between: &[&PathBuf], last: &Path| {
         verified(&compared(first, between, last)).unwrap_err().0
     };
-    let full_last = told(&day.morning, &[], &day.halves[0]);
+    let full_last = reported(&day.morning, &[], &day.halves[0]);
     assert!(
         full_last.contains("give the later full export as --against"),
         "{full_last}"
     );
-    let incremental_first = told(&day.halves[0], &[], &day.evening);
+    let incremental_first = reported(&day.halves[0], &[], &day.evening);
     assert!(
         incremental_first.contains("give the earlier full export first"),
         "{incremental_first}"
     );
-    let full_between = told(&day.morning, &[&day.evening], &day.evening);
+    let full_between = reported(&day.morning, &[&day.evening], &day.evening);
     assert!(
         full_between.contains("--incremental wants incremental exports"),
         "{full_between}"
@@ -260,7 +260,7 @@ fn exports_that_cannot_be_compared_are_told() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
-    /// Whatever the tables are: the differences are those of the tables.
+    /// For any two tables, the reported differences are exactly those between the tables.
     #[test]
     fn differences_are_those_of_the_tables(
         one in prop::collection::btree_map(0..60_u32, 0..4_u32, 0..60),
@@ -272,7 +272,7 @@ proptest! {
         let mut options = compared(&first, &[], &second);
         options.key = Some("pk".parse().unwrap());
         options.differences_max = 1_000;
-        let told = differences(&verified(&options).unwrap());
+        let reported = differences(&verified(&options).unwrap());
         let mut expected = Vec::new();
         for number in 0..60 {
             let kind = match (one.get(&number), other.get(&number)) {
@@ -284,7 +284,7 @@ proptest! {
             expected.push((key(number), kind));
         }
         expected.sort_by_key(|(key, kind)| (key.to_string(), *kind));
-        let told: Vec<_> = told.into_iter().map(|(key, kind, _)| (key, kind)).collect();
-        prop_assert_eq!(told, expected);
+        let reported: Vec<_> = reported.into_iter().map(|(key, kind, _)| (key, kind)).collect();
+        prop_assert_eq!(reported, expected);
     }
 }

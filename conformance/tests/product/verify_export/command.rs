@@ -1,4 +1,4 @@
-//! The command: what it prints and how it ends.
+//! The output and the exit status of the command.
 
 use std::fs;
 use std::path::Path;
@@ -11,8 +11,8 @@ use super::exports::{full, incremental, objects, table};
 use crate::program::lookback;
 
 /// Exit status, standard output and standard error.
-fn verify(words: &[&str]) -> (i32, String, String) {
-    let ended = lookback(&[&["verify-export"], words].concat());
+fn verify(args: &[&str]) -> (i32, String, String) {
+    let ended = lookback(&[&["verify-export"], args].concat());
     (ended.status.unwrap(), ended.out, ended.err)
 }
 
@@ -53,7 +53,7 @@ fn a_damaged_one_ends_with_1_and_says_where() {
 }
 
 #[test]
-fn differences_end_with_1_and_are_told() {
+fn differences_end_with_1_and_are_reported() {
     let bucket = tempdir().unwrap();
     let at = bucket.path();
     let (a, b, mut c) = (table(5), table(6), table(6));
@@ -61,14 +61,14 @@ fn differences_end_with_1_and_are_told() {
     let first = full(at, 1, Format::DynamoDbJson, 0, &a);
     let day = incremental(at, 2, "NEW_IMAGE", (0, 24), (&a, &b));
     let last = full(at, 3, Format::DynamoDbJson, 24, &c);
-    let words = [
+    let args = [
         text(&first),
         "--incremental",
         text(&day),
         "--against",
         text(&last),
     ];
-    let (status, out, _) = verify(&words);
+    let (status, out, _) = verify(&args);
     assert_eq!(status, 1);
     assert!(out.contains(r#"differs     {"pk":{"S":"key 2"}}"#), "{out}");
     assert!(
@@ -92,7 +92,7 @@ fn the_report_as_json() {
 
 #[test]
 fn what_cannot_be_verified_ends_with_2_and_says_what_to_do() {
-    for (words, told) in [
+    for (args, expected) in [
         (vec!["nowhere"], "give the folder of an export"),
         (
             vec!["arn:aws:dynamodb:eu-west-1:1:table/t/export/1"],
@@ -103,9 +103,9 @@ fn what_cannot_be_verified_ends_with_2_and_says_what_to_do() {
         (vec![".", "--key", "a,b,c"], "such as id or id,sort"),
         (vec![".", "--incremental", "x"], "--against"),
     ] {
-        let (status, out, err) = verify(&words);
-        assert_eq!((status, out.as_str()), (2, ""), "{words:?}: {err}");
-        assert!(err.contains(told), "{words:?}: {err}");
+        let (status, out, err) = verify(&args);
+        assert_eq!((status, out.as_str()), (2, ""), "{args:?}: {err}");
+        assert!(err.contains(expected), "{args:?}: {err}");
     }
 }
 
@@ -113,11 +113,11 @@ fn what_cannot_be_verified_ends_with_2_and_says_what_to_do() {
 fn the_help_has_examples_and_exit_statuses() {
     let (status, out, _) = verify(&["--help"]);
     assert_eq!(status, 0);
-    for told in [
+    for expected in [
         "Examples:",
         "Exit status: 0 sound, 1 something is wrong, 2",
         "--against",
     ] {
-        assert!(out.contains(told), "{out}");
+        assert!(out.contains(expected), "{out}");
     }
 }

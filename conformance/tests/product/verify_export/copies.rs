@@ -1,4 +1,4 @@
-//! Exports as people keep them: the cause is named, and damage is still found.
+//! Downloaded and reformatted copies: a note names the change, and damage is still found.
 
 use std::fs;
 use std::path::Path;

@@ -19,7 +19,7 @@ fn export(items: u32) -> (TempDir, PathBuf) {
     (bucket, export)
 }
 
-/// Gives a data file other lines, and the list the digest and the count that follow.
+/// Replaces the lines of a data file, and updates the manifests to match.
 fn rewrite(export: &Path, number: usize, lines: &str, count: u64) -> PathBuf {
     let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
     gzip.write_all(lines.as_bytes()).unwrap();
@@ -35,15 +35,15 @@ fn rewrite(export: &Path, number: usize, lines: &str, count: u64) -> PathBuf {
     entries[number].item_count = count;
     let items = entries.iter().map(|entry| entry.item_count).sum();
     with_checksum(&list, &FileEntry::write_all(&entries));
-    edit_summary(export, |told| told.item_count = items);
+    edit_summary(export, |summary| summary.item_count = items);
     path
 }
 
 fn edit_summary(export: &Path, edit: impl FnOnce(&mut Summary)) {
     let summary = export.join("manifest-summary.json");
-    let mut told = Summary::read(&fs::read(&summary).unwrap()).unwrap();
-    edit(&mut told);
-    with_checksum(&summary, &told.write());
+    let mut parsed = Summary::read(&fs::read(&summary).unwrap()).unwrap();
+    edit(&mut parsed);
+    with_checksum(&summary, &parsed.write());
 }
 
 fn with_checksum(path: &Path, bytes: &[u8]) {
@@ -61,7 +61,7 @@ fn name(path: &Path) -> String {
 }
 
 #[test]
-fn a_bad_line_is_told_with_its_place() {
+fn a_bad_line_is_reported_with_its_position() {
     let (_bucket, export) = export(0);
     let lines = line("a", "1") + &line("b", "x") + &line("c", "1") + "{}\n";
     let path = rewrite(&export, 2, &lines, 4);
@@ -187,7 +187,7 @@ fn counts_that_do_not_agree() {
             .what
             .contains("1 lines, and the listed itemCount is 2")
     );
-    edit_summary(&export, |told| told.item_count = 7);
+    edit_summary(&export, |summary| summary.item_count = 7);
     let report = verified(&options(&export)).unwrap();
     assert_eq!(
         found(&report)[0],
@@ -196,12 +196,12 @@ fn counts_that_do_not_agree() {
 }
 
 #[test]
-fn objects_that_are_missing_and_objects_that_belong_to_nothing() {
+fn missing_and_unlisted_files() {
     let (_bucket, export) = export(50);
     let data = objects(&export.join("data"));
     fs::remove_file(&data[0]).unwrap();
     fs::write(export.join("data/stranger.json.gz"), b"").unwrap();
-    // Neither is a fault: the one may be deleted, the other is of a desktop.
+    // Neither is a defect: `_started` may be deleted, and desktop metadata is ignored.
     fs::remove_file(export.join("_started")).unwrap();
     fs::write(export.join(".DS_Store"), b"x").unwrap();
     fs::remove_file(export.join("manifest-files.md5")).unwrap();
@@ -237,8 +237,10 @@ fn an_etag_that_does_not_follow_from_the_bytes() {
     with_checksum(&list, &FileEntry::write_all(&entries));
     let report = verified(&options(&export)).unwrap();
     assert_eq!(found(&report)[0].0, "etag");
-    // What is encrypted by a key of KMS has other ETags.
-    edit_summary(&export, |told| told.s3_sse_algorithm = "KMS".to_owned());
+    // With KMS encryption, ETags are not derived from the MD5.
+    edit_summary(&export, |summary| {
+        summary.s3_sse_algorithm = "KMS".to_owned()
+    });
     assert!(verified(&options(&export)).unwrap().sound);
 }
 
@@ -273,15 +275,17 @@ fn is_found(ion: bool, incremental: bool, damage: impl FnOnce(&[PathBuf]) -> Pat
     let report = verified(&options(&export)).unwrap();
     assert!(!report.sound);
     let stem = |name: &str| name.split('.').next().unwrap().to_owned();
-    let told = found(&report);
-    let is_told = told.iter().any(|(_, name, _)| stem(name) == stem(&damaged));
-    assert!(is_told, "{damaged}: {told:?}");
+    let reported = found(&report);
+    let is_reported = reported
+        .iter()
+        .any(|(_, name, _)| stem(name) == stem(&damaged));
+    assert!(is_reported, "{damaged}: {reported:?}");
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
-    /// An object that ends early, or goes on, is found.
+    /// A truncated or extended file is detected.
     #[test]
     fn an_object_of_another_length(
         number in any::<prop::sample::Index>(),

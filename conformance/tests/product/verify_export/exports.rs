@@ -1,4 +1,4 @@
-//! Exports in a folder, made of tables that are known.
+//! Fixtures: exports of known tables, written to a folder.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 pub const MIDNIGHT_S: i64 = 1_801_630_800;
 pub const HOUR_S: i64 = 3_600;
 
-/// A table: keys and what their items hold beside them.
+/// A table, as a map from key to value.
 pub type Table = BTreeMap<u32, u32>;
 
 /// Objects as files.
@@ -59,7 +59,7 @@ fn key_schema() -> KeySchema {
     }
 }
 
-/// Writes an export; its folder. `own`: the members of its description that it has not in common with others.
+/// Writes an export and returns its folder. `own` adds members to the common ExportDescription.
 fn write(
     bucket: &Path,
     number: u32,
@@ -149,7 +149,7 @@ pub fn table(items: u32) -> Table {
     (0..items).map(|key| (key, key * 10)).collect()
 }
 
-/// What is verified unless a test says otherwise.
+/// The default options of these tests.
 pub fn options(export: &Path) -> Options {
     Options {
         export: export.to_str().unwrap().to_owned(),
@@ -174,7 +174,7 @@ pub fn verified(options: &Options) -> Result<Report, NotMade> {
     verify(options, runtime.handle(), &ProgressBar::hidden())
 }
 
-/// The findings of a report in short: what was checked, the end of the object's name, the line.
+/// The findings of a report as (check, file name, line).
 pub fn found(report: &Report) -> Vec<(&'static str, String, Option<u64>)> {
     let findings = report.findings.iter();
     let short = findings.map(|finding| {

@@ -1,4 +1,4 @@
-//! Exports in S3: here that of the reference server.
+//! Exports in the S3 of the reference server.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use indicatif::ProgressBar;
 use lookback_conformance::cli::NotMade;
 use lookback_conformance::server::{Config, Running, Server};
 use lookback_conformance::target::Identities;
-use lookback_conformance::target::buckets::{Buckets, Remote};
+use lookback_conformance::target::buckets::{Buckets, S3Client};
 use lookback_conformance::verify_export::place::S3;
 use lookback_conformance::verify_export::{Options, Report, verify};
 use lookback_formats::Format;
@@ -17,31 +17,30 @@ use super::exports::{found, full, objects, options, table};
 use crate::program::{ended, program};
 
 /// A server, and an export in one of its buckets.
-struct World {
+struct Fixture {
     running: Running,
-    remote: Remote,
+    s3: S3Client,
 }
 
-impl World {
+impl Fixture {
     async fn with_export(bucket: &str) -> Self {
         Self::with_export_below(bucket, "").await
     }
 
     async fn with_export_below(bucket: &str, prefix: &str) -> Self {
         let running = Server::start(Config::default()).await.unwrap();
-        let remote = Remote::new(&running.url(), &Identities::default()).unwrap();
-        remote.create(bucket).await.unwrap();
+        let s3 = S3Client::new(&running.url(), &Identities::default()).unwrap();
+        s3.create(bucket).await.unwrap();
         let folder = tempdir().unwrap();
         full(folder.path(), 1, Format::DynamoDbJson, 24, &table(300));
         for path in objects(folder.path()) {
             let key = path.strip_prefix(folder.path()).unwrap();
             let bytes = std::fs::read(&path).unwrap();
-            remote
-                .put(bucket, &format!("{prefix}{}", text(key)), bytes)
+            s3.put(bucket, &format!("{prefix}{}", text(key)), bytes)
                 .await
                 .unwrap();
         }
-        Self { running, remote }
+        Self { running, s3 }
     }
 
     async fn verified(&self, place: &str) -> Result<Report, NotMade> {
@@ -69,12 +68,12 @@ const EXPORT: &str = "nightly/AWSDynamoDB/01801640000000-00000001";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_in_another_bucket_is_sound() {
-    let world = World::with_export("copies").await;
+    let fixture = Fixture::with_export("copies").await;
     for place in [
         format!("s3://copies/{EXPORT}"),
         "s3://copies/nightly/".to_owned(),
     ] {
-        let report = world.verified(&place).await.unwrap();
+        let report = fixture.verified(&place).await.unwrap();
         assert!(report.sound, "{report:?}");
         assert_eq!(report.exports[0].read.as_ref().unwrap().records, 300);
         assert_eq!(report.exports[0].place, format!("s3://copies/{EXPORT}"));
@@ -84,10 +83,10 @@ async fn a_copy_in_another_bucket_is_sound() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_export_is_found_from_its_bucket_below_a_slash_and_among_folder_markers() {
     for slash in ["", "/"] {
-        let world = World::with_export_below("copies", slash).await;
+        let fixture = Fixture::with_export_below("copies", slash).await;
         for marker in ["/", "/data/", "/data_$folder$"] {
-            world
-                .remote
+            fixture
+                .s3
                 .put("copies", &format!("{slash}{EXPORT}{marker}"), Vec::new())
                 .await
                 .unwrap();
@@ -97,7 +96,7 @@ async fn an_export_is_found_from_its_bucket_below_a_slash_and_among_folder_marke
             "s3://copies/nightly",
             &format!("s3://copies//{EXPORT}"),
         ] {
-            let report = world.verified(place).await.unwrap();
+            let report = fixture.verified(place).await.unwrap();
             assert!(report.sound && report.notes.is_empty(), "{report:?}");
             assert_eq!(
                 report.exports[0].place,
@@ -107,21 +106,21 @@ async fn an_export_is_found_from_its_bucket_below_a_slash_and_among_folder_marke
     }
 }
 
-/// As everything else that asks AWS does.
+/// AWS_ENDPOINT_URL applies, as it does in other AWS tools.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_endpoint_of_the_environment_is_asked() {
-    let world = World::with_export("prepared").await;
+async fn the_endpoint_of_the_environment_is_used() {
+    let fixture = Fixture::with_export("prepared").await;
     let mut command = program();
     command
         .args(["verify-export", &format!("s3://prepared/{EXPORT}")])
-        .env("AWS_ENDPOINT_URL", world.running.url());
+        .env("AWS_ENDPOINT_URL", fixture.running.url());
     let ended = tokio::task::block_in_place(|| ended(&mut command));
     assert!(ended.out.ends_with("\nsound\n"), "{}", ended.out);
     assert_eq!(ended.status, Some(0));
 }
 
 #[test]
-fn an_endpoint_that_is_no_url_is_told() {
+fn an_endpoint_that_is_no_url_is_reported() {
     for endpoint in ["127.0.0.1:9000", "http://127.0.0.1:99999", "http://[::1"] {
         let mut command = program();
         command
@@ -133,27 +132,27 @@ fn an_endpoint_that_is_no_url_is_told() {
     }
 }
 
-/// These objects were put in one piece, and an export puts each of its files as one part of several.
+/// The fixture uses PutObject, whereas the manifest lists the ETags of multipart uploads.
 #[tokio::test(flavor = "multi_thread")]
 async fn in_its_own_bucket_etags_are_those_of_s3() {
-    let world = World::with_export("demo-bucket").await;
+    let fixture = Fixture::with_export("demo-bucket").await;
     let place = format!("s3://demo-bucket/{EXPORT}");
-    let report = world.verified(&place).await.unwrap();
-    let told = found(&report);
-    assert_eq!(told.len(), 4, "{told:?}");
-    assert!(told.iter().all(|(check, ..)| *check == "etag"), "{told:?}");
+    let report = fixture.verified(&place).await.unwrap();
+    let reported = found(&report);
+    assert_eq!(reported.len(), 4, "{reported:?}");
+    assert!(
+        reported.iter().all(|(check, ..)| *check == "etag"),
+        "{reported:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_object_that_is_gone_is_told() {
-    let world = World::with_export("copies").await;
-    let listed = world
-        .remote
-        .list("copies", &format!("{EXPORT}/data/"))
-        .await;
+async fn an_object_that_is_gone_is_reported() {
+    let fixture = Fixture::with_export("copies").await;
+    let listed = fixture.s3.list("copies", &format!("{EXPORT}/data/")).await;
     let gone = listed.unwrap()[0].key.clone();
-    world.remote.delete("copies", &gone).await.unwrap();
-    let report = world
+    fixture.s3.delete("copies", &gone).await.unwrap();
+    let report = fixture
         .verified(&format!("s3://copies/{EXPORT}"))
         .await
         .unwrap();
@@ -163,11 +162,11 @@ async fn an_object_that_is_gone_is_told() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bucket_that_is_not_there_cannot_be_verified() {
-    let world = World::with_export("copies").await;
-    let told = world
+    let fixture = Fixture::with_export("copies").await;
+    let reported = fixture
         .verified("s3://elsewhere/nightly")
         .await
         .unwrap_err()
         .0;
-    assert!(told.contains("s3://elsewhere/nightly"), "{told}");
+    assert!(reported.contains("s3://elsewhere/nightly"), "{reported}");
 }

@@ -1,4 +1,4 @@
-//! Sound exports are sound, wherever they were copied to.
+//! Undamaged exports pass, wherever they were copied to.
 
 use std::fs;
 
@@ -22,7 +22,7 @@ fn a_full_export_in_both_formats() {
 }
 
 #[test]
-fn an_incremental_export_tells_its_key() {
+fn the_key_is_inferred_from_an_incremental_export() {
     for view in ["NEW_AND_OLD_IMAGES", "NEW_IMAGE"] {
         let bucket = tempdir().unwrap();
         let export = incremental(bucket.path(), 1, view, (0, 24), (&table(10), &table(200)));
@@ -78,21 +78,24 @@ fn the_folder_of_a_full_export_alone_is_enough() {
 }
 
 #[test]
-fn several_exports_are_told_and_one_has_to_be_chosen() {
+fn several_exports_are_reported_and_one_has_to_be_chosen() {
     let bucket = tempdir().unwrap();
     let export = full(bucket.path(), 1, Format::DynamoDbJson, 24, &table(5));
     full(bucket.path(), 2, Format::DynamoDbJson, 24, &table(5));
-    let told = verified(&options(export.parent().unwrap())).unwrap_err().0;
-    assert!(told.contains("2 exports"), "{told}");
-    assert!(told.contains("01801640000000-00000002"), "{told}");
+    let reported = verified(&options(export.parent().unwrap())).unwrap_err().0;
+    assert!(reported.contains("2 exports"), "{reported}");
+    assert!(reported.contains("01801640000000-00000002"), "{reported}");
 }
 
 #[test]
-fn what_is_no_export_is_told() {
+fn a_location_without_an_export_is_an_error() {
     let bucket = tempdir().unwrap();
-    let told = verified(&options(bucket.path())).unwrap_err().0;
-    assert!(told.contains("there is no export here"), "{told}");
+    let reported = verified(&options(bucket.path())).unwrap_err().0;
+    assert!(reported.contains("there is no export here"), "{reported}");
     let nowhere = bucket.path().join("nowhere");
-    let told = verified(&options(&nowhere)).unwrap_err().0;
-    assert!(told.contains("give the folder of an export"), "{told}");
+    let reported = verified(&options(&nowhere)).unwrap_err().0;
+    assert!(
+        reported.contains("give the folder of an export"),
+        "{reported}"
+    );
 }

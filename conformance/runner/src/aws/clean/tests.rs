@@ -3,8 +3,8 @@ use std::time::Duration;
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
-use super::{clean, look};
-use crate::aws::names::Wanted;
+use super::{clean, dry_run};
+use crate::aws::names::ResourceFilter;
 use crate::run::{Answer, Options};
 use crate::target::model::Model;
 use crate::target::{Caller, Request, Target};
@@ -41,7 +41,7 @@ fn table(name: &str) -> Value {
     })
 }
 
-async fn settled(model: &Model, body: Value) {
+async fn create_active_table(model: &Model, body: Value) {
     ok(model, "CreateTable", body).await;
     model.wait(Duration::from_secs(60)).await.unwrap();
 }
@@ -69,17 +69,17 @@ async fn backups(model: &Model) -> usize {
     listed["BackupSummaries"].as_array().unwrap().len()
 }
 
-fn run() -> (String, Wanted) {
+fn run() -> (String, ResourceFilter) {
     let prefix = Options::new().prefix;
-    let wanted = Wanted::of_run(&prefix);
-    (prefix, wanted)
+    let filter = ResourceFilter::of_run(&prefix);
+    (prefix, filter)
 }
 
 #[tokio::test]
-async fn a_restore_under_way_is_waited_for_and_its_backup_goes_too() {
-    let (model, (prefix, wanted)) = (model(), run());
+async fn cleanup_waits_for_a_restore_and_then_deletes_its_backup() {
+    let (model, (prefix, filter)) = (model(), run());
     let source = format!("{prefix}-0-music");
-    settled(&model, table(&source)).await;
+    create_active_table(&model, table(&source)).await;
     let arn = backup(&model, &source).await;
     model.wait(Duration::from_secs(60)).await.unwrap();
     let restored = format!("{prefix}-0-restored");
@@ -89,63 +89,66 @@ async fn a_restore_under_way_is_waited_for_and_its_backup_goes_too() {
         json!({ "TargetTableName": restored, "BackupArn": arn }),
     )
     .await;
-    let mut said = Vec::new();
-    let cleaned = clean(&model, &wanted, LIMIT, |line| said.push(line.to_owned()))
-        .await
-        .unwrap();
+    let mut messages = Vec::new();
+    let report = clean(&model, &filter, LIMIT, |line| {
+        messages.push(line.to_owned())
+    })
+    .await
+    .unwrap();
     assert_eq!(
-        (cleaned.deleted.len(), cleaned.left.len()),
+        (report.deleted.len(), report.left.len()),
         (3, 0),
-        "{cleaned:?}"
+        "{report:?}"
     );
     assert!(
-        said.iter()
+        messages
+            .iter()
             .any(|line| line.starts_with(&format!("waiting for table {restored} "))),
-        "{said:?}"
+        "{messages:?}"
     );
     assert_eq!((names(&model).await.len(), backups(&model).await), (0, 0));
 }
 
 #[tokio::test]
 async fn deletion_protection_is_lifted() {
-    let (model, (prefix, wanted)) = (model(), run());
+    let (model, (prefix, filter)) = (model(), run());
     let mut body = table(&format!("{prefix}-0-music"));
     body["DeletionProtectionEnabled"] = json!(true);
-    settled(&model, body).await;
-    let cleaned = clean(&model, &wanted, LIMIT, |_| {}).await.unwrap();
+    create_active_table(&model, body).await;
+    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
     assert_eq!(
-        (cleaned.deleted.len(), cleaned.left.len()),
+        (report.deleted.len(), report.left.len()),
         (1, 0),
-        "{cleaned:?}"
+        "{report:?}"
     );
     assert!(names(&model).await.is_empty());
 }
 
 #[tokio::test]
-async fn what_others_have_made_stays() {
-    let (model, (prefix, wanted)) = (model(), run());
+async fn resources_of_others_are_kept() {
+    let (model, (prefix, filter)) = (model(), run());
     for name in ["music", "lb-production", "lb-mlz5s0ao-1-music"] {
-        settled(&model, table(name)).await;
+        create_active_table(&model, table(name)).await;
         backup(&model, name).await;
     }
-    settled(&model, table(&format!("{prefix}-0-music"))).await;
-    let cleaned = clean(&model, &wanted, LIMIT, |_| {}).await.unwrap();
-    assert_eq!(cleaned.deleted, [format!("table {prefix}-0-music")]);
+    create_active_table(&model, table(&format!("{prefix}-0-music"))).await;
+    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    assert_eq!(report.deleted, [format!("table {prefix}-0-music")]);
     assert_eq!((names(&model).await.len(), backups(&model).await), (3, 3));
 }
 
 #[tokio::test]
 async fn the_other_region_is_cleaned_too() {
-    let (model, (prefix, wanted)) = (model(), run());
+    let (model, (prefix, filter)) = (model(), run());
     let name = format!("{prefix}-0-elsewhere");
     assert!(
         call(&model, Caller::OtherRegion, "CreateTable", table(&name))
             .await
             .is_ok()
     );
-    let cleaned = clean(&model, &wanted, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
     assert_eq!(
-        cleaned.deleted,
+        report.deleted,
         [format!("table {name} in the other region")]
     );
     let listed = call(&model, Caller::OtherRegion, "ListTables", json!({})).await;
@@ -154,9 +157,9 @@ async fn the_other_region_is_cleaned_too() {
 
 #[tokio::test]
 async fn system_backups_are_counted_and_stay() {
-    let (model, (prefix, wanted)) = (model(), run());
+    let (model, (prefix, filter)) = (model(), run());
     let name = format!("{prefix}-0-music");
-    settled(&model, table(&name)).await;
+    create_active_table(&model, table(&name)).await;
     let pitr = json!({ "PointInTimeRecoveryEnabled": true });
     ok(
         &model,
@@ -164,11 +167,11 @@ async fn system_backups_are_counted_and_stay() {
         json!({ "TableName": name, "PointInTimeRecoverySpecification": pitr }),
     )
     .await;
-    let cleaned = clean(&model, &wanted, LIMIT, |_| {}).await.unwrap();
-    assert_eq!((cleaned.left.len(), cleaned.system), (0, 1));
+    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    assert_eq!((report.left.len(), report.system), (0, 1));
     assert!(
-        cleaned
-            .about_system()
+        report
+            .system_backups_note()
             .unwrap()
             .starts_with("1 SYSTEM backups stay")
     );
@@ -177,7 +180,7 @@ async fn system_backups_are_counted_and_stay() {
 
 #[tokio::test]
 async fn every_page_is_read() {
-    let (model, (prefix, wanted)) = (model(), run());
+    let (model, (prefix, filter)) = (model(), run());
     for number in 0..230 {
         ok(&model, "CreateTable", table(&format!("{prefix}-{number}"))).await;
     }
@@ -185,31 +188,31 @@ async fn every_page_is_read() {
     for _ in 0..130 {
         backup(&model, &format!("{prefix}-0")).await;
     }
-    let (things, _) = look(&model, &wanted).await.unwrap();
-    assert_eq!(things.len(), 360);
-    let cleaned = clean(&model, &wanted, LIMIT, |_| {}).await.unwrap();
-    assert_eq!((cleaned.deleted.len(), cleaned.left.len()), (360, 0));
+    let (resources, _) = dry_run(&model, &filter).await.unwrap();
+    assert_eq!(resources.len(), 360);
+    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    assert_eq!((report.deleted.len(), report.left.len()), (360, 0));
     assert_eq!((names(&model).await.len(), backups(&model).await), (0, 0));
 }
 
 #[tokio::test]
 async fn young_leftovers_are_counted_and_stay() {
     let (model, (prefix, _)) = (model(), run());
-    settled(&model, table(&format!("{prefix}-0-music"))).await;
-    let wanted = Wanted {
+    create_active_table(&model, table(&format!("{prefix}-0-music"))).await;
+    let filter = ResourceFilter {
         older_than: Duration::from_secs(3_600),
-        ..Wanted::of_run(&prefix)
+        ..ResourceFilter::of_run(&prefix)
     };
-    let cleaned = clean(&model, &wanted, LIMIT, |_| {}).await.unwrap();
-    assert_eq!((cleaned.deleted.len(), cleaned.young), (0, 1));
+    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    assert_eq!((report.deleted.len(), report.young), (0, 1));
     assert_eq!(names(&model).await.len(), 1);
 }
 
 #[tokio::test]
-async fn what_is_not_gone_in_time_is_told() {
-    let (model, (prefix, wanted)) = (model(), run());
+async fn resources_remaining_at_the_timeout_are_reported() {
+    let (model, (prefix, filter)) = (model(), run());
     let source = format!("{prefix}-0-music");
-    settled(&model, table(&source)).await;
+    create_active_table(&model, table(&source)).await;
     let arn = backup(&model, &source).await;
     model.wait(Duration::from_secs(60)).await.unwrap();
     ok(
@@ -218,19 +221,19 @@ async fn what_is_not_gone_in_time_is_told() {
         json!({ "TargetTableName": format!("{prefix}-0-r"), "BackupArn": arn }),
     )
     .await;
-    let cleaned = clean(&model, &wanted, Duration::from_secs(20), |_| {})
+    let report = clean(&model, &filter, Duration::from_secs(20), |_| {})
         .await
         .unwrap();
-    assert_eq!(cleaned.left.len(), 2, "{cleaned:?}");
+    assert_eq!(report.left.len(), 2, "{report:?}");
     assert!(
-        cleaned.left.iter().all(|line| line.contains("InUse")),
-        "{cleaned:?}"
+        report.left.iter().all(|line| line.contains("InUse")),
+        "{report:?}"
     );
 }
 
 #[tokio::test]
-async fn buckets_of_the_run_go_with_everything_in_them_and_no_others() {
-    let (model, (prefix, wanted)) = (model(), run());
+async fn only_the_buckets_of_the_run_are_emptied_and_deleted() {
+    let (model, (prefix, filter)) = (model(), run());
     let buckets = model.buckets().unwrap();
     let mine = [format!("{prefix}-0-exports"), format!("{prefix}-12-files")];
     let others = ["exports", "lb-production-exports", "lb-1-0-exports"];
@@ -238,13 +241,13 @@ async fn buckets_of_the_run_go_with_everything_in_them_and_no_others() {
         buckets.create(name).await.unwrap();
         buckets.put(name, "a/b", vec![1]).await.unwrap();
     }
-    let (seen, _) = look(&model, &wanted).await.unwrap();
+    let (seen, _) = dry_run(&model, &filter).await.unwrap();
     assert_eq!(seen.len(), 2, "{seen:?}");
-    let cleaned = clean(&model, &wanted, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
     assert_eq!(
-        (cleaned.deleted.len(), cleaned.left.len()),
+        (report.deleted.len(), report.left.len()),
         (2, 0),
-        "{cleaned:?}"
+        "{report:?}"
     );
     let mut left = buckets.names().await.unwrap();
     left.sort();

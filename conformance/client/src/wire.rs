@@ -1,18 +1,18 @@
-//! How a request is worded in HTTP: what a case says stands in place of what clients send, before and after it is signed.
+//! Turns a [`Request`] into signed HTTP, applying its overrides of method, path and headers.
 
-pub use super::exchange::Exchange;
-use super::sign::{Headers, Signer};
-use super::{Request, Unreachable};
+use crate::http::origin;
+use crate::sign::{Headers, Signer};
+use crate::{Request, Unreachable};
 
-/// What an HTTP client sends.
+/// The method, URL and headers of a signed request.
 #[derive(Clone, Debug)]
-pub(super) struct Message {
+pub(super) struct SignedRequest {
     pub method: String,
     pub url: String,
     pub headers: Headers,
 }
 
-impl Message {
+impl SignedRequest {
     /// The request to the endpoint at `url`, signed.
     ///
     /// Errors: it cannot be signed.
@@ -34,7 +34,7 @@ impl Message {
         if let Some(target) = &request.target {
             message.set("x-amz-target", Some(target));
         }
-        message.reword(request);
+        message.apply_header_overrides(request);
         let signature = signer.headers(
             &message.method,
             &message.url,
@@ -42,12 +42,12 @@ impl Message {
             &request.body,
         )?;
         message.headers.extend(signature);
-        // Authorization and X-Amz-Date, too, may be wanted wrong or gone.
-        message.reword(request);
+        // Apply the overrides again: they may replace or remove Authorization and X-Amz-Date.
+        message.apply_header_overrides(request);
         Ok(message)
     }
 
-    fn reword(&mut self, request: &Request) {
+    fn apply_header_overrides(&mut self, request: &Request) {
         for (name, value) in &request.headers {
             self.set(&name.to_ascii_lowercase(), value.as_deref());
         }
@@ -60,13 +60,6 @@ impl Message {
     }
 }
 
-/// A URL without its path.
-pub(super) fn origin(url: &str) -> &str {
-    let host = url.find("://").map_or(0, |place| place + 3);
-    let path = url.get(host..).and_then(|rest| rest.find('/'));
-    path.and_then(|path| url.get(..host + path)).unwrap_or(url)
-}
-
 #[cfg(test)]
 mod tests {
     use aws_credential_types::Credentials;
@@ -74,7 +67,7 @@ mod tests {
 
     use super::*;
 
-    fn message(change: impl FnOnce(&mut Request)) -> Message {
+    fn message(change: impl FnOnce(&mut Request)) -> SignedRequest {
         let mut request = Request::of("ListTables", &json!({}));
         change(&mut request);
         let signer = Signer {
@@ -82,17 +75,17 @@ mod tests {
             region: "us-east-1",
             credentials: &Credentials::new("key", "secret", Some("token".to_owned()), None, "test"),
         };
-        Message::new(&request, "http://127.0.0.1:8000/", signer).unwrap()
+        SignedRequest::new(&request, "http://127.0.0.1:8000/", signer).unwrap()
     }
 
-    fn header<'a>(message: &'a Message, name: &str) -> Option<&'a str> {
+    fn header<'a>(message: &'a SignedRequest, name: &str) -> Option<&'a str> {
         let mut headers = message.headers.iter();
         let found = headers.find(|(known, _)| known.eq_ignore_ascii_case(name));
         found.map(|(_, value)| value.as_str())
     }
 
     #[test]
-    fn a_request_is_signed_with_everything_that_it_says() {
+    fn the_signature_covers_the_target_and_the_session_token() {
         let message = message(|_| {});
         assert_eq!(
             (message.method.as_str(), message.url.as_str()),
@@ -112,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_case_words_stands_also_after_the_signature() {
+    fn overrides_also_replace_signature_headers() {
         let message = message(|request| {
             request.path = Some("/elsewhere".to_owned());
             request.method = Some("PUT".to_owned());

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use serde_json::json;
 
-use super::{Careful, is_for_the_caller_to_mend, is_rate_exceeded};
+use super::{RateLimitedTarget, authorization_problem, is_rate_exceeded};
 use crate::target::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 
 /// Throttles the first calls, then answers after a while.
-struct Slow {
+struct SlowTarget {
     description: Description,
     throttles: usize,
     takes: Duration,
@@ -17,8 +17,8 @@ struct Slow {
     ended: AtomicUsize,
 }
 
-fn slow(throttles: usize, takes_ms: u64) -> Arc<Slow> {
-    Arc::new(Slow {
+fn slow(throttles: usize, takes_ms: u64) -> Arc<SlowTarget> {
+    Arc::new(SlowTarget {
         description: Description {
             name: "slow".to_owned(),
             url: None,
@@ -34,7 +34,7 @@ fn slow(throttles: usize, takes_ms: u64) -> Arc<Slow> {
     })
 }
 
-impl Target for Slow {
+impl Target for SlowTarget {
     fn describe(&self) -> &Description {
         &self.description
     }
@@ -73,9 +73,9 @@ impl Target for Slow {
 #[tokio::test]
 async fn a_throttled_call_is_tried_again_after_a_pause() {
     let slow = slow(2, 0);
-    let careful = Careful::new(slow.clone());
+    let target = RateLimitedTarget::new(slow.clone());
     let started = Instant::now();
-    let answer = careful
+    let answer = target
         .call(&Request::of("ListBackups", &json!({})))
         .await
         .unwrap();
@@ -84,30 +84,30 @@ async fn a_throttled_call_is_tried_again_after_a_pause() {
 }
 
 #[tokio::test]
-async fn a_call_that_nobody_waits_for_any_more_still_ends() {
+async fn a_call_completes_after_its_caller_is_cancelled() {
     let slow = slow(0, 200);
-    let careful = Careful::new(slow.clone());
+    let target = RateLimitedTarget::new(slow.clone());
     let request = Request::of("CreateTable", &json!({}));
-    let given_up = tokio::time::timeout(Duration::from_millis(50), careful.call(&request)).await;
+    let given_up = tokio::time::timeout(Duration::from_millis(50), target.call(&request)).await;
     assert!(given_up.is_err());
     assert_eq!(slow.ended.load(Ordering::SeqCst), 0);
-    careful.quiet(Duration::from_secs(60)).await;
+    target.wait_until_idle(Duration::from_secs(60)).await;
     assert_eq!(slow.ended.load(Ordering::SeqCst), 1);
 }
 
 #[tokio::test]
 async fn calls_are_held_to_the_rate() {
     let slow = slow(0, 0);
-    let careful = Careful::new(slow.clone());
+    let target = RateLimitedTarget::new(slow.clone());
     let request = Request::of("ListBackups", &json!({}));
     let started = Instant::now();
-    let calls = futures::future::join_all((0..6).map(|_| careful.call(&request))).await;
+    let calls = futures::future::join_all((0..6).map(|_| target.call(&request))).await;
     assert!(calls.iter().all(Result::is_ok));
     // Two at once, then one each 200 ms.
     assert!(started.elapsed() >= Duration::from_millis(790));
 }
 
-fn refusal(error: &str, message: &str) -> RawAnswer {
+fn error_response(error: &str, message: &str) -> RawAnswer {
     let body = json!({ "__type": format!("x#{error}"), "message": message });
     RawAnswer {
         status: 400,
@@ -117,7 +117,7 @@ fn refusal(error: &str, message: &str) -> RawAnswer {
 }
 
 #[test]
-fn a_policy_and_an_expired_token_are_no_behaviour() {
+fn policy_denials_and_expired_tokens_are_authorization_problems() {
     let denied = "User: arn:aws:iam::111122223333:user/x is not authorized to perform: dynamodb:CreateTable on \
                   resource: arn:aws:dynamodb:eu-west-1:111122223333:table/ab because no identity-based policy \
                   allows the dynamodb:CreateTable action";
@@ -132,14 +132,14 @@ fn a_policy_and_an_expired_token_are_no_behaviour() {
         ),
     ] {
         assert!(
-            is_for_the_caller_to_mend(&refusal(error, message)).is_some(),
+            authorization_problem(&error_response(error, message)).is_some(),
             "{error}"
         );
     }
 }
 
 #[test]
-fn other_refusals_are_answers() {
+fn other_errors_are_passed_on() {
     for (error, message) in [
         (
             "AccessDeniedException",
@@ -149,7 +149,7 @@ fn other_refusals_are_answers() {
         ("ResourceNotFoundException", "Requested resource not found"),
     ] {
         assert_eq!(
-            is_for_the_caller_to_mend(&refusal(error, message)),
+            authorization_problem(&error_response(error, message)),
             None,
             "{error}"
         );
@@ -157,7 +157,7 @@ fn other_refusals_are_answers() {
 }
 
 #[test]
-fn an_account_s_rate_is_not_a_table_s() {
+fn account_throttles_differ_from_table_throttles() {
     for (message, is_rate) in [
         ("Rate exceeded", true),
         ("Rate of requests exceeds the allowed throughput.", true),
@@ -170,7 +170,7 @@ fn an_account_s_rate_is_not_a_table_s() {
             false,
         ),
     ] {
-        let throttle = refusal("ThrottlingException", message);
+        let throttle = error_response("ThrottlingException", message);
         assert_eq!(is_rate_exceeded(&throttle), is_rate, "{message}");
     }
 }

@@ -1,41 +1,41 @@
-//! What is kept of each record, and its bytes.
+//! The digests of a record, and their fixed-size encoding.
 
 use lookback_formats::verify::Digest;
 
-/// Where a record stands: the export, its data file, the line. In this order they are compared.
+/// The position of a record. Ordered by export, file and line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Spot {
-    /// Which export, in the order of the report.
+pub struct RecordPosition {
+    /// The index of the export in the report.
     pub export: u16,
-    /// Which of its data files.
+    /// The index of the data file in the export.
     pub file: u32,
-    /// Which line, from 1.
+    /// The line number, from 1.
     pub line: u64,
 }
 
-/// What is kept of a record.
+/// The digests and the position of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Kept {
+pub struct RecordDigests {
     /// The key.
     pub key: Digest,
-    /// Where the record stands.
-    pub spot: Spot,
-    /// The image before; only where images are kept.
+    /// The record's position.
+    pub spot: RecordPosition,
+    /// The OldImage. Only stored when exports are compared.
     pub old: Option<Digest>,
-    /// The item, or the image after; only where images are kept.
+    /// The Item or NewImage. Only stored when exports are compared.
     pub new: Option<Digest>,
 }
 
-/// The bytes of what is kept: without images, and with them. Their order is that of keys, then of places.
+/// The encoded size without image digests.
 pub const PLAIN_BYTES: usize = 32;
-/// With images.
+/// The encoded size with image digests.
 pub const IMAGES_BYTES: usize = 64;
 
 const HAS_OLD: u8 = 1;
 const HAS_NEW: u8 = 2;
 
-impl Kept {
-    /// As bytes; images only if there is room for them.
+impl RecordDigests {
+    /// Encodes the record so that byte order is key order, then position order. Image digests are included if `N` allows.
     pub fn to_bytes<const N: usize>(self) -> [u8; N] {
         let flags = if self.old.is_some() { HAS_OLD } else { 0 }
             | if self.new.is_some() { HAS_NEW } else { 0 };
@@ -58,12 +58,12 @@ impl Kept {
         bytes
     }
 
-    /// From bytes.
+    /// Decodes the result of [`Self::to_bytes`].
     pub fn from_bytes<const N: usize>(bytes: &[u8; N]) -> Self {
         let mut rest = bytes.as_slice();
         let flags = bytes.get(30).copied().unwrap_or(0);
         let key = u128::from_be_bytes(take(&mut rest));
-        let spot = Spot {
+        let spot = RecordPosition {
             export: u16::from_be_bytes(take(&mut rest)),
             file: u32::from_be_bytes(take(&mut rest)),
             line: u64::from_be_bytes(take(&mut rest)),
@@ -96,21 +96,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_kept_comes_back() {
-        let spot = Spot {
+    fn encoding_round_trips() {
+        let spot = RecordPosition {
             export: 3,
             file: 70_000,
             line: 1 << 40,
         };
         for old in [None, Some(Digest(7))] {
-            let one = Kept {
+            let one = RecordDigests {
                 key: Digest(1 << 100),
                 spot,
                 old,
                 new: Some(Digest(u128::MAX)),
             };
-            assert_eq!(Kept::from_bytes(&one.to_bytes::<IMAGES_BYTES>()), one);
-            let plain = Kept::from_bytes(&one.to_bytes::<PLAIN_BYTES>());
+            assert_eq!(
+                RecordDigests::from_bytes(&one.to_bytes::<IMAGES_BYTES>()),
+                one
+            );
+            let plain = RecordDigests::from_bytes(&one.to_bytes::<PLAIN_BYTES>());
             assert_eq!((plain.key, plain.spot), (one.key, one.spot));
         }
     }

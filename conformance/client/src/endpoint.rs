@@ -1,36 +1,36 @@
-//! Any URL, asked over HTTP: requests are signed as any client signs them, and tried once.
+//! A target behind a URL. Requests are signed with SigV4 and sent once, without retries.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use aws_credential_types::provider::SharedCredentialsProvider;
 use futures::future::BoxFuture;
 
-use super::buckets::{Buckets, Remote};
-use super::clock::{self, MovableClock};
-use super::http::Plain;
-use super::keys::Keys;
-use super::sign::Signer;
-use super::wire::Message;
-use super::{Caller, Description, Identities, RawAnswer, Request, Target, Unreachable};
-use crate::case::Need;
+use crate::Need;
+use crate::clock::{self, MovableClock};
+use crate::credentials::CredentialCache;
+use crate::http::HttpClient;
+use crate::s3::{Buckets, S3Client};
+use crate::sign::Signer;
+use crate::wire::SignedRequest;
+use crate::{Caller, Description, Identities, RawAnswer, Request, Target, Unreachable};
 
-/// An endpoint.
+/// A DynamoDB-compatible service that is reached over HTTP.
 pub struct Endpoint {
     description: Description,
-    /// None: where the region has it.
+    /// `None` selects AWS's regional endpoint.
     url: Option<String>,
-    /// None: the keys of the identities.
-    keys: Option<Keys>,
-    plain: Plain,
+    /// `None` selects the static keys in `description.identities`.
+    credentials: Option<CredentialCache>,
+    http: HttpClient,
     clock: Option<MovableClock>,
-    buckets: Option<Remote>,
+    buckets: Option<S3Client>,
 }
 
 impl Endpoint {
-    /// The endpoint at `url`. Its clock is looked for at `clock_url`, else at the endpoint itself.
+    /// Connects to `url` and probes for a movable clock at `clock_url`, by default at the endpoint itself.
     ///
     /// # Errors
-    /// There is no clock at the `clock_url` that was asked for.
+    /// There is no clock at `clock_url`, or the clock does not work.
     pub async fn connect(
         url: &str,
         name: &str,
@@ -46,7 +46,7 @@ impl Endpoint {
             )));
         }
         if let Some(clock) = &clock {
-            clock.rehearse().await?;
+            clock.self_test().await?;
         }
         let lacks = if clock.is_some() {
             [].into()
@@ -61,19 +61,18 @@ impl Endpoint {
             lacks,
             identities,
         };
-        let buckets = Remote::new(&url, &description.identities).ok();
+        let buckets = S3Client::new(&url, &description.identities).ok();
         Ok(Self {
             description,
             buckets,
-            plain: Plain::new(&url),
+            http: HttpClient::default(),
             url: Some(url),
-            keys: None,
+            credentials: None,
             clock,
         })
     }
 
-    /// Real DynamoDB in a region, or what stands in for it at `url`, which is not asked for a clock. The
-    /// run's own account calls with these credentials; there is no second account.
+    /// Real DynamoDB in a region, or a substitute at `url`. It has neither a movable clock nor a second account.
     pub fn aws(credentials: SharedCredentialsProvider, region: &str, url: Option<&str>) -> Self {
         let url = url.map(|url| url.trim_end_matches('/').to_owned());
         let description = Description {
@@ -84,27 +83,26 @@ impl Endpoint {
             lacks: [Need::MovableClock, Need::TwoAccounts].into(),
             identities: Identities::new("", "", region),
         };
-        let plain = Plain::new(url.as_deref().unwrap_or("https://"));
         Self {
             description,
-            plain,
+            http: HttpClient::default(),
             url,
-            keys: Some(Keys::new(credentials)),
+            credentials: Some(CredentialCache::new(credentials)),
             clock: None,
             buckets: None,
         }
     }
 
-    /// Says where its S3 is, if not at the endpoint itself.
+    /// Sets the S3 endpoint, which defaults to the DynamoDB endpoint.
     ///
     /// # Errors
-    /// That is no URL.
+    /// The URL is invalid.
     pub fn with_s3(mut self, url: &str) -> Result<Self, String> {
-        self.buckets = Some(Remote::new(url, &self.description.identities)?);
+        self.buckets = Some(S3Client::new(url, &self.description.identities)?);
         Ok(self)
     }
 
-    /// Says what else the endpoint lacks.
+    /// Declares further capabilities as missing.
     pub fn without(mut self, lacks: impl IntoIterator<Item = Need>) -> Self {
         self.description.lacks.extend(lacks);
         if self.description.lacks.contains(&Need::MovableClock) {
@@ -116,8 +114,11 @@ impl Endpoint {
 
     async fn send(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let identities = &self.description.identities;
-        let credentials = match &self.keys {
-            Some(keys) if request.caller != Caller::OtherAccount => keys.get().await?,
+        let credentials = match &self.credentials {
+            Some(credentials) if request.caller != Caller::OtherAccount => credentials
+                .get()
+                .await
+                .map_err(|error| Unreachable::Broken(format!("no credentials: {}", error.why)))?,
             _ => identities.credentials(request.caller),
         };
         let (_, _, region) = identities.of(request.caller);
@@ -127,18 +128,18 @@ impl Endpoint {
             credentials: &credentials,
         };
         let url = self.url.clone();
-        let url = url.unwrap_or_else(|| regional("dynamodb", region));
-        let Message {
+        let url = url.unwrap_or_else(|| regional_url("dynamodb", region));
+        let SignedRequest {
             method,
             url,
             mut headers,
-        } = Message::new(request, &url, signer)?;
+        } = SignedRequest::new(request, &url, signer)?;
         if self.clock.is_some() {
-            // Whoever moves the clock waits by that: the reference server need not do it for an SDK's waiter.
+            // This client waits by advancing the clock, so the server must not hold its polls.
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));
         }
         let (started, body) = (Instant::now(), Some(request.body.clone()));
-        let answer = self.plain.request(&method, &url, headers, body).await?;
+        let answer = self.http.request(&method, &url, headers, body).await?;
         Ok(RawAnswer {
             status: answer.status,
             headers: answer.headers,
@@ -148,8 +149,8 @@ impl Endpoint {
     }
 }
 
-/// Where a region has a service.
-pub(crate) fn regional(service: &str, region: &str) -> String {
+/// The URL of an AWS service in a region.
+pub(crate) fn regional_url(service: &str, region: &str) -> String {
     let domain = match region.split('-').next() {
         Some("cn") => "amazonaws.com.cn",
         Some("eusc") => "amazonaws.eu",

@@ -1,9 +1,8 @@
-//! Repeats requests whose answer says nothing about the service: an occasional HTTP 500, or a throttle.
+//! Retries transient failures: an occasional HTTP 500, or a throttle.
 
 use std::time::Duration;
 
-use super::{Request, Target, Unreachable};
-use crate::run::Answer;
+use crate::{Answer, Request, Target, Unreachable};
 
 /// How often a request is sent before its HTTP 500 counts. At an error rate of 2 %, one request in 10^10 gets that far.
 const SERVER_ERROR_TRIES: u32 = 6;
@@ -13,7 +12,8 @@ const THROTTLE_TRIES: u32 = 10;
 const UNIT: Duration = Duration::from_millis(10);
 
 /// The pauses between the tries of one request. They double: 0.3 s in all after HTTP 500, 10 s after throttles.
-pub(crate) struct Backoff {
+#[derive(Debug)]
+pub struct Backoff {
     unit: Duration,
     server_errors: u32,
     throttles: u32,
@@ -26,6 +26,7 @@ impl Default for Backoff {
 }
 
 impl Backoff {
+    /// A backoff whose first pause is `unit`.
     pub fn new(unit: Duration) -> Self {
         Self {
             unit,
@@ -47,7 +48,10 @@ impl Backoff {
         (self.throttles < THROTTLE_TRIES).then(|| self.unit * (1 << self.throttles))
     }
 
-    /// Whether the request is to be sent again after this answer. If so, the pause is over.
+    /// Returns whether to retry after this response, and if so, first waits for the backoff.
+    ///
+    /// # Errors
+    /// The target's clock cannot be advanced.
     pub async fn retries(
         &mut self,
         target: &dyn Target,
@@ -70,7 +74,7 @@ impl Backoff {
     }
 }
 
-/// Sends a request that is safe to repeat, and returns the first answer that is behaviour, else the last one.
+/// Sends a request that is safe to repeat. Returns the first non-transient response, or the last one if retries run out.
 ///
 /// # Errors
 /// No answer came.

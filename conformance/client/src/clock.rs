@@ -3,14 +3,14 @@
 
 use serde_json::{Value, json};
 
-use super::Unreachable;
-use super::http::Plain;
+use crate::Unreachable;
+use crate::http::HttpClient;
 
 /// The path of the protocol below an endpoint.
 pub const PATH: &str = "/_lookback/clock";
 
-/// The header of a request whose answer is to show this instant: a server that waits for what is on its way, as SDKs' waiters
-/// need it, answers at once. Sent only where the clock can be moved.
+/// The request header that asks for the current status. Without it, the reference server may hold a poll until the pending
+/// operation ends, which suits SDK waiters. Sent only to targets with a movable clock.
 pub const AT_ONCE: &str = "x-lookback-at-once";
 
 /// How much a clock may round, in seconds.
@@ -20,7 +20,7 @@ const TOLERANCE_S: f64 = 0.01;
 #[derive(Debug)]
 pub struct MovableClock {
     url: String,
-    plain: Plain,
+    http: HttpClient,
 }
 
 impl MovableClock {
@@ -28,7 +28,7 @@ impl MovableClock {
     pub async fn probe(url: &str) -> Option<Self> {
         let clock = Self {
             url: url.to_owned(),
-            plain: Plain::new(url),
+            http: HttpClient::default(),
         };
         clock.now().await.ok().map(|_| clock)
     }
@@ -36,24 +36,24 @@ impl MovableClock {
     /// Seconds since the Unix epoch.
     ///
     /// # Errors
-    /// No answer, or one that is not of the protocol.
+    /// The request fails, or the response violates the protocol.
     pub async fn now(&self) -> Result<f64, Unreachable> {
-        self.ask(None).await
+        self.request(None).await
     }
 
-    /// Moves the clock on.
+    /// Advances the clock and returns the new time.
     ///
     /// # Errors
-    /// No answer, or one that is not of the protocol.
+    /// The request fails, or the response violates the protocol.
     pub async fn advance(&self, seconds: f64) -> Result<f64, Unreachable> {
-        self.ask(Some(json!({ "advance_s": seconds }))).await
+        self.request(Some(json!({ "advance_s": seconds }))).await
     }
 
-    /// Moves the clock by a second and looks whether it keeps to the protocol, before cases rely on it.
+    /// Checks that the clock works, by advancing it one second.
     ///
     /// # Errors
     /// The clock goes backwards or does not move; the text says which.
-    pub async fn rehearse(&self) -> Result<(), Unreachable> {
+    pub async fn self_test(&self) -> Result<(), Unreachable> {
         let before = self.now().await?;
         let moved = self.advance(1.0).await?;
         let after = self.now().await?;
@@ -71,12 +71,12 @@ impl MovableClock {
         )))
     }
 
-    async fn ask(&self, body: Option<Value>) -> Result<f64, Unreachable> {
+    async fn request(&self, body: Option<Value>) -> Result<f64, Unreachable> {
         let (status, bytes) = match body {
-            Some(body) => self.plain.send(&self.url, Some(body.to_string())).await?,
+            Some(body) => self.http.send(&self.url, Some(body.to_string())).await?,
             None => {
                 let answer = self
-                    .plain
+                    .http
                     .request_retried("GET", &self.url, Vec::new(), None)
                     .await?;
                 (answer.status, answer.body)
@@ -110,8 +110,8 @@ mod tests {
     async fn clock(times: &'static [f64]) -> MovableClock {
         let asked = std::sync::Arc::new(AtomicUsize::new(0));
         let answer = move || {
-            let place = asked.fetch_add(1, Ordering::SeqCst).min(times.len() - 1);
-            std::future::ready(json!({ "now": times[place] }).to_string())
+            let index = asked.fetch_add(1, Ordering::SeqCst).min(times.len() - 1);
+            std::future::ready(json!({ "now": times[index] }).to_string())
         };
         let router = Router::new().route(PATH, get(answer.clone()).post(answer));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -122,24 +122,24 @@ mod tests {
     }
 
     async fn fault(times: &'static [f64]) -> String {
-        match clock(times).await.rehearse().await {
+        match clock(times).await.self_test().await {
             Ok(()) => "none".to_owned(),
             Err(error) => error.to_string(),
         }
     }
 
     #[tokio::test]
-    async fn a_clock_that_moves_as_asked_is_trusted() {
+    async fn a_working_clock_passes() {
         assert_eq!(fault(&[5.0, 5.0, 6.0, 6.25]).await, "none");
     }
 
     #[tokio::test]
-    async fn a_clock_that_stands_still_is_named() {
+    async fn a_frozen_clock_is_reported() {
         assert!(fault(&[5.0]).await.contains("does not move"));
     }
 
     #[tokio::test]
-    async fn a_clock_that_goes_backwards_is_named() {
+    async fn a_clock_that_goes_backwards_is_reported() {
         assert!(
             fault(&[5.0, 5.0, 4.0, 6.0])
                 .await

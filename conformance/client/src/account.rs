@@ -1,16 +1,17 @@
-//! Whose account a run is about to use, as STS says it.
+//! Identifies the AWS account by `sts:GetCallerIdentity`.
 
 use std::env;
 
 use aws_credential_types::provider::{ProvideCredentials, SharedCredentialsProvider};
 
-use crate::target::endpoint::regional;
-use crate::target::http::Plain;
-use crate::target::sign::Signer;
+use crate::endpoint::regional_url;
+use crate::http::HttpClient;
+use crate::sign::Signer;
 
-/// One line that names the account, and who calls. `url`: where DynamoDB is asked instead of AWS; AWS_ENDPOINT_URL_STS says
-/// where STS is. Where nobody says the account, the line says that, and names the access key.
-pub async fn line(
+/// A line that names the account and the caller, or only the access key if STS does not identify them.
+///
+/// The request goes to AWS_ENDPOINT_URL_STS, else to `url` (a custom DynamoDB endpoint), else to the regional endpoint.
+pub async fn describe_account(
     credentials: &SharedCredentialsProvider,
     region: &str,
     url: Option<&str>,
@@ -23,7 +24,7 @@ pub async fn line(
     let url = named
         .filter(|url| !url.is_empty())
         .or(url.map(str::to_owned));
-    let url = url.unwrap_or_else(|| regional("sts", region));
+    let url = url.unwrap_or_else(|| regional_url("sts", region));
     let url = format!("{}/", url.trim_end_matches('/'));
     let body = b"Action=GetCallerIdentity&Version=2011-06-15".to_vec();
     let kind = "application/x-www-form-urlencoded; charset=utf-8";
@@ -35,7 +36,7 @@ pub async fn line(
     };
     let asked = async {
         headers.extend(signer.headers("POST", &url, &headers, &body)?);
-        Plain::new(&url)
+        HttpClient::default()
             .request("POST", &url, headers, Some(body))
             .await
     };

@@ -1,5 +1,5 @@
-//! What the environment says of an endpoint and its keys, as the AWS tools read it: variables first, then the profile in
-//! AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE. No machine role and no other service is asked.
+//! Reads endpoints, region and static keys as the AWS tools do: from environment variables first, then from the profile in
+//! AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE. It makes no network requests.
 
 use std::env;
 
@@ -7,34 +7,34 @@ use aws_config::profile::{self, ProfileSet};
 use aws_credential_types::Credentials;
 use aws_types::os_shim_internal::{Env, Fs};
 
-/// The variables and the profile.
+/// The AWS settings of environment variables and of one profile.
 #[derive(Debug, Default)]
 pub struct Environment {
     profile: Option<ProfileSet>,
 }
 
 impl Environment {
-    /// Reads the files. What cannot be read says nothing.
+    /// Loads the default profile. Unreadable files are ignored.
     pub async fn read() -> Self {
         Self::of(None).await
     }
 
-    /// The same with the profile of this name, where one is given.
+    /// Loads the named profile, or else the default one.
     pub async fn of(profile: Option<&str>) -> Self {
         let name = profile.map(|name| name.to_owned().into());
-        // The default of the files is where the variables say that they are.
+        // The default file locations honour the environment variables.
         let profile = profile::load(&Fs::real(), &Env::real(), &Default::default(), name).await;
         Self {
             profile: profile.ok(),
         }
     }
 
-    /// Where DynamoDB is asked, if not where the region has it.
+    /// The custom DynamoDB endpoint, if one is configured.
     pub fn endpoint(&self) -> Option<String> {
         self.endpoint_of("AWS_ENDPOINT_URL_DYNAMODB")
     }
 
-    /// Where S3 is asked, if not where the region has it.
+    /// The custom S3 endpoint, if one is configured.
     pub fn s3_endpoint(&self) -> Option<String> {
         self.endpoint_of("AWS_ENDPOINT_URL_S3")
     }
@@ -58,7 +58,7 @@ impl Environment {
         self.setting(&["AWS_CA_BUNDLE"], "ca_bundle")
     }
 
-    /// Keys that stand in the variables, else those that stand in the files.
+    /// Static credentials from the variables, or else from the profile.
     pub fn keys(&self) -> Option<Credentials> {
         let variable = |name: &str| env::var(name).ok().filter(|text| !text.is_empty());
         let of_variables = || {

@@ -1,7 +1,6 @@
-//! Holds calls back so that a run does not throttle itself (RATE-001 to RATE-006, RATE-015).
+//! Client-side rate limits that keep a run from being throttled (RATE-001 to RATE-006, RATE-015).
 //!
-//! A bucket for each operation and caller, as the service has them: half a second's worth may go at once,
-//! the rest follows at the documented rate.
+//! Like the service, it keeps a token bucket for each operation and caller. The burst is half a second's worth of calls.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -9,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::target::Caller;
 
-/// The calls per second that an operation is held to; none where the service does not say.
+/// The rate limit of an operation in calls per second, if AWS documents one.
 pub fn per_second(operation: &str) -> Option<u32> {
     match operation {
         "CreateBackup" => Some(50),
@@ -27,11 +26,10 @@ pub fn per_second(operation: &str) -> Option<u32> {
     }
 }
 
-/// The calls per second about tables once they were throttled: the service counts them together, by account, and names no
-/// figure.
+/// The shared rate of table operations, applied after the first throttle. AWS limits them together but documents no figure.
 const TABLES_PER_SECOND: u32 = 10;
 
-/// Whose bucket an operation takes from.
+/// The name of an operation's token bucket.
 fn bucket(operation: &str) -> &str {
     match operation {
         "CreateTable" | "DeleteTable" | "DescribeTable" | "ListTables" | "UpdateTable"
@@ -40,7 +38,7 @@ fn bucket(operation: &str) -> &str {
     }
 }
 
-/// When each operation's next call may go.
+/// Schedules calls within the rate limits.
 #[derive(Debug, Default)]
 pub struct Pacer {
     /// When each [`bucket`] will be full again.
@@ -48,8 +46,8 @@ pub struct Pacer {
 }
 
 impl Pacer {
-    /// Takes the next turn of an operation; gives how long the call has to wait for it from `now` on.
-    pub fn turn(&self, caller: Caller, operation: &str, now: Instant) -> Duration {
+    /// Reserves a slot for one call and returns how long after `now` it may be sent.
+    pub fn reserve(&self, caller: Caller, operation: &str, now: Instant) -> Duration {
         let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
         let key = (caller, bucket(operation).to_owned());
         let after_a_throttle = || full_at.contains_key(&key).then_some(TABLES_PER_SECOND);
@@ -65,8 +63,8 @@ impl Pacer {
         due.saturating_duration_since(now).saturating_sub(slack)
     }
 
-    /// A call was throttled all the same: those that follow wait, too.
-    pub fn hold(&self, caller: Caller, operation: &str, until: Instant) {
+    /// Delays subsequent calls after a throttle.
+    pub fn delay_until(&self, caller: Caller, operation: &str, until: Instant) {
         let bucket = bucket(operation);
         if bucket == "tables" || per_second(operation).is_some() {
             let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
@@ -82,12 +80,12 @@ mod tests {
 
     fn waits_ms(pacer: &Pacer, operation: &str, calls: usize, now: Instant) -> Vec<u128> {
         (0..calls)
-            .map(|_| pacer.turn(Caller::Own, operation, now).as_millis())
+            .map(|_| pacer.reserve(Caller::Own, operation, now).as_millis())
             .collect()
     }
 
     #[test]
-    fn a_few_calls_go_at_once_and_the_rest_in_step() {
+    fn calls_after_the_burst_are_evenly_spaced() {
         let waits = waits_ms(&Pacer::default(), "ListBackups", 5, Instant::now());
         assert_eq!(waits, [0, 0, 200, 400, 600]);
         let waits = waits_ms(&Pacer::default(), "DescribeTimeToLive", 3, Instant::now());
@@ -107,14 +105,17 @@ mod tests {
         let (pacer, now) = (Pacer::default(), Instant::now());
         waits_ms(&pacer, "ListBackups", 9, now);
         assert_eq!(
-            pacer.turn(Caller::OtherRegion, "ListBackups", now),
+            pacer.reserve(Caller::OtherRegion, "ListBackups", now),
             Duration::ZERO
         );
-        assert_eq!(pacer.turn(Caller::Own, "TagResource", now), Duration::ZERO);
+        assert_eq!(
+            pacer.reserve(Caller::Own, "TagResource", now),
+            Duration::ZERO
+        );
     }
 
     #[test]
-    fn calls_that_nobody_limits_never_wait() {
+    fn unlimited_operations_never_wait() {
         let waits = waits_ms(&Pacer::default(), "PutItem", 1_000, Instant::now());
         assert!(waits.iter().all(|wait| *wait == 0));
     }
@@ -122,7 +123,7 @@ mod tests {
     #[test]
     fn a_throttle_holds_the_calls_behind_it() {
         let (pacer, now) = (Pacer::default(), Instant::now());
-        pacer.hold(Caller::Own, "ListBackups", now + Duration::from_secs(2));
+        pacer.delay_until(Caller::Own, "ListBackups", now + Duration::from_secs(2));
         assert_eq!(waits_ms(&pacer, "ListBackups", 2, now), [1_800, 2_000]);
     }
 
@@ -130,14 +131,14 @@ mod tests {
     fn calls_about_tables_are_paced_together_once_one_was_throttled() {
         let (pacer, now) = (Pacer::default(), Instant::now());
         assert_eq!(waits_ms(&pacer, "DescribeTable", 2, now), [0, 0]);
-        pacer.hold(Caller::Own, "CreateTable", now + Duration::from_secs(2));
+        pacer.delay_until(Caller::Own, "CreateTable", now + Duration::from_secs(2));
         assert_eq!(waits_ms(&pacer, "DescribeTable", 2, now), [1_600, 1_700]);
         assert_eq!(waits_ms(&pacer, "DeleteTable", 1, now), [1_800]);
         assert_eq!(waits_ms(&pacer, "PutItem", 1, now), [0]);
     }
 
     #[test]
-    fn what_goes_in_its_turn_is_not_throttled() {
+    fn paced_calls_are_not_throttled_by_the_model() {
         use lookback_reference::{Caller as Account, Service, Settings, Throttling};
         let mut service = Service::new(Settings {
             throttling: Throttling::Documented,
@@ -149,7 +150,7 @@ mod tests {
             .into_iter()
             .chain(["DescribeTimeToLive"; 5]);
         let mut turns: Vec<(Duration, &str)> = calls
-            .map(|operation| (pacer.turn(Caller::Own, operation, now), operation))
+            .map(|operation| (pacer.reserve(Caller::Own, operation, now), operation))
             .collect();
         turns.sort();
         for (wait, operation) in turns {
@@ -157,8 +158,8 @@ mod tests {
             let target = format!("DynamoDB_20120810.{operation}");
             let body = br#"{"TableName": "lb-none"}"#;
             let answer = service.answer(now_us, &account, Some(&target), body);
-            let told = String::from_utf8(answer.body).unwrap();
-            assert!(!told.contains("Throttling"), "{operation}: {told}");
+            let body = String::from_utf8(answer.body).unwrap();
+            assert!(!body.contains("Throttling"), "{operation}: {body}");
         }
     }
 

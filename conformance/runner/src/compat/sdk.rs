@@ -1,24 +1,27 @@
-//! One request as an interceptor of the AWS SDK: for programs that call a target through a client of their own.
+//! Helpers for AWS SDK clients. Lookback does not use them; they remain because they were released.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
 use aws_smithy_runtime_api::box_error::BoxError;
+use aws_smithy_runtime_api::client::http::SharedHttpClient;
 use aws_smithy_runtime_api::client::interceptors::Intercept;
 use aws_smithy_runtime_api::client::interceptors::context::{
     AfterDeserializationInterceptorContextRef, BeforeTransmitInterceptorContextMut,
 };
 use aws_smithy_runtime_api::client::orchestrator::HttpRequest;
+use aws_smithy_runtime_api::client::result::ConnectorError;
 use aws_smithy_runtime_api::client::runtime_components::RuntimeComponents;
 use aws_smithy_types::body::SdkBody;
 use aws_smithy_types::config_bag::ConfigBag;
+use lookback_client::http::origin;
+use lookback_client::limits::ANSWER_S_MAX;
+use lookback_client::trust::sdk_http_client;
+use lookback_client::{RawAnswer, Request, Unreachable};
+use lookback_command::chain;
 
-use super::wire::origin;
-use super::{RawAnswer, Request};
-
-/// Carries one request in and its answer out.
+/// Sends a raw request through an AWS SDK client and captures the raw response.
 ///
-/// The SDK serialises some operation, picks the endpoint and signs. Just before it signs, the request takes the place of what
-/// the SDK wrote; the answer is kept as it came, whatever the SDK makes of it.
+/// The request replaces what the SDK serialised, just before signing.
 #[derive(Clone, Debug)]
 pub struct Exchange {
     request: Arc<Request>,
@@ -26,7 +29,7 @@ pub struct Exchange {
 }
 
 impl Exchange {
-    /// For this request.
+    /// An interceptor that sends this request.
     pub fn new(request: &Request) -> Self {
         Self {
             request: Arc::new(request.clone()),
@@ -34,7 +37,7 @@ impl Exchange {
         }
     }
 
-    /// The answer, if one came.
+    /// Takes the response, if one arrived.
     pub fn take(&self) -> Option<RawAnswer> {
         let mut answer = self.answer.lock().unwrap_or_else(PoisonError::into_inner);
         answer.take()
@@ -95,7 +98,7 @@ impl Intercept for Exchange {
         _components: &RuntimeComponents,
         _config: &mut ConfigBag,
     ) -> Result<(), BoxError> {
-        // Signing adds Authorization and X-Amz-Date, which may be wanted wrong or gone.
+        // Signing adds Authorization and X-Amz-Date, which the request may override or remove.
         self.headers(context.request_mut())
     }
 
@@ -106,7 +109,7 @@ impl Intercept for Exchange {
         _config: &mut ConfigBag,
     ) -> Result<(), BoxError> {
         let response = context.response();
-        // Without bytes the body broke off while it was read: that is no answer.
+        // The body is absent if the connection broke while it was read.
         let Some(bytes) = response.body().bytes() else {
             return Ok(());
         };
@@ -122,5 +125,33 @@ impl Intercept for Exchange {
         };
         *self.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
         Ok(())
+    }
+}
+
+/// An HTTP client for an AWS SDK that calls this URL.
+pub fn client(url: &str) -> SharedHttpClient {
+    if url.starts_with("https:") {
+        sdk_http_client()
+    } else {
+        aws_smithy_http_client::Builder::new().build_http()
+    }
+}
+
+/// Classifies a connection error of the AWS SDK.
+pub fn of_connector(error: &ConnectorError) -> Unreachable {
+    let words = chain(error);
+    let refused = [
+        "refused",
+        "dns error",
+        "failed to lookup",
+        "unreachable",
+        "tcp connect",
+    ];
+    if error.is_timeout() && !words.contains("connect") {
+        Unreachable::Timeout(ANSWER_S_MAX)
+    } else if error.is_timeout() || refused.iter().any(|word| words.contains(word)) {
+        Unreachable::Refused(words)
+    } else {
+        Unreachable::Broken(words)
     }
 }

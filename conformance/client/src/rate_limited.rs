@@ -1,7 +1,7 @@
-//! An endpoint that is asked with care: paced, throttled calls again after a while, and no call is lost.
+//! Wraps a target with rate limits, retries of throttled calls, and tracking of in-flight calls.
 //!
-//! A call runs in a task of its own: when a case is given up while it waits for an answer, the call still
-//! ends. Clean-up waits for such calls, since what they make would show up after the last listing.
+//! Each call runs in its own task, so it completes even if its caller is cancelled. A clean-up waits for these calls, because a
+//! table that one of them creates could otherwise appear after the last listing.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 
-use super::pace::Pacer;
-use crate::run::Answer;
-use crate::target::buckets::Buckets;
+use crate::Answer;
+use crate::pace::Pacer;
+use crate::s3::Buckets;
 use crate::target::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// How often a throttled call is tried again.
@@ -20,53 +20,53 @@ const TRIES: u32 = 12;
 const FIRST_PAUSE_MS: u64 = 400;
 /// The longest pause after a throttle, in milliseconds.
 const PAUSE_MS_MAX: u64 = 10_000;
-/// How often it is looked whether calls are under way, in milliseconds.
-const LOOK_MS: u64 = 20;
+/// The polling interval while waiting for in-flight calls.
+const IDLE_POLL_MS: u64 = 20;
 
-/// A target that is asked with care.
-pub struct Careful {
+/// A target whose calls stay within DynamoDB's account-level rate limits.
+pub struct RateLimitedTarget {
     inner: Arc<dyn Target>,
     pacer: Pacer,
-    under_way: Arc<AtomicUsize>,
+    in_flight: Arc<AtomicUsize>,
 }
 
-/// Counts a call for as long as it lives.
-struct UnderWay(Arc<AtomicUsize>);
+/// Counts a call as in flight until dropped.
+struct InFlightGuard(Arc<AtomicUsize>);
 
-impl UnderWay {
+impl InFlightGuard {
     fn enter(count: &Arc<AtomicUsize>) -> Self {
         count.fetch_add(1, Ordering::SeqCst);
         Self(count.clone())
     }
 }
 
-impl Drop for UnderWay {
+impl Drop for InFlightGuard {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
-impl Careful {
-    /// Asks this target with care.
+impl RateLimitedTarget {
+    /// Wraps a target.
     pub fn new(inner: Arc<dyn Target>) -> Self {
         Self {
             inner,
             pacer: Pacer::default(),
-            under_way: Arc::default(),
+            in_flight: Arc::default(),
         }
     }
 
-    /// Waits until no call is under way, for at most `limit`.
-    pub async fn quiet(&self, limit: Duration) {
+    /// Waits until no call is in flight, for at most `limit`.
+    pub async fn wait_until_idle(&self, limit: Duration) {
         let started = Instant::now();
-        while self.under_way.load(Ordering::SeqCst) > 0 && started.elapsed() < limit {
-            tokio::time::sleep(Duration::from_millis(LOOK_MS)).await;
+        while self.in_flight.load(Ordering::SeqCst) > 0 && started.elapsed() < limit {
+            tokio::time::sleep(Duration::from_millis(IDLE_POLL_MS)).await;
         }
     }
 
-    async fn once(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
+    async fn call_detached(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let (inner, request) = (self.inner.clone(), request.clone());
-        let counted = UnderWay::enter(&self.under_way);
+        let counted = InFlightGuard::enter(&self.in_flight);
         let call = tokio::spawn(async move {
             let _counted = counted;
             inner.call(&request).await
@@ -75,15 +75,15 @@ impl Careful {
             .unwrap_or_else(|error| Err(Unreachable::Broken(error.to_string())))
     }
 
-    async fn patiently(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
+    async fn call_with_retries(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut tries = 0;
         loop {
             let wait = self
                 .pacer
-                .turn(request.caller, &request.operation, Instant::now());
+                .reserve(request.caller, &request.operation, Instant::now());
             tokio::time::sleep(wait).await;
-            let raw = self.once(request).await?;
-            if let Some(why) = is_for_the_caller_to_mend(&raw) {
+            let raw = self.call_detached(request).await?;
+            if let Some(why) = authorization_problem(&raw) {
                 return Err(Unreachable::Broken(why));
             }
             if tries >= TRIES || !is_rate_exceeded(&raw) {
@@ -92,15 +92,16 @@ impl Careful {
             let pause = Duration::from_millis((FIRST_PAUSE_MS << tries).min(PAUSE_MS_MAX));
             tries += 1;
             let until = Instant::now() + pause;
-            self.pacer.hold(request.caller, &request.operation, until);
+            self.pacer
+                .delay_until(request.caller, &request.operation, until);
             tokio::time::sleep(pause).await;
         }
     }
 }
 
-/// What credentials and policies refuse says nothing about the service: it must not become a failed case.
-/// A refusal without these words may be one that a case is about.
-fn is_for_the_caller_to_mend(raw: &RawAnswer) -> Option<String> {
+/// Describes a rejection by an IAM policy or for an expired token. These are problems of the user's setup and must not fail a
+/// case. Other access errors may be the behaviour under test.
+fn authorization_problem(raw: &RawAnswer) -> Option<String> {
     if raw.status == 200 {
         return None;
     }
@@ -116,13 +117,13 @@ fn is_for_the_caller_to_mend(raw: &RawAnswer) -> Option<String> {
         "no VPC endpoint policy allows",
     ]
     .iter()
-    .any(|words| message.contains(words));
+    .any(|phrase| message.contains(phrase));
     let is_expired = answer.error() == Some("ExpiredTokenException");
     let is_denied = answer.error() == Some("AccessDeniedException") && is_policy;
     (is_expired || is_denied).then(|| answer.outline())
 }
 
-/// What throttles of an account's rate begin with.
+/// The message prefixes of account-level throttles.
 const RATE_EXCEEDED: [&str; 3] = [
     "Rate exceeded",
     "Rate of requests exceeds the allowed throughput",
@@ -138,17 +139,19 @@ fn is_rate_exceeded(raw: &RawAnswer) -> bool {
     }
     let answer = Answer::new(raw.clone());
     let message = answer.message().unwrap_or_default();
-    let says_so = RATE_EXCEEDED.iter().any(|words| message.starts_with(words));
-    answer.error() == Some("RequestLimitExceeded") || (answer.is_throttle() && says_so)
+    let has_rate_message = RATE_EXCEEDED
+        .iter()
+        .any(|phrase| message.starts_with(phrase));
+    answer.error() == Some("RequestLimitExceeded") || (answer.is_throttle() && has_rate_message)
 }
 
-impl Target for Careful {
+impl Target for RateLimitedTarget {
     fn describe(&self) -> &Description {
         self.inner.describe()
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(self.patiently(request))
+        Box::pin(self.call_with_retries(request))
     }
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {

@@ -1,4 +1,4 @@
-//! Signatures of requests: one way for DynamoDB, S3 and STS.
+//! Signature Version 4 for DynamoDB, S3 and STS.
 
 use std::time::SystemTime;
 
@@ -9,28 +9,28 @@ use aws_sigv4::http_request::{
 };
 use aws_sigv4::sign::v4;
 
-use super::Unreachable;
+use crate::Unreachable;
 
 /// Names and values of headers.
 pub type Headers = Vec<(String, String)>;
 
-/// What a signature is good for, and whose it is.
+/// The scope and the credentials of a signature.
 #[derive(Clone, Copy, Debug)]
 pub struct Signer<'a> {
     /// The service as signatures name it: `dynamodb`, `s3` or `sts`.
     pub service: &'a str,
     /// The region.
     pub region: &'a str,
-    /// Whose signature it is.
+    /// The credentials to sign with.
     pub credentials: &'a Credentials,
 }
 
 impl Signer<'_> {
-    /// The headers that sign a request with these headers: emulators that do not verify them may well verify a signature in
-    /// an address.
+    /// Returns the signature headers to add to a request. Presigned URLs are avoided, because some emulators that accept any key
+    /// in a header do verify those.
     ///
     /// # Errors
-    /// The request cannot be signed: its address or a header is none.
+    /// The URL or a header is invalid.
     pub fn headers(
         &self,
         method: &str,
@@ -51,7 +51,7 @@ impl Signer<'_> {
     ) -> Result<Headers, Box<dyn std::error::Error + Send + Sync>> {
         let mut settings = SigningSettings::default();
         if self.service == "s3" {
-            // Paths of S3 are signed as they are sent, and a header tells the hash of the body.
+            // S3 signs the path exactly as sent, and requires the body's hash in a header.
             settings.percent_encoding_mode = PercentEncodingMode::Single;
             settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
             settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;

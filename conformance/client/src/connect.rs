@@ -1,0 +1,151 @@
+//! Connects to a service and checks that it can be tested.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use aws_credential_types::provider::SharedCredentialsProvider;
+use lookback_command::NotMade;
+use serde_json::json;
+
+use crate::endpoint::Endpoint;
+use crate::{
+    Answer, Caller, Identities, Need, RateLimitedTarget, Request, Target, Unreachable, retry,
+};
+
+/// How often a refused connection is attempted: the service may still be starting.
+const CONNECT_ATTEMPTS: u64 = 3;
+
+/// How to connect to a service, apart from its URL.
+#[derive(Clone, Debug, Default)]
+pub struct ConnectOptions {
+    /// The accounts and regions to send requests as.
+    pub identities: Identities,
+    /// The URL of the service's movable clock. By default, the endpoint is probed for one.
+    pub clock_url: Option<String>,
+    /// The service's S3. The default is the endpoint itself.
+    pub s3_endpoint: Option<String>,
+    /// Whether to probe for a second account and region. A service that verifies keys may have only one of each.
+    pub probe_identities: bool,
+}
+
+/// Why a service cannot be tested. Each message says what to correct.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ConnectError {
+    /// The clock is missing or does not work.
+    #[error("--clock-url: {0}")]
+    Clock(Unreachable),
+    /// The S3 endpoint is not a valid URL.
+    #[error("--s3-endpoint: {0}")]
+    S3Endpoint(String),
+    /// Nothing answers at this URL.
+    #[error("{0} does not answer ({1}); start the service or correct --endpoint")]
+    Unreachable(String, Unreachable),
+    /// Some other kind of server answers at this URL.
+    #[error("{0} answers, but not as a DynamoDB does ({1}); correct --endpoint, also its path")]
+    NotDynamoDb(String, String),
+    /// AWS does not answer in this region.
+    #[error("DynamoDB in {0} does not answer ({1}); check the name of the region")]
+    RegionUnreachable(String, Unreachable),
+    /// AWS rejects the first request in this region.
+    #[error(
+        "DynamoDB in {0} rejects ListTables ({1}); fix the credentials or their policy (docs/aws.md)"
+    )]
+    Rejected(String, String),
+}
+
+impl From<ConnectError> for NotMade {
+    fn from(error: ConnectError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+impl ConnectOptions {
+    /// Connects to the service at `url`, which reports call `name`.
+    ///
+    /// # Errors
+    /// No DynamoDB answers there, or an option is invalid.
+    pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, ConnectError> {
+        let endpoint = Endpoint::connect(
+            url,
+            name,
+            self.identities.clone(),
+            self.clock_url.as_deref(),
+        );
+        let mut endpoint = endpoint.await.map_err(ConnectError::Clock)?;
+        if let Some(s3) = &self.s3_endpoint {
+            endpoint = endpoint.with_s3(s3).map_err(ConnectError::S3Endpoint)?;
+        }
+        check_is_dynamodb(&endpoint, url).await?;
+        if self.probe_identities {
+            for (caller, need) in [
+                (Caller::OtherAccount, Need::TwoAccounts),
+                (Caller::OtherRegion, Need::TwoRegions),
+            ] {
+                let answer = retry::call(&endpoint, &list_tables(caller)).await;
+                if !answer.is_ok_and(|answer| answer.is_ok()) {
+                    endpoint = endpoint.without([need]);
+                }
+            }
+        }
+        Ok(endpoint)
+    }
+}
+
+/// Connects to real DynamoDB in a region, or to a substitute at `url`.
+///
+/// # Errors
+/// It does not answer, or rejects ListTables.
+pub async fn connect_aws(
+    credentials: SharedCredentialsProvider,
+    region: &str,
+    url: Option<&str>,
+    lacks: impl IntoIterator<Item = Need>,
+) -> Result<RateLimitedTarget, ConnectError> {
+    let endpoint = Endpoint::aws(credentials, region, url).without(lacks);
+    let target = RateLimitedTarget::new(Arc::new(endpoint));
+    match retry::call(&target, &list_tables(Caller::Own)).await {
+        Ok(answer) if answer.is_ok() => Ok(target),
+        Ok(answer) => Err(ConnectError::Rejected(region.to_owned(), answer.outline())),
+        Err(error) => Err(ConnectError::RegionUnreachable(region.to_owned(), error)),
+    }
+}
+
+fn list_tables(caller: Caller) -> Request {
+    Request {
+        caller,
+        ..Request::of("ListTables", &json!({ "Limit": 1 }))
+    }
+}
+
+/// Rejects other servers early: against them every case would be *unsupported*, which does not count as a failure.
+async fn check_is_dynamodb(endpoint: &Endpoint, url: &str) -> Result<(), ConnectError> {
+    let mut attempts = 0;
+    let answer = loop {
+        attempts += 1;
+        match endpoint.call(&list_tables(Caller::Own)).await {
+            Ok(raw) => break Answer::new(raw),
+            Err(Unreachable::Refused(_)) if attempts < CONNECT_ATTEMPTS => {
+                tokio::time::sleep(Duration::from_millis(300 * attempts)).await;
+            }
+            Err(error) => return Err(ConnectError::Unreachable(url.to_owned(), error)),
+        }
+    };
+    let Some(evidence) = not_implemented(&answer) else {
+        return Ok(());
+    };
+    // An emulator may lack ListTables, but without DescribeTable as well it could not run any case.
+    let request = Request::of("DescribeTable", &json!({ "TableName": "lookback" }));
+    match endpoint.call(&request).await.map(Answer::new) {
+        Ok(answer) if not_implemented(&answer).is_none() => Ok(()),
+        _ => Err(ConnectError::NotDynamoDb(url.to_owned(), evidence)),
+    }
+}
+
+/// Like [`Answer::not_implemented`], but also recognises the error page of a web server.
+fn not_implemented(answer: &Answer) -> Option<String> {
+    let is_error_page = matches!(answer.raw.status, 404 | 405) && answer.json.is_none();
+    answer
+        .not_implemented()
+        .or_else(|| is_error_page.then(|| answer.outline()))
+}

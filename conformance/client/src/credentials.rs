@@ -1,0 +1,163 @@
+//! Finds and caches AWS credentials: from a named profile, or else from the default provider chain of the AWS SDKs.
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use aws_config::profile::ProfileFileCredentialsProvider;
+use aws_config::provider_config::ProviderConfig;
+use aws_config::{BehaviorVersion, Region};
+pub use aws_credential_types::Credentials;
+pub use aws_credential_types::provider::{ProvideCredentials, SharedCredentialsProvider};
+use lookback_command::chain;
+use object_store::aws::AwsCredential;
+use tokio::sync::Mutex;
+
+use crate::trust::sdk_http_client;
+
+/// There are no credentials. The text is one line that says what to do.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "no AWS credentials ({why}): set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a profile by \
+     --profile-name; a profile of IAM Identity Center (SSO) needs `aws configure export-credentials` first"
+)]
+pub struct NoCredentials {
+    /// The provider's error message.
+    pub why: String,
+}
+
+impl NoCredentials {
+    /// Flattens the error of a provider chain, which has one line for each provider.
+    fn because(why: &str) -> Self {
+        Self {
+            why: why.split_whitespace().collect::<Vec<_>>().join(" "),
+        }
+    }
+}
+
+/// How long before their expiry credentials are refreshed.
+const REFRESH_MARGIN: Duration = Duration::from_secs(300);
+/// How long credentials are cached at most: those of a profile have no expiry, but may be replaced.
+const AGE_MAX: Duration = Duration::from_secs(900);
+
+/// Caches a provider's credentials and refreshes them before they expire.
+#[derive(Debug)]
+pub struct CredentialCache {
+    provider: SharedCredentialsProvider,
+    /// The credentials, and when to refresh them.
+    cached: Mutex<Option<(Credentials, SystemTime)>>,
+}
+
+impl CredentialCache {
+    /// An empty cache in front of this provider.
+    pub fn new(provider: SharedCredentialsProvider) -> Self {
+        Self {
+            provider,
+            cached: Mutex::new(None),
+        }
+    }
+
+    /// Returns the cached credentials, refreshing them if they expire within five minutes.
+    ///
+    /// # Errors
+    /// The refresh fails.
+    pub async fn get(&self) -> Result<Credentials, NoCredentials> {
+        let mut cached = self.cached.lock().await;
+        let now = SystemTime::now();
+        if let Some((credentials, refresh_at)) = cached.as_ref()
+            && now < *refresh_at
+        {
+            return Ok(credentials.clone());
+        }
+        let found = self.provider.provide_credentials().await;
+        let found = found.map_err(|error| NoCredentials::because(&chain(&error)))?;
+        let latest = now + AGE_MAX;
+        let early = found
+            .expiry()
+            .and_then(|expiry| expiry.checked_sub(REFRESH_MARGIN));
+        *cached = Some((
+            found.clone(),
+            early.map_or(latest, |early| early.min(latest)),
+        ));
+        Ok(found)
+    }
+}
+
+#[async_trait::async_trait]
+impl object_store::CredentialProvider for CredentialCache {
+    type Credential = AwsCredential;
+
+    async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
+        let found = self.get().await;
+        let found = found.map_err(|error| object_store::Error::Generic {
+            store: "S3",
+            source: Box::new(error),
+        })?;
+        Ok(Arc::new(AwsCredential {
+            key_id: found.access_key_id().to_owned(),
+            secret_key: found.secret_access_key().to_owned(),
+            token: found.session_token().map(str::to_owned),
+        }))
+    }
+}
+
+/// Finds a provider and tries it once, so that missing credentials are reported early. A named profile takes precedence over keys
+/// in the environment.
+///
+/// # Errors
+/// No provider has credentials.
+pub async fn credentials(
+    region: &str,
+    profile: Option<&str>,
+) -> Result<SharedCredentialsProvider, NoCredentials> {
+    let region = Region::new(region.to_owned());
+    let provider = match profile {
+        Some(name) => {
+            let settings = ProviderConfig::without_region()
+                .with_region(Some(region))
+                .with_http_client(sdk_http_client());
+            let named = ProfileFileCredentialsProvider::builder().configure(&settings);
+            SharedCredentialsProvider::new(named.profile_name(name).build())
+        }
+        None => {
+            let loader = aws_config::defaults(BehaviorVersion::latest()).region(region);
+            let config = loader.http_client(sdk_http_client()).load().await;
+            let found = config.credentials_provider();
+            found.ok_or_else(|| NoCredentials::because("the chain is empty"))?
+        }
+    };
+    let found = provider.provide_credentials().await;
+    found.map_err(|error| NoCredentials::because(&chain(&error)))?;
+    Ok(provider)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use aws_credential_types::credential_fn::provide_credentials_fn;
+
+    use super::*;
+
+    /// How often three lookups call a provider whose credentials have this lifetime.
+    async fn provider_calls(lifetime: Option<Duration>) -> u64 {
+        let calls = Arc::new(AtomicU64::new(0));
+        let counter = calls.clone();
+        let provider = provide_credentials_fn(move || {
+            counter.fetch_add(1, Ordering::Relaxed);
+            let end = lifetime.map(|lifetime| SystemTime::now() + lifetime);
+            async move { Ok(Credentials::new("key", "secret", None, end, "test")) }
+        });
+        let cache = CredentialCache::new(SharedCredentialsProvider::new(provider));
+        for _ in 0..3 {
+            cache.get().await.unwrap();
+        }
+        calls.load(Ordering::Relaxed)
+    }
+
+    #[tokio::test]
+    async fn credentials_are_refreshed_before_they_expire() {
+        assert_eq!(provider_calls(None).await, 1);
+        assert_eq!(provider_calls(Some(Duration::from_secs(3600))).await, 1);
+        assert_eq!(provider_calls(Some(Duration::from_secs(60))).await, 3);
+    }
+}

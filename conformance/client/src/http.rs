@@ -1,0 +1,202 @@
+//! Buffered HTTP requests to a target.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use hyper::header::{HeaderName, HeaderValue};
+
+use crate::Unreachable;
+use crate::retry::Backoff;
+use crate::transport::{Transport, TransportError};
+
+/// An HTTP client for one server.
+#[derive(Debug, Default)]
+pub struct HttpClient {
+    transport: Transport,
+    /// Set once a connection without TLS has broken: some emulators close a connection after its first response without
+    /// announcing it. TLS connections are always reused, because a handshake costs more than a request.
+    keep_alive_disabled: AtomicBool,
+}
+
+impl HttpClient {
+    /// Sends a GET, or a POST if there is a JSON body. Returns the status and the response body.
+    ///
+    /// # Errors
+    /// No complete response arrived.
+    pub async fn send(
+        &self,
+        url: &str,
+        json: Option<String>,
+    ) -> Result<(u16, Vec<u8>), Unreachable> {
+        let method = if json.is_some() { "POST" } else { "GET" };
+        let kind = || ("content-type".to_owned(), "application/json".to_owned());
+        let headers = json.iter().map(|_| kind()).collect();
+        let body = json.map(String::into_bytes);
+        let answer = self.request(method, url, headers, body).await?;
+        Ok((answer.status, answer.body))
+    }
+
+    /// Sends a request once.
+    ///
+    /// # Errors
+    /// No complete response arrived.
+    pub async fn request(
+        &self,
+        method: &str,
+        url: &str,
+        headers: Vec<(String, String)>,
+        body: Option<Vec<u8>>,
+    ) -> Result<HttpResponse, Unreachable> {
+        let length = body
+            .as_ref()
+            .map(|body| ("content-length".to_owned(), body.len().to_string()));
+        let close = self
+            .keep_alive_disabled
+            .load(Ordering::Relaxed)
+            .then(|| ("connection".to_owned(), "close".to_owned()));
+        let build = || -> hyper::http::Result<_> {
+            let mut request = hyper::Request::builder()
+                .method(method)
+                .uri(url)
+                .body(body.unwrap_or_default().into())?;
+            // The caller's headers come last, so that they replace the defaults.
+            for (name, value) in close.into_iter().chain(length).chain(headers) {
+                request
+                    .headers_mut()
+                    .insert(HeaderName::try_from(name)?, HeaderValue::try_from(value)?);
+            }
+            Ok(request)
+        };
+        let request = build().map_err(|error| Unreachable::Broken(error.to_string()))?;
+        let response = self.transport.fetch(request).await;
+        if matches!(response, Err(TransportError::Interrupted(_))) && !url.starts_with("https:") {
+            self.keep_alive_disabled.store(true, Ordering::Relaxed);
+        }
+        let (head, body) = response?.into_parts();
+        let headers = head.headers.iter().map(|(name, value)| {
+            (
+                name.to_string(),
+                String::from_utf8_lossy(value.as_bytes()).into_owned(),
+            )
+        });
+        Ok(HttpResponse {
+            status: head.status.as_u16(),
+            headers: headers.collect(),
+            body,
+        })
+    }
+
+    /// As [`HttpClient::request`], for a request that is safe to repeat: an occasional HTTP 500 or a throttle is retried.
+    pub(crate) async fn request_retried(
+        &self,
+        method: &str,
+        url: &str,
+        headers: Vec<(String, String)>,
+        body: Option<Vec<u8>>,
+    ) -> Result<HttpResponse, Unreachable> {
+        let mut backoff = Backoff::default();
+        loop {
+            let answer = self
+                .request(method, url, headers.clone(), body.clone())
+                .await?;
+            let pause = match answer.status {
+                500 | 502 | 504 => backoff.server_error(),
+                429 | 503 => backoff.throttle(),
+                _ => None,
+            };
+            match pause {
+                Some(pause) => tokio::time::sleep(pause).await,
+                None => return Ok(answer),
+            }
+        }
+    }
+}
+
+/// A complete HTTP response.
+#[derive(Clone, Debug)]
+pub struct HttpResponse {
+    /// HTTP status.
+    pub status: u16,
+    /// The headers, with lower-case names.
+    pub headers: Vec<(String, String)>,
+    /// The body's bytes.
+    pub body: Vec<u8>,
+}
+
+impl HttpResponse {
+    /// The value of a header, by its lower-case name.
+    pub fn header(&self, name: &str) -> Option<&str> {
+        let found = self.headers.iter().find(|(known, _)| known == name);
+        found.map(|(_, value)| value.as_str())
+    }
+}
+
+impl From<TransportError> for Unreachable {
+    fn from(error: TransportError) -> Self {
+        match error {
+            TransportError::Connect(cause) => Self::Refused(cause),
+            TransportError::Timeout(waited) => Self::Timeout(waited.as_secs()),
+            TransportError::Interrupted(_) | TransportError::TooLarge(_) => {
+                Self::Broken(error.to_string())
+            }
+        }
+    }
+}
+
+/// A URL without its path.
+pub fn origin(url: &str) -> &str {
+    let host = url.find("://").map_or(0, |index| index + 3);
+    let path = url.get(host..).and_then(|rest| rest.find('/'));
+    path.and_then(|path| url.get(..host + path)).unwrap_or(url)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn an_endless_body_is_rejected_for_its_size() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            let (mut connection, _) = listener.accept().await.unwrap();
+            connection.read_u8().await.unwrap();
+            connection
+                .write_all(b"HTTP/1.1 200 OK\r\n\r\n")
+                .await
+                .unwrap();
+            let piece = vec![b' '; 1 << 20];
+            while connection.write_all(&piece).await.is_ok() {}
+        });
+        let error = HttpClient::default().send(&url, None).await.unwrap_err();
+        assert!(error.to_string().contains("limit of 64 MiB"), "{error}");
+    }
+
+    #[tokio::test]
+    async fn keep_alive_is_disabled_after_an_unannounced_close() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        let server = tokio::spawn(async move {
+            loop {
+                let (mut connection, _) = listener.accept().await.unwrap();
+                tokio::spawn(async move {
+                    let mut request = [0; 1_024];
+                    assert_ne!(connection.read(&mut request).await.unwrap(), 0);
+                    let answer = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
+                    connection.write_all(answer).await.unwrap();
+                    // The next request is read and never answered.
+                    drop(connection.read(&mut request).await);
+                });
+            }
+        });
+        let http = HttpClient::default();
+        let mut answered = Vec::new();
+        for _ in 0..5 {
+            answered.push(http.send(&url, None).await.is_ok());
+        }
+        assert_eq!(answered, [true, false, true, true, true]);
+        server.abort();
+    }
+}

@@ -1,0 +1,73 @@
+//! The interface to a target's S3, for uploading import sources and reading exports.
+
+use futures::future::BoxFuture;
+
+use crate::Unreachable;
+
+/// Why an S3 request failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum S3Error {
+    /// The endpoint is not an S3, or does not implement the request.
+    #[error("no S3 at {0}")]
+    NoS3(String),
+    /// S3 rejected the request, or its response is invalid.
+    #[error("{0}")]
+    Refused(String),
+    /// There is no such object or bucket.
+    #[error("there is no {0}")]
+    Missing(String),
+    /// No response arrived.
+    #[error(transparent)]
+    Unreachable(#[from] Unreachable),
+}
+
+/// An object in a listing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListedObject {
+    /// Its key.
+    pub key: String,
+    /// Its size in bytes.
+    pub size: u64,
+    /// Its ETag, without quotes.
+    pub etag: String,
+}
+
+/// A downloaded object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FetchedObject {
+    /// Its bytes.
+    pub bytes: Vec<u8>,
+    /// Its ETag, without quotes.
+    pub etag: String,
+}
+
+/// Buckets and objects of a target.
+pub trait Buckets: Send + Sync {
+    /// Creates a bucket.
+    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>>;
+    /// The names of the account's buckets.
+    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>>;
+    /// Deletes a bucket and its objects. A missing bucket is not an error.
+    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>>;
+    /// Puts an object.
+    fn put<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+        bytes: Vec<u8>,
+    ) -> BoxFuture<'a, Result<(), S3Error>>;
+    /// Reads an object.
+    fn get<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>>;
+    /// Deletes an object.
+    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>>;
+    /// Lists the objects whose keys start with `prefix`, in key order.
+    fn list<'a>(
+        &'a self,
+        bucket: &'a str,
+        prefix: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>>;
+}

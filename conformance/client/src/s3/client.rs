@@ -1,0 +1,267 @@
+//! Signed S3 requests whose bodies are held in memory.
+
+use std::fmt;
+use std::time::Duration;
+
+use aws_credential_types::Credentials;
+use futures::future::BoxFuture;
+use rusty_s3::actions::ListObjectsV2;
+use rusty_s3::{Bucket, S3Action, UrlStyle};
+use url::Url;
+
+use super::{Buckets, FetchedObject, ListedObject, S3Error};
+use crate::http::{HttpClient, HttpResponse};
+use crate::pagination::Cursors;
+use crate::sign::Signer;
+use crate::{Caller, Identities, Unreachable};
+
+/// The expiry that `rusty_s3` requires to build a URL. It has no effect, since requests are signed in their headers.
+const UNUSED_EXPIRY: Duration = Duration::from_secs(600);
+
+/// A client for the S3 at a URL, with path-style addressing.
+pub struct S3Client {
+    url: Url,
+    region: String,
+    credentials: Credentials,
+    http: HttpClient,
+}
+
+impl fmt::Debug for S3Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Remote")
+            .field("url", &self.url.as_str())
+            .finish_non_exhaustive()
+    }
+}
+
+impl S3Client {
+    /// The S3 at this URL, as the run's own account.
+    ///
+    /// # Errors
+    /// The URL is not a valid http or https URL.
+    pub fn new(url: &str, identities: &Identities) -> Result<Self, String> {
+        let parsed: Url = url.parse().map_err(|error| format!("{url}: {error}"))?;
+        let (_, _, region) = identities.of(Caller::Own);
+        let remote = Self {
+            http: HttpClient::default(),
+            region: region.to_owned(),
+            credentials: identities.credentials(Caller::Own),
+            url: parsed,
+        };
+        remote
+            .bucket("probe")
+            .map(|_| remote)
+            .map_err(|error| error.to_string())
+    }
+
+    fn bucket(&self, name: &str) -> Result<Bucket, S3Error> {
+        let bucket = Bucket::new(
+            self.url.clone(),
+            UrlStyle::Path,
+            name.to_owned(),
+            self.region.clone(),
+        );
+        bucket.map_err(|error| S3Error::Refused(format!("{}: {error}", self.url)))
+    }
+
+    async fn send(
+        &self,
+        method: &str,
+        url: &Url,
+        resource: &str,
+        body: Option<Vec<u8>>,
+    ) -> Result<FetchedObject, S3Error> {
+        self.check_status(self.request(method, url, body).await?, resource)
+    }
+
+    async fn request(
+        &self,
+        method: &str,
+        url: &Url,
+        body: Option<Vec<u8>>,
+    ) -> Result<HttpResponse, Unreachable> {
+        let signer = Signer {
+            service: "s3",
+            region: &self.region,
+            credentials: &self.credentials,
+        };
+        let signed = body.as_deref().unwrap_or_default();
+        let headers = signer.headers(method, url.as_str(), &[], signed)?;
+        self.http
+            .request_retried(method, url.as_str(), headers, body)
+            .await
+    }
+
+    /// Turns an error response into an error. `resource` names the bucket or object in messages.
+    fn check_status(&self, answer: HttpResponse, resource: &str) -> Result<FetchedObject, S3Error> {
+        let text = || {
+            String::from_utf8_lossy(&answer.body)
+                .chars()
+                .take(300)
+                .collect::<String>()
+        };
+        match answer.status {
+            200..=299 => {
+                let etag = answer.header("etag").unwrap_or_default();
+                Ok(FetchedObject {
+                    etag: etag.trim_matches('"').to_owned(),
+                    bytes: answer.body,
+                })
+            }
+            // S3 returns errors as XML, so this is some other server.
+            _ if !text().contains("<Error") => Err(S3Error::NoS3(self.url.to_string())),
+            404 => Err(S3Error::Missing(resource.to_owned())),
+            501 => Err(S3Error::NoS3(format!("{}: {}", self.url, text()))),
+            status => Err(S3Error::Refused(format!(
+                "HTTP {status} for {resource}: {}",
+                text()
+            ))),
+        }
+    }
+
+    async fn list_all(&self, bucket: &str, prefix: &str) -> Result<Vec<ListedObject>, S3Error> {
+        let address = self.bucket(bucket)?;
+        let mut objects = Vec::new();
+        let mut token: Option<String> = None;
+        let mut cursors = Cursors::default();
+        loop {
+            let mut action = address.list_objects_v2(None);
+            if !prefix.is_empty() {
+                action.with_prefix(prefix.to_owned());
+            }
+            if let Some(token) = token.take() {
+                action.with_continuation_token(token);
+            }
+            let url = action.sign(UNUSED_EXPIRY);
+            let page = self
+                .send("GET", &url, &format!("bucket {bucket}"), None)
+                .await?;
+            let page = ListObjectsV2::parse_response(&String::from_utf8_lossy(&page.bytes))
+                .map_err(|error| {
+                    S3Error::Refused(format!("a listing that cannot be read: {error}"))
+                })?;
+            objects.extend(page.contents.into_iter().map(|object| ListedObject {
+                key: object.key,
+                size: object.size.unwrap_or_default(),
+                etag: object.etag.unwrap_or_default().trim_matches('"').to_owned(),
+            }));
+            token = page.next_continuation_token;
+            let Some(token) = &token else {
+                objects.sort_by(|one, other| one.key.cmp(&other.key));
+                return Ok(objects);
+            };
+            let advanced = cursors.advance_within_limits(token, objects.len());
+            advanced.map_err(|got| {
+                S3Error::Refused(format!("the listing of bucket {bucket} returns {got}"))
+            })?;
+        }
+    }
+}
+
+impl Buckets for S3Client {
+    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            let address = self.bucket(bucket)?;
+            let url = address.base_url().clone();
+            // Outside us-east-1, CreateBucket requires a location constraint.
+            let body = (self.region != "us-east-1").then(|| {
+                let region = &self.region;
+                format!(
+                    "<CreateBucketConfiguration xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><LocationConstraint>{region}</LocationConstraint></CreateBucketConfiguration>"
+                )
+            });
+            let body = body.unwrap_or_default().into_bytes();
+            let answer = self.request("PUT", &url, Some(body)).await?;
+            // An earlier attempt may have created it despite an error response.
+            if String::from_utf8_lossy(&answer.body).contains("BucketAlreadyOwnedByYou") {
+                return Ok(());
+            }
+            self.check_status(answer, &format!("bucket {bucket}"))
+                .map(drop)
+        })
+    }
+
+    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
+        Box::pin(async move {
+            let listed = self.send("GET", &self.url, "the buckets", None).await?;
+            bucket_names(&String::from_utf8_lossy(&listed.bytes))
+        })
+    }
+
+    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            let listed = match self.list_all(bucket, "").await {
+                Err(S3Error::Missing(_)) => return Ok(()),
+                listed => listed?,
+            };
+            for object in listed {
+                self.delete(bucket, &object.key).await?;
+            }
+            let address = self.bucket(bucket)?;
+            let url = address.base_url().clone();
+            match self
+                .send("DELETE", &url, &format!("bucket {bucket}"), None)
+                .await
+            {
+                Ok(_) | Err(S3Error::Missing(_)) => Ok(()),
+                Err(error) => Err(error),
+            }
+        })
+    }
+
+    fn put<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+        bytes: Vec<u8>,
+    ) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            let address = self.bucket(bucket)?;
+            let url = address.object_url(key);
+            self.send("PUT", &url, &format!("object {key}"), Some(bytes))
+                .await
+                .map(drop)
+        })
+    }
+
+    fn get<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
+        Box::pin(async move {
+            let address = self.bucket(bucket)?;
+            let url = address.object_url(key);
+            self.send("GET", &url, &format!("object {key}"), None).await
+        })
+    }
+
+    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            let address = self.bucket(bucket)?;
+            let url = address.object_url(key);
+            self.send("DELETE", &url, &format!("object {key}"), None)
+                .await
+                .map(drop)
+        })
+    }
+
+    fn list<'a>(
+        &'a self,
+        bucket: &'a str,
+        prefix: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
+        Box::pin(self.list_all(bucket, prefix))
+    }
+}
+
+/// The names in a ListBuckets response. Bucket names contain no characters that XML escapes.
+fn bucket_names(listing: &str) -> Result<Vec<String>, S3Error> {
+    if !listing.contains("ListAllMyBucketsResult") {
+        let words = "a listing of buckets that cannot be read".to_owned();
+        return Err(S3Error::Refused(words));
+    }
+    let names = listing.split("<Name>").skip(1);
+    let names = names.filter_map(|rest| Some(rest.split_once("</Name>")?.0.to_owned()));
+    Ok(names.collect())
+}

@@ -1,0 +1,213 @@
+//! The interface to a service under test.
+//!
+//! A [`Target`] sends a request exactly as given, even a malformed one, and returns the raw response.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use aws_credential_types::Credentials;
+use futures::future::BoxFuture;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::s3::Buckets;
+
+/// A DynamoDB-compatible service.
+pub trait Target: Send + Sync {
+    /// The target's name and capabilities.
+    fn describe(&self) -> &Description;
+
+    /// Sends one request and returns the response, whatever its status.
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>>;
+
+    /// Lets time pass for the target: advances its clock if that is movable, and sleeps otherwise.
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>>;
+
+    /// The target's time in seconds since the Unix epoch; the local time if the target exposes no clock.
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>>;
+
+    /// The S3 that the target exports to and imports from, if known.
+    fn buckets(&self) -> Option<&dyn Buckets> {
+        None
+    }
+}
+
+/// A target's name and capabilities.
+#[derive(Clone, Debug)]
+pub struct Description {
+    /// The name in reports.
+    pub name: String,
+    /// The endpoint URL. `None` for an in-process target and for AWS's regional endpoints.
+    pub url: Option<String>,
+    /// Whether its clock can be moved: then waits take no time, and cases share the clock.
+    pub movable_clock: bool,
+    /// Whether requests go over HTTP: without it method, path and headers mean nothing.
+    pub http: bool,
+    /// The capabilities that it lacks.
+    pub lacks: BTreeSet<Need>,
+    /// The accounts and regions that requests are sent as.
+    pub identities: Identities,
+}
+
+/// What a case may ask of a target beyond answering calls.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum Need {
+    /// A clock that can be moved.
+    MovableClock,
+    /// Access keys that separate accounts.
+    TwoAccounts,
+    /// Regions that are separate.
+    TwoRegions,
+}
+
+impl Need {
+    /// The name in a case file.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::MovableClock => "movable-clock",
+            Self::TwoAccounts => "two-accounts",
+            Self::TwoRegions => "two-regions",
+        }
+    }
+}
+
+/// The accounts and regions of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Identities {
+    /// Access key of the run's own account; emulators read a 12-digit key as the account.
+    pub access_key: String,
+    /// Secret key of the run's own account.
+    pub secret_key: String,
+    /// The session token of temporary credentials.
+    pub session_token: Option<String>,
+    /// The run's region.
+    pub region: String,
+    /// The id of a second account, which also serves as its access key.
+    pub other_account: String,
+    /// Another region.
+    pub other_region: String,
+}
+
+impl Default for Identities {
+    fn default() -> Self {
+        Self::new("111122223333", "lookback", "us-east-1")
+    }
+}
+
+impl Identities {
+    /// The identities of a run that calls with this key in this region.
+    pub fn new(access_key: &str, secret_key: &str, region: &str) -> Self {
+        Self {
+            access_key: access_key.to_owned(),
+            secret_key: secret_key.to_owned(),
+            session_token: None,
+            region: region.to_owned(),
+            other_account: if access_key == "444455556666" {
+                "111122223333"
+            } else {
+                "444455556666"
+            }
+            .to_owned(),
+            other_region: if region == "us-west-2" {
+                "us-east-1"
+            } else {
+                "us-west-2"
+            }
+            .to_owned(),
+        }
+    }
+
+    /// The credentials that a caller signs with.
+    pub fn credentials(&self, caller: Caller) -> Credentials {
+        let (access_key, secret_key, _) = self.of(caller);
+        let token = self.session_token.clone();
+        let token = token.filter(|_| caller != Caller::OtherAccount);
+        Credentials::new(access_key, secret_key, token, None, "lookback")
+    }
+
+    /// Access key, secret key and region of a caller.
+    pub fn of(&self, caller: Caller) -> (&str, &str, &str) {
+        match caller {
+            Caller::Own => (&self.access_key, &self.secret_key, &self.region),
+            Caller::OtherAccount => (&self.other_account, "lookback", &self.region),
+            Caller::OtherRegion => (&self.access_key, &self.secret_key, &self.other_region),
+        }
+    }
+}
+
+/// The account and region that a request is sent as.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Caller {
+    /// The run's own account and region.
+    #[default]
+    Own,
+    /// A second account in the run's region.
+    OtherAccount,
+    /// The run's account in another region.
+    OtherRegion,
+}
+
+/// A request exactly as it is to be sent.
+#[derive(Clone, Debug, Default)]
+pub struct Request {
+    /// The operation's name, regardless of what `target` says.
+    pub operation: String,
+    /// The X-Amz-Target header; `None` sends none.
+    pub target: Option<String>,
+    /// The body's bytes.
+    pub body: Vec<u8>,
+    /// Headers to set; `None` removes one.
+    pub headers: Vec<(String, Option<String>)>,
+    /// Overrides the method POST.
+    pub method: Option<String>,
+    /// Overrides the path `/`.
+    pub path: Option<String>,
+    /// The identity that signs it.
+    pub caller: Caller,
+}
+
+impl Request {
+    /// A well-formed request of an operation.
+    pub fn of(operation: &str, body: &serde_json::Value) -> Self {
+        Self {
+            operation: operation.to_owned(),
+            target: Some(format!("DynamoDB_20120810.{operation}")),
+            body: body.to_string().into_bytes(),
+            ..Self::default()
+        }
+    }
+}
+
+/// An unparsed response.
+#[derive(Clone, Debug, Default)]
+pub struct RawAnswer {
+    /// HTTP status.
+    pub status: u16,
+    /// The headers, with lower-case names.
+    pub headers: Vec<(String, String)>,
+    /// The body's bytes.
+    pub body: Vec<u8>,
+    /// The time from sending the request to the end of the response body.
+    pub latency: Duration,
+}
+
+/// Why a request got no usable response. This never counts as behaviour of the service.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unreachable {
+    /// No response arrived within this many seconds.
+    #[error("no answer within {0} s")]
+    Timeout(u64),
+    /// No connection was established, so the request was not sent.
+    #[error("cannot connect: {0}")]
+    Refused(String),
+    /// The connection broke, or the response is not HTTP or too large.
+    #[error("the connection broke: {0}")]
+    Broken(String),
+    /// The target's clock violates the clock protocol; the text says how.
+    #[error("{0}")]
+    Clock(String),
+}

@@ -1,0 +1,4 @@
+//! Released names that have been replaced.
+
+pub(crate) mod client;
+mod sdk;

@@ -1,0 +1,108 @@
+//! The buckets of the in-process model, behind the interface that remote ones have.
+
+use std::sync::Arc;
+
+use futures::future::{BoxFuture, ready};
+use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
+use lookback_server::s3::{Refusal, Store};
+
+/// Converts an error of the in-process store.
+fn s3_error(error: Refusal) -> S3Error {
+    match error {
+        Refusal::NoSuchBucket(name) => S3Error::Missing(format!("bucket {name}")),
+        Refusal::NoSuchKey(name) => S3Error::Missing(format!("object {name}")),
+        other => S3Error::Refused(other.to_string()),
+    }
+}
+
+/// Buckets in this process, of one account.
+#[derive(Clone, Debug)]
+pub struct LocalBuckets {
+    /// The buckets.
+    pub store: Arc<Store>,
+    /// The account that owns newly created buckets.
+    pub owner: String,
+}
+
+impl Buckets for LocalBuckets {
+    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            self.store
+                .create_bucket(bucket, Some(&self.owner))
+                .map_err(s3_error)
+        })
+    }
+
+    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
+        let own = |bucket: &lookback_server::s3::store::Bucket| {
+            let owner = bucket.owner.as_ref();
+            owner.is_none_or(|owner| *owner == self.owner)
+        };
+        let buckets = self.store.buckets().into_iter();
+        let names = buckets.filter_map(|(name, known)| own(&known).then_some(name));
+        Box::pin(ready(Ok(names.collect())))
+    }
+
+    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            let listed = match self.store.list(bucket, "").await {
+                Err(Refusal::NoSuchBucket(_)) => return Ok(()),
+                listed => listed.map_err(s3_error)?,
+            };
+            for object in listed {
+                self.store
+                    .delete(bucket, &object.key)
+                    .await
+                    .map_err(s3_error)?;
+            }
+            self.store.delete_bucket(bucket).await.map_err(s3_error)
+        })
+    }
+
+    fn put<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+        bytes: Vec<u8>,
+    ) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            self.store
+                .put(bucket, key, &bytes)
+                .await
+                .map(drop)
+                .map_err(s3_error)
+        })
+    }
+
+    fn get<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
+        Box::pin(async move {
+            let etag = self.store.head(bucket, key).await.map_err(s3_error)?.etag;
+            let bytes = self.store.read(bucket, key).await.map_err(s3_error)?;
+            Ok(FetchedObject { bytes, etag })
+        })
+    }
+
+    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move { self.store.delete(bucket, key).await.map_err(s3_error) })
+    }
+
+    fn list<'a>(
+        &'a self,
+        bucket: &'a str,
+        prefix: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
+        Box::pin(async move {
+            let listed = self.store.list(bucket, prefix).await.map_err(s3_error)?;
+            let one = |object: lookback_server::s3::ObjectInfo| ListedObject {
+                key: object.key,
+                size: object.size,
+                etag: object.etag,
+            };
+            Ok(listed.into_iter().map(one).collect())
+        })
+    }
+}
