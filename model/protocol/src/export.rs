@@ -1,8 +1,10 @@
 //! The records and object names of an export, independent of its file format (EXPORT-FORMAT).
 
+mod apply;
 mod layout;
 mod record;
 
+pub use apply::apply_changes;
 pub use layout::ExportLayout;
 pub use record::{Change, ExportRecord, ExportRecords};
 

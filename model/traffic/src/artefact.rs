@@ -2,11 +2,10 @@
 //!
 //! What is done is here, once. [`Admin`] is whoever does it: a client of the service, with its clock and its history.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lookback_checker::history::Artefact;
-use lookback_protocol::export::{Change, ExportRecord};
+use lookback_protocol::export::{Change, ExportRecord, apply_changes};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::backup::{CreateBackupInput, DeleteBackupInput, DescribeBackupInput};
 use lookback_protocol::wire::export::{
@@ -299,20 +298,14 @@ pub fn changed(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
         write_item(&attributes.collect(), &mut text);
         text
     };
-    let mut places = BTreeMap::new();
-    let mut items = Vec::new();
-    let old = before.into_iter().map(|item| (key(&item), Some(item)));
+    let old = before.into_iter().map(|item| (key(&item), item));
     let new = changes
         .into_iter()
         .map(|change| (key(&change.keys), change.new_image));
-    for (key, item) in old.chain(new) {
-        let known = places.insert(key, items.len());
-        if let Some(known) = known.and_then(|place| items.get_mut(place)) {
-            *known = None;
-        }
-        items.push(item);
-    }
-    items.into_iter().flatten().collect()
+    apply_changes(old, new)
+        .into_iter()
+        .map(|(_, item)| item)
+        .collect()
 }
 
 #[cfg(test)]

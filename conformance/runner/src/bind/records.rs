@@ -1,5 +1,6 @@
 //! Records of incremental exports as values of a case: `{"keys", "old", "new"}`, images absent where there are none.
 
+use lookback_protocol::export::apply_changes;
 use serde_json::{Map, Value, json};
 
 use crate::pattern::difference::shown;
@@ -7,13 +8,22 @@ use crate::pattern::{Difference, item};
 
 /// The items that come of applying records to items: a new image is put, a record without one deletes (EXPORT-INCR-024).
 pub fn apply(items: &[Value], records: &[Value]) -> Value {
-    let mut after: Vec<Value> = items.to_vec();
-    for record in records {
-        let keys = record.get("keys").cloned().unwrap_or_default();
-        after.retain(|item| !item::has(&keys, item));
-        after.extend(record.get("new").cloned());
-    }
-    Value::Array(after)
+    let keys: Vec<&Value> = records
+        .iter()
+        .map(|record| record.get("keys").unwrap_or(&Value::Null))
+        .collect();
+    // Equal keys may be spelled differently (1 and 1.0), so a key is identified by the first record that has it.
+    let id = |value: &Value| keys.iter().position(|keys| item::has(keys, value));
+    let items = items.iter().map(|item| (id(item), item));
+    let changes = keys
+        .iter()
+        .zip(records)
+        .enumerate()
+        .map(|(index, (keys, record))| (id(keys).or(Some(index)), record.get("new")));
+    apply_changes(items, changes)
+        .into_iter()
+        .map(|(_, item)| item.clone())
+        .collect()
 }
 
 /// The records of two windows that follow each other, as one window has them: the old image of the first, the new one of

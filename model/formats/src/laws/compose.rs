@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use lookback_protocol::export::apply_changes;
+
 use super::{Changes, Difference, ImageChange, Mismatch, Table, check_replay, same_key, with_key};
 use crate::manifest::View;
 
@@ -84,12 +86,10 @@ pub fn composed_effect<K: Ord + Clone, V: Clone + PartialEq>(
     second: &Changes<K, V>,
     whole: &Changes<K, V>,
 ) -> Vec<Difference<K, V>> {
-    let mut at_end = table.clone();
-    for (key, change) in &whole.records {
-        match &change.new {
-            Some(new) => at_end.insert(key.clone(), new.clone()),
-            None => at_end.remove(key),
-        };
-    }
+    let changes = whole
+        .records
+        .iter()
+        .map(|(key, change)| (key.clone(), change.new.clone()));
+    let at_end = Table::from_iter(apply_changes(table.clone(), changes));
     check_replay(table, &[first.clone(), second.clone()], &at_end)
 }
