@@ -10,6 +10,7 @@
 mod bench;
 mod broken_buckets;
 mod buckets;
+mod connection;
 mod docs;
 mod explore;
 #[cfg(unix)]
@@ -19,6 +20,7 @@ mod golden;
 #[path = "../process/guarded.rs"]
 mod guarded;
 mod kept_files;
+mod limits;
 mod named_target;
 #[path = "../process/nowhere.rs"]
 mod nowhere;

@@ -1,6 +1,6 @@
 //! Export data files: gzip-compressed, one record per line (EXPORT-FORMAT-019..023).
 
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 
 use flate2::bufread::MultiGzDecoder;
 use flate2::{Compression, GzBuilder};
@@ -11,6 +11,8 @@ use crate::format::{Format, write_records};
 
 /// The gzip header's code for an unknown operating system, which DynamoDB writes.
 const UNKNOWN_OS: u8 = 255;
+/// The line length limit. It allows two images of 400 KB with every character escaped.
+const LINE_MIB_MAX: u64 = 16;
 
 /// Writes a data file and returns its record count.
 pub(crate) fn write_data_file(
@@ -50,7 +52,8 @@ impl<R: BufRead> RecordReader<R> {
 
     fn read_line(&mut self) -> Result<Option<ExportRecord>, FormatError> {
         self.line.clear();
-        if self.lines.read_until(b'\n', &mut self.line)? == 0 {
+        let mut limited = self.lines.by_ref().take(LINE_MIB_MAX << 20);
+        if limited.read_until(b'\n', &mut self.line)? == 0 {
             return Ok(None);
         }
         self.number += 1;
@@ -58,6 +61,11 @@ impl<R: BufRead> RecordReader<R> {
             line: self.number,
             what,
         };
+        if limited.limit() == 0 {
+            return Err(at(format!(
+                "the line is longer than the limit of {LINE_MIB_MAX} MiB"
+            )));
+        }
         let line = self
             .line
             .strip_suffix(b"\n")

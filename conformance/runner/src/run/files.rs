@@ -220,3 +220,16 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 fn zstd(bytes: &[u8]) -> Vec<u8> {
     ruzstd::encoding::compress_to_vec(bytes, ruzstd::encoding::CompressionLevel::Fastest)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decompression_stops_at_the_size_limit() {
+        let one_mib = gzip(&vec![b' '; 1 << 20]);
+        assert_eq!(plain(&one_mib.repeat(2)).unwrap().len(), 2 << 20);
+        let error = plain(&one_mib.repeat(257)).err().unwrap();
+        assert!(error.to_string().contains("limit of 256 MiB"), "{error}");
+    }
+}
