@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use aws_credential_types::provider::SharedCredentialsProvider;
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 use serde_json::json;
 
 use crate::endpoint::Endpoint;
@@ -54,7 +54,7 @@ pub enum ConnectError {
     Rejected(String, String),
 }
 
-impl From<ConnectError> for NotMade {
+impl From<ConnectError> for CommandError {
     fn from(error: ConnectError) -> Self {
         Self(error.to_string())
     }

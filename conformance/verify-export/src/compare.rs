@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use lookback_formats::laws::{Departure, ImageChange, composed_key, later_full_key};
+use lookback_formats::laws::{ImageChange, Mismatch, check_replay_for_key, composed_key};
 use lookback_formats::manifest::{ExportKind, View};
 use lookback_formats::verify::Digest;
 use serde::Serialize;
@@ -317,9 +317,9 @@ impl Comparison<'_> {
                 .any(|entry| usize::from(entry.spot.export) == number)
         };
         if let (Some(law), Some(first)) = (self.law, records.first()) {
-            for departure in self.departures(law, records) {
-                let is_undecided = overlap::explains(&self.joins, &departure, has_record);
-                self.difference(first.key, departure, is_undecided);
+            for mismatch in self.mismatches(law, records) {
+                let is_undecided = overlap::explains(&self.joins, &mismatch, has_record);
+                self.difference(first.key, mismatch, is_undecided);
             }
         }
     }
@@ -346,7 +346,7 @@ impl Comparison<'_> {
         });
     }
 
-    fn departures(&self, law: Relation, records: &[RecordDigests]) -> Vec<Departure<Image>> {
+    fn mismatches(&self, law: Relation, records: &[RecordDigests]) -> Vec<Mismatch<Image>> {
         let image = |entry: &RecordDigests, side| {
             let digest = match side {
                 Side::Old => entry.old?,
@@ -380,7 +380,7 @@ impl Comparison<'_> {
                     _ => View::NewImage,
                 });
                 let changes = views.zip(changes.iter().map(Option::as_ref));
-                later_full_key(item(0).as_ref(), changes, item(last).as_ref())
+                check_replay_for_key(item(0).as_ref(), changes, item(last).as_ref())
             }
             Relation::Composed(view) => {
                 let parts: Vec<_> = (0..last).map(change).collect();
@@ -396,17 +396,15 @@ impl Comparison<'_> {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn difference(&self, key: Digest, departure: Departure<Image>, is_undecided: bool) {
+    fn difference(&self, key: Digest, mismatch: Mismatch<Image>, is_undecided: bool) {
         let position = |image: Image| (image.spot, image.side);
-        let (kind, expected, found) = match departure {
-            Departure::Missing { expected } => (DifferenceKind::Missing, Some(expected), None),
-            Departure::Unexpected { found } => (DifferenceKind::Unexpected, None, Some(found)),
-            Departure::Differs { expected, found } => {
+        let (kind, expected, found) = match mismatch {
+            Mismatch::Missing { expected } => (DifferenceKind::Missing, Some(expected), None),
+            Mismatch::Unexpected { found } => (DifferenceKind::Unexpected, None, Some(found)),
+            Mismatch::Differs { expected, found } => {
                 (DifferenceKind::Differs, Some(expected), Some(found))
             }
-            Departure::OldImage { expected, told, .. } => {
-                (DifferenceKind::OldImage, expected, told)
-            }
+            Mismatch::OldImage { expected, told, .. } => (DifferenceKind::OldImage, expected, told),
         };
         let mut differences = self.differences();
         let found = KeyDifference {

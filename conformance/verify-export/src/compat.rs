@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 use lookback_formats::laws::KeyNames;
 
 use crate::compare::KeyDifference;
@@ -49,14 +49,14 @@ pub fn tell(
     exports: &[Export],
     key: Option<&KeyNames>,
     differences: &BTreeSet<KeyDifference>,
-) -> Result<Vec<Difference>, NotMade> {
+) -> Result<Vec<Difference>, CommandError> {
     describe_differences(exports, key, differences)
 }
 
 impl Objects {
     /// The former name of `read_manifest`.
     #[deprecated(note = "use `read_manifest`")]
-    pub fn small(&self, path: &str) -> Result<Option<bytes::Bytes>, NotMade> {
+    pub fn small(&self, path: &str) -> Result<Option<bytes::Bytes>, CommandError> {
         self.read_manifest(path)
     }
 }

@@ -1,6 +1,6 @@
 //! Infers the table's key from records. The manifests name neither the key nor a projection that leaves it out.
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 use lookback_formats::laws::KeyNames;
 use lookback_protocol::export::ExportRecord;
 
@@ -8,7 +8,7 @@ use crate::inflate::{Inflater, Step};
 use crate::manifests::Export;
 
 /// The key that the first record of an incremental export shows.
-pub fn inferred(exports: &[Export]) -> Result<Option<KeyNames>, NotMade> {
+pub fn inferred(exports: &[Export]) -> Result<Option<KeyNames>, CommandError> {
     for export in exports.iter().filter(|export| export.kind.is_incremental()) {
         let names = find_map(export, |record| match record {
             ExportRecord::Change(change) => KeyNames::of_keys(&change.keys),
@@ -22,7 +22,7 @@ pub fn inferred(exports: &[Export]) -> Result<Option<KeyNames>, NotMade> {
 }
 
 /// Whether a key attribute is in none of the export's images. A projection removes it from all; from some, it is damage.
-pub fn is_projected(export: &Export, key: &KeyNames) -> Result<bool, NotMade> {
+pub fn is_projected(export: &Export, key: &KeyNames) -> Result<bool, CommandError> {
     let mut unseen: Vec<&str> = key.iter().collect();
     let mut has_images = false;
     find_map(export, |record| {
@@ -41,7 +41,7 @@ pub fn is_projected(export: &Export, key: &KeyNames) -> Result<bool, NotMade> {
 fn find_map<T>(
     export: &Export,
     mut look: impl FnMut(ExportRecord) -> Option<T>,
-) -> Result<Option<T>, NotMade> {
+) -> Result<Option<T>, CommandError> {
     for file in export
         .files
         .iter()

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 use crate::manifests::{STARTED, SUMMARY, joined};
 use crate::objects::Objects;
@@ -13,7 +13,7 @@ const CHOICES_MAX: usize = 10;
 const FOLDERS_MAX: usize = 1_000;
 
 /// The folder of the export, if there is one.
-pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, NotMade> {
+pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, CommandError> {
     let mut exports = Vec::new();
     let mut queue = VecDeque::from([(objects.place.folder.clone(), 0)]);
     let (mut searched, mut has_near) = (0, false);
@@ -27,7 +27,7 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, NotMade> {
         }
         searched += 1;
         if searched > FOLDERS_MAX && depth > 1 {
-            return Err(NotMade(format!(
+            return Err(CommandError(format!(
                 "{named}: there are more than {FOLDERS_MAX} folders to search; give the folder AWSDynamoDB/<export id>"
             )));
         }
@@ -61,7 +61,7 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, NotMade> {
     } else {
         ""
     };
-    Err(NotMade(format!(
+    Err(CommandError(format!(
         "{named}: there are {more}{} exports here; give one of {}",
         names.len(),
         names.join(", ")
@@ -69,14 +69,14 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, NotMade> {
 }
 
 /// The error for a location without an export.
-pub fn not_found(named: &str) -> NotMade {
-    NotMade(format!(
+pub fn not_found(named: &str) -> CommandError {
+    CommandError(format!(
         "{named}: there is no export here; give the folder with _started and manifest-summary.json, \
          which is called AWSDynamoDB/<export id>"
     ))
 }
 
-fn is_export(objects: &Objects, folder: &str) -> Result<bool, NotMade> {
+fn is_export(objects: &Objects, folder: &str) -> Result<bool, CommandError> {
     for name in [SUMMARY, STARTED] {
         if objects.read_manifest(&joined(folder, name))?.is_some() {
             return Ok(true);

@@ -12,7 +12,7 @@ use super::compare::{DifferenceKind, ImagePosition, KeyDifference, Side};
 use super::inflate::{Inflater, Step};
 use super::manifests::Export;
 use super::spill::RecordPosition;
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 #[allow(deprecated)]
 pub use crate::compat::tell;
@@ -65,7 +65,7 @@ pub fn describe_differences(
     exports: &[Export],
     key: Option<&KeyNames>,
     differences: &BTreeSet<KeyDifference>,
-) -> Result<Vec<Difference>, NotMade> {
+) -> Result<Vec<Difference>, CommandError> {
     let mut wanted: BTreeMap<(u16, u32), BTreeSet<u64>> = BTreeMap::new();
     for position in differences.iter().flat_map(|one| [one.expected, one.found]) {
         let Some((spot, _)) = position else { continue };
@@ -91,7 +91,7 @@ fn read(
     file: u32,
     lines: &BTreeSet<u64>,
     records: &mut BTreeMap<RecordPosition, ExportRecord>,
-) -> Result<(), NotMade> {
+) -> Result<(), CommandError> {
     let Some(export) = exports.get(usize::from(number)) else {
         return Ok(());
     };
@@ -106,7 +106,7 @@ fn read(
     while let Some(at) = inflater.take().filter(|_| !left.is_empty()) {
         let step = at.step();
         let (next, step) = step.map_err(|error| {
-            NotMade(format!(
+            CommandError(format!(
                 "reading {} broke off: {error}; try again",
                 data_file.shown
             ))

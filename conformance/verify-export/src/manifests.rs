@@ -10,7 +10,7 @@ use lookback_protocol::export::ExportLayout;
 use super::finding::{Check, Finding, Findings};
 use super::objects::{ListedFile, Objects};
 use crate::{locate, reformatted};
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 pub(crate) const SUMMARY: &str = "manifest-summary.json";
 const FILES: &str = "manifest-files.json";
@@ -65,7 +65,7 @@ pub fn load(
     objects: Objects,
     named: &str,
     findings: &Findings,
-) -> Result<Option<Export>, NotMade> {
+) -> Result<Option<Export>, CommandError> {
     let folder = locate::find(&objects, named)?.ok_or_else(|| locate::not_found(named))?;
     let loader = ManifestLoader {
         number,
@@ -137,7 +137,7 @@ impl ManifestLoader<'_> {
     }
 
     /// Reads a manifest and verifies it against its checksum file.
-    fn with_checksum(&self, name: &str) -> Result<Option<bytes::Bytes>, NotMade> {
+    fn with_checksum(&self, name: &str) -> Result<Option<bytes::Bytes>, CommandError> {
         let Some(bytes) = self.objects.read_manifest(&self.path(name))? else {
             self.finding(name, None, Check::Layout, "is missing".to_owned());
             return Ok(None);
@@ -181,7 +181,7 @@ impl ManifestLoader<'_> {
         Ok(Some(reformatted::compact(&bytes, is_list).into()))
     }
 
-    fn manifests(&self) -> Result<Option<(Summary, Vec<FileEntry>)>, NotMade> {
+    fn manifests(&self) -> Result<Option<(Summary, Vec<FileEntry>)>, CommandError> {
         // A missing `_started` is fine: it may be deleted once the export has begun.
         if let Some(started) = self.listed.get(&self.path(STARTED))
             && started.size > 0
@@ -221,7 +221,7 @@ impl ManifestLoader<'_> {
         kind: ExportKind,
         format: Format,
         entries: Vec<FileEntry>,
-    ) -> Result<Vec<DataFile>, NotMade> {
+    ) -> Result<Vec<DataFile>, CommandError> {
         let id = summary.export_arn.rsplit('/').next().unwrap_or_default();
         let layout = ExportLayout::new(summary.s3_prefix.as_deref(), id, kind.is_incremental());
         let key_folder = layout.data_file("");

@@ -12,7 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use super::place::ExportLocation;
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 use lookback_command::chain;
 
 #[allow(deprecated)]
@@ -47,24 +47,24 @@ impl Objects {
         format!("{}{path}", self.place.shown)
     }
 
-    fn read_error(&self, path: &str, error: &Error) -> NotMade {
-        NotMade(format!(
+    fn read_error(&self, path: &str, error: &Error) -> CommandError {
+        CommandError(format!(
             "cannot read {}: {}; see that it can be read, and try again",
             self.shown(path),
             chain(error)
         ))
     }
 
-    fn path(&self, path: &str) -> Result<Path, NotMade> {
+    fn path(&self, path: &str) -> Result<Path, CommandError> {
         Path::parse(path)
-            .map_err(|error| NotMade(format!("{} cannot be read: {error}", self.shown(path))))
+            .map_err(|error| CommandError(format!("{} cannot be read: {error}", self.shown(path))))
     }
 
     /// Reads a manifest or a checksum file into memory. Returns `None` if it does not exist.
     ///
     /// # Errors
     /// The read fails, or the object exceeds 256 MiB.
-    pub fn read_manifest(&self, path: &str) -> Result<Option<Bytes>, NotMade> {
+    pub fn read_manifest(&self, path: &str) -> Result<Option<Bytes>, CommandError> {
         let location = self.path(path)?;
         let read = async {
             let object = self.place.store.get(&location).await?;
@@ -88,7 +88,7 @@ impl Objects {
     ///
     /// # Errors
     /// The listing fails or does not end.
-    pub fn list(&self, folder: &str) -> Result<BTreeMap<String, ListedFile>, NotMade> {
+    pub fn list(&self, folder: &str) -> Result<BTreeMap<String, ListedFile>, CommandError> {
         let prefix = self.path(folder)?;
         let listed = self.place.store.list(Some(&prefix)).try_collect::<Vec<_>>();
         let listed = self.runtime.block_on(listed);
@@ -108,7 +108,7 @@ impl Objects {
     ///
     /// # Errors
     /// The listing fails or does not end.
-    pub fn folders(&self, folder: &str) -> Result<Vec<String>, NotMade> {
+    pub fn folders(&self, folder: &str) -> Result<Vec<String>, CommandError> {
         let prefix = self.path(folder)?;
         let listed = self.place.store.list_with_delimiter(Some(&prefix));
         let listed = self.runtime.block_on(listed);
@@ -121,7 +121,7 @@ impl Objects {
     ///
     /// # Errors
     /// The object cannot be opened.
-    pub fn open(&self, path: &str) -> Result<Option<Object>, NotMade> {
+    pub fn open(&self, path: &str) -> Result<Option<Object>, CommandError> {
         let location = self.path(path)?;
         let got = match self.runtime.block_on(self.place.store.get(&location)) {
             Ok(got) => got,

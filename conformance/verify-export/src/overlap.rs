@@ -1,6 +1,6 @@
 //! Classifies overlaps between the periods of incremental exports, and the differences that an overlap may cause.
 
-use lookback_formats::laws::Departure;
+use lookback_formats::laws::Mismatch;
 use lookback_formats::manifest::ExportKind;
 
 use crate::manifests::Export;
@@ -46,12 +46,12 @@ pub fn joins(exports: &[Export]) -> Vec<Join> {
 /// period ends has no record in that period, and so seems to vanish.
 pub fn explains<V>(
     joins: &[Join],
-    departure: &Departure<V>,
+    mismatch: &Mismatch<V>,
     has_record: impl Fn(usize) -> bool,
 ) -> bool {
-    let absent_in = match departure {
-        Departure::Missing { .. } => joins.len().saturating_sub(1),
-        Departure::OldImage {
+    let absent_in = match mismatch {
+        Mismatch::Missing { .. } => joins.len().saturating_sub(1),
+        Mismatch::OldImage {
             change, told: None, ..
         } => change + 1,
         _ => return false,

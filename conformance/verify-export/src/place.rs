@@ -4,7 +4,7 @@ use std::path::Path as FilePath;
 use std::sync::Arc;
 
 use lookback_client::s3::{BucketReader, KeyRoot};
-use lookback_command::{NotMade, quote};
+use lookback_command::{CommandError, quote};
 use object_store::aws::{AwsCredential, AwsCredentialProvider};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -39,10 +39,10 @@ pub struct ExportLocation {
 }
 
 /// Validates an endpoint early, because `object_store` panics on an invalid one.
-fn endpoint_url(text: &str) -> Result<Url, NotMade> {
+fn endpoint_url(text: &str) -> Result<Url, CommandError> {
     match Url::parse(text) {
         Ok(url) if matches!(url.scheme(), "http" | "https") => Ok(url),
-        _ => Err(NotMade(format!(
+        _ => Err(CommandError(format!(
             "the S3 endpoint {text:?} is no URL; give --s3-endpoint or AWS_ENDPOINT_URL one such as \
              http://127.0.0.1:9000"
         ))),
@@ -54,7 +54,7 @@ impl ExportLocation {
     ///
     /// # Errors
     /// The folder does not exist, or the address is invalid.
-    pub fn find(text: &str, s3: &S3) -> Result<Self, NotMade> {
+    pub fn find(text: &str, s3: &S3) -> Result<Self, CommandError> {
         Self::find_as(text, s3, None)
     }
 
@@ -66,14 +66,14 @@ impl ExportLocation {
         text: &str,
         s3: &S3,
         provider: Option<&AwsCredentialProvider>,
-    ) -> Result<Self, NotMade> {
+    ) -> Result<Self, CommandError> {
         match text.split_once("://") {
             Some(("s3", rest)) => Self::in_s3(text, rest, s3, provider, KeyRoot::Bucket),
-            Some((scheme, _)) => Err(NotMade(format!(
+            Some((scheme, _)) => Err(CommandError(format!(
                 "{text}: objects are not read through {scheme}; give a folder or s3://BUCKET/PREFIX"
             ))),
             None if text.starts_with("arn:") && !FilePath::new(text).exists() => {
-                Err(NotMade(format!(
+                Err(CommandError(format!(
                     "an ARN does not say where the files are; give s3://BUCKET/MANIFEST with the two values of `aws dynamodb \
                  describe-export --export-arn {} --query 'ExportDescription.[S3Bucket,ExportManifest]'`",
                     quote(text)
@@ -88,7 +88,7 @@ impl ExportLocation {
         text: &str,
         s3: &S3,
         provider: Option<&AwsCredentialProvider>,
-    ) -> Result<Vec<Self>, NotMade> {
+    ) -> Result<Vec<Self>, CommandError> {
         let mut locations = vec![Self::find_as(text, s3, provider)?];
         if let Some(rest) = text.strip_prefix("s3://") {
             locations.push(Self::in_s3(
@@ -105,9 +105,9 @@ impl ExportLocation {
         Ok(locations)
     }
 
-    fn on_disk(text: &str) -> Result<Self, NotMade> {
+    fn on_disk(text: &str) -> Result<Self, CommandError> {
         let invalid = |why: &dyn std::fmt::Display| {
-            NotMade(format!(
+            CommandError(format!(
                 "{text}: {why}; give the folder of an export, or one that it lies in"
             ))
         };
@@ -143,9 +143,9 @@ impl ExportLocation {
         s3: &S3,
         provider: Option<&AwsCredentialProvider>,
         root: KeyRoot,
-    ) -> Result<Self, NotMade> {
+    ) -> Result<Self, CommandError> {
         let invalid = |why: &dyn std::fmt::Display| {
-            NotMade(format!("{text}: {why}; give s3://BUCKET/PREFIX"))
+            CommandError(format!("{text}: {why}; give s3://BUCKET/PREFIX"))
         };
         let (bucket, folder) = rest.split_once('/').unwrap_or((rest, ""));
         if bucket.is_empty() {

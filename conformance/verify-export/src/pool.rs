@@ -7,7 +7,7 @@ use std::thread;
 
 use super::inflate::{FileTotals, Inflater, LineBatch, Step};
 use super::objects::Object;
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 #[allow(deprecated)]
 pub use crate::compat::Work;
@@ -24,7 +24,7 @@ pub trait FileProcessor: Sync {
     ///
     /// # Errors
     /// The file cannot be opened.
-    fn open(&self, file: usize) -> Result<Option<Object>, NotMade>;
+    fn open(&self, file: usize) -> Result<Option<Object>, CommandError>;
 
     /// Reports progress: this many more stored bytes were read.
     fn read(&self, bytes: u64);
@@ -33,19 +33,24 @@ pub trait FileProcessor: Sync {
     ///
     /// # Errors
     /// Writing the spill file failed.
-    fn lines(&self, own: &mut Self::Own, file: usize, batch: &LineBatch) -> Result<(), NotMade>;
+    fn lines(
+        &self,
+        own: &mut Self::Own,
+        file: usize,
+        batch: &LineBatch,
+    ) -> Result<(), CommandError>;
 
     /// Called when a file has been read to its end.
     fn ended(&self, file: usize, ending: FileTotals);
 
     /// Converts an I/O error on a file into the command's error.
-    fn broken(&self, file: usize, error: &std::io::Error) -> NotMade;
+    fn broken(&self, file: usize, error: &std::io::Error) -> CommandError;
 
     /// Flushes a thread's state when no work is left.
     ///
     /// # Errors
     /// Writing the spill file failed.
-    fn finish(&self, own: Self::Own) -> Result<(), NotMade>;
+    fn finish(&self, own: Self::Own) -> Result<(), CommandError>;
 }
 
 /// A unit of work, with the index of its file.
@@ -62,7 +67,7 @@ struct State {
     inflaters: Vec<(usize, Inflater<Object>)>,
     /// The number of threads that are decompressing, and so may produce more tasks.
     inflating: usize,
-    failed: Option<NotMade>,
+    failed: Option<CommandError>,
 }
 
 struct Pool<'w, W> {
@@ -75,7 +80,7 @@ struct Pool<'w, W> {
 ///
 /// # Errors
 /// The first error of a callback or a read, which stops all threads.
-pub fn run<W: FileProcessor>(work: &W, files: usize, threads: usize) -> Result<(), NotMade> {
+pub fn run<W: FileProcessor>(work: &W, files: usize, threads: usize) -> Result<(), CommandError> {
     let pool = Pool {
         work,
         state: Mutex::new(State {
@@ -117,7 +122,7 @@ impl<W: FileProcessor> Pool<'_, W> {
         }
     }
 
-    fn fail(&self, failed: NotMade) {
+    fn fail(&self, failed: CommandError) {
         self.state().failed.get_or_insert(failed);
         self.more.notify_all();
     }
@@ -152,7 +157,7 @@ impl<W: FileProcessor> Pool<'_, W> {
         }
     }
 
-    fn perform(&self, own: &mut W::Own, task: Task) -> Result<(), NotMade> {
+    fn perform(&self, own: &mut W::Own, task: Task) -> Result<(), CommandError> {
         match task {
             Task::Lines(file, batch) => self.work.lines(own, file, &batch),
             Task::Open(file) => match self.work.open(file)? {
@@ -166,7 +171,7 @@ impl<W: FileProcessor> Pool<'_, W> {
         }
     }
 
-    fn inflate(&self, file: usize, inflater: Inflater<Object>) -> Result<(), NotMade> {
+    fn inflate(&self, file: usize, inflater: Inflater<Object>) -> Result<(), CommandError> {
         let before = inflater.stored_bytes();
         let step = inflater.step();
         let (rest, step) = step.map_err(|error| self.work.broken(file, &error))?;

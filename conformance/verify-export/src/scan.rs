@@ -15,7 +15,7 @@ use super::manifests::{DataFile, Export};
 use super::objects::Object;
 use super::pool::FileProcessor;
 use super::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill, SpillError, Writer};
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 /// One pass over the data files of several exports.
 #[derive(Debug)]
@@ -190,7 +190,7 @@ fn is_decompressed(export: &Export, file: &DataFile) -> bool {
     object.is_some_and(|mut object| object.read_exact(&mut first).is_ok()) && is_plain(&first)
 }
 
-impl From<SpillError> for NotMade {
+impl From<SpillError> for CommandError {
     fn from(error: SpillError) -> Self {
         Self(error.to_string())
     }
@@ -203,7 +203,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         Writer::new(self.spill)
     }
 
-    fn open(&self, file: usize) -> Result<Option<Object>, NotMade> {
+    fn open(&self, file: usize) -> Result<Option<Object>, CommandError> {
         match self.file_at(file) {
             Some((_, _, export, data_file)) if data_file.listed.is_some() => {
                 export.objects.open(&data_file.path)
@@ -216,7 +216,12 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         self.bar.inc(bytes);
     }
 
-    fn lines(&self, own: &mut Self::Own, file: usize, batch: &LineBatch) -> Result<(), NotMade> {
+    fn lines(
+        &self,
+        own: &mut Self::Own,
+        file: usize,
+        batch: &LineBatch,
+    ) -> Result<(), CommandError> {
         let Some((number, in_export, ..)) = self.file_at(file) else {
             return Ok(());
         };
@@ -297,14 +302,14 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         }
     }
 
-    fn broken(&self, file: usize, error: &std::io::Error) -> NotMade {
+    fn broken(&self, file: usize, error: &std::io::Error) -> CommandError {
         let object = self
             .file_at(file)
             .map_or("", |(.., data_file)| data_file.shown.as_str());
-        NotMade(format!("reading {object} broke off: {error}; try again"))
+        CommandError(format!("reading {object} broke off: {error}; try again"))
     }
 
-    fn finish(&self, own: Self::Own) -> Result<(), NotMade> {
+    fn finish(&self, own: Self::Own) -> Result<(), CommandError> {
         Ok(own.finish()?)
     }
 }

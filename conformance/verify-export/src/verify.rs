@@ -21,7 +21,7 @@ use super::scan::Scan;
 use super::spill::{IMAGES_BYTES, PLAIN_BYTES, Spill};
 use crate::overlap::{self, Join};
 use crate::{keys, locate, lookup};
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 /// Instants that a user gave in whole seconds may differ from those of a manifest by as much.
 const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
@@ -53,7 +53,11 @@ pub struct Options {
 ///
 /// # Errors
 /// An export cannot be found or read, or the exports cannot be compared with each other.
-pub fn verify(options: &Options, runtime: &Handle, bar: &ProgressBar) -> Result<Report, NotMade> {
+pub fn verify(
+    options: &Options,
+    runtime: &Handle,
+    bar: &ProgressBar,
+) -> Result<Report, CommandError> {
     verify_as(options, None, runtime, bar)
 }
 
@@ -66,7 +70,7 @@ pub fn verify_as(
     provider: Option<&AwsCredentialProvider>,
     runtime: &Handle,
     bar: &ProgressBar,
-) -> Result<Report, NotMade> {
+) -> Result<Report, CommandError> {
     let findings = Findings::new(options.findings_max);
     let mut names = vec![&options.export];
     names.extend(&options.incrementals);
@@ -96,7 +100,7 @@ pub fn verify_as(
     let law = match options.against {
         Some(_) => {
             sort_by_period(&mut exports, &mut locations);
-            let law = Relation::of(&exports).map_err(NotMade)?;
+            let law = Relation::of(&exports).map_err(CommandError)?;
             notes.extend(check_periods(&exports, law)?);
             Some(law)
         }
@@ -134,7 +138,7 @@ struct Run<'r> {
 }
 
 impl Run<'_> {
-    fn execute<const N: usize>(mut self) -> Result<Report, NotMade> {
+    fn execute<const N: usize>(mut self) -> Result<Report, CommandError> {
         let spill = Spill::<N>::new(self.options.temp_dir.as_deref());
         let projected = self.projected()?;
         let threads = self.options.threads;
@@ -210,7 +214,7 @@ impl Run<'_> {
     }
 
     /// Finds the exports whose images lack the key, and gives up the checks that need it.
-    fn projected(&mut self) -> Result<Vec<usize>, NotMade> {
+    fn projected(&mut self) -> Result<Vec<usize>, CommandError> {
         let mut projected = Vec::new();
         let Some(key) = self.key.clone() else {
             return Ok(projected);
@@ -241,7 +245,7 @@ impl Run<'_> {
     }
 
     /// Notes what the comparison could not decide.
-    fn note_undecided(&self, differences: &Differences) -> Result<(), NotMade> {
+    fn note_undecided(&self, differences: &Differences) -> Result<(), CommandError> {
         let Differences {
             repeated,
             uncompared,
@@ -270,7 +274,11 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn comparison(&self, law: Relation, differences: &Differences) -> Result<Comparison, NotMade> {
+    fn comparison(
+        &self,
+        law: Relation,
+        differences: &Differences,
+    ) -> Result<Comparison, CommandError> {
         let between = self.exports.len().saturating_sub(2);
         let law = match (law, between) {
             (Relation::LaterFull, 0) => "both full exports hold the same items".to_owned(),
@@ -339,7 +347,7 @@ fn sort_by_period(exports: &mut [Export], locations: &mut [String]) {
 }
 
 /// Checks that the periods cover the time from the first export to the last without a gap. Returns notes for the report.
-fn check_periods(exports: &[Export], law: Relation) -> Result<Vec<String>, NotMade> {
+fn check_periods(exports: &[Export], law: Relation) -> Result<Vec<String>, CommandError> {
     let mut notes = Vec::new();
     let (Some(first), Some(last)) = (exports.first(), exports.last()) else {
         return Ok(notes);
@@ -381,7 +389,7 @@ fn check_periods(exports: &[Export], law: Relation) -> Result<Vec<String>, NotMa
         return Err(if end > reached {
             gap(reached, end)
         } else {
-            NotMade(format!(
+            CommandError(format!(
                 "the incremental exports end at {reached}, after the last export, which is of {end}: leave out what is \
                  later"
             ))
@@ -400,7 +408,7 @@ fn check_periods(exports: &[Export], law: Relation) -> Result<Vec<String>, NotMa
     ) = (law, first.kind, last.kind)
         && from != whole
     {
-        return Err(NotMade(format!(
+        return Err(CommandError(format!(
             "the first export begins at {from}, and the last one at {whole}: they must begin at the same instant"
         )));
     }
@@ -416,8 +424,8 @@ fn check_periods(exports: &[Export], law: Relation) -> Result<Vec<String>, NotMa
 fn gap(
     from: lookback_formats::manifest::ManifestTime,
     to: lookback_formats::manifest::ManifestTime,
-) -> NotMade {
-    NotMade(format!(
+) -> CommandError {
+    CommandError(format!(
         "no export covers {from} to {to}: give the incremental export of that period by --incremental"
     ))
 }
@@ -427,7 +435,7 @@ fn located(
     name: &str,
     locations: Vec<ExportLocation>,
     runtime: &Handle,
-) -> Result<Objects, NotMade> {
+) -> Result<Objects, CommandError> {
     for place in locations {
         let mut objects = Objects {
             place,

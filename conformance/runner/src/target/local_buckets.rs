@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
 use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
-use lookback_server::s3::{Refusal, Store};
+use lookback_server::storage::{Store, StoreError};
 
 /// Converts an error of the in-process store.
-fn s3_error(error: Refusal) -> S3Error {
+fn s3_error(error: StoreError) -> S3Error {
     match error {
-        Refusal::NoSuchBucket(name) => S3Error::Missing(format!("bucket {name}")),
-        Refusal::NoSuchKey(name) => S3Error::Missing(format!("object {name}")),
+        StoreError::NoSuchBucket(name) => S3Error::Missing(format!("bucket {name}")),
+        StoreError::NoSuchKey(name) => S3Error::Missing(format!("object {name}")),
         other => S3Error::Refused(other.to_string()),
     }
 }
@@ -34,7 +34,7 @@ impl Buckets for LocalBuckets {
     }
 
     fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
-        let own = |bucket: &lookback_server::s3::store::Bucket| {
+        let own = |bucket: &lookback_server::storage::store::Bucket| {
             let owner = bucket.owner.as_ref();
             owner.is_none_or(|owner| *owner == self.owner)
         };
@@ -46,7 +46,7 @@ impl Buckets for LocalBuckets {
     fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
             let listed = match self.store.list(bucket, "").await {
-                Err(Refusal::NoSuchBucket(_)) => return Ok(()),
+                Err(StoreError::NoSuchBucket(_)) => return Ok(()),
                 listed => listed.map_err(s3_error)?,
             };
             for object in listed {
@@ -97,7 +97,7 @@ impl Buckets for LocalBuckets {
     ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
         Box::pin(async move {
             let listed = self.store.list(bucket, prefix).await.map_err(s3_error)?;
-            let one = |object: lookback_server::s3::ObjectInfo| ListedObject {
+            let one = |object: lookback_server::storage::ObjectInfo| ListedObject {
                 key: object.key,
                 size: object.size,
                 etag: object.etag,

@@ -9,8 +9,8 @@ use tokio::runtime::Handle;
 
 use super::buckets::{Buckets, LocalBuckets};
 use super::{Description, Identities, RawAnswer, Request, Target, Unreachable};
-use lookback_server::s3::{Office, Store, is_due, work_off};
 use lookback_server::server::backend::Backend;
+use lookback_server::storage::{ModelHandle, Store, has_due_transfers, run_due_transfers};
 
 /// Where the clock starts: 1 January 2026, in microseconds since the Unix epoch.
 const START_US: i64 = 1_767_225_600_000_000;
@@ -70,11 +70,12 @@ impl Model {
     /// Runs the exports and imports that are due, on a blocking thread.
     async fn run_due_jobs(&self) -> Result<(), Unreachable> {
         let shared = SharedState(Arc::clone(&self.state));
-        if !is_due(&shared) {
+        if !has_due_transfers(&shared) {
             return Ok(());
         }
         let (store, runtime) = (Arc::clone(&self.local.store), Handle::current());
-        let work = tokio::task::spawn_blocking(move || work_off(&shared, &store, &runtime));
+        let work =
+            tokio::task::spawn_blocking(move || run_due_transfers(&shared, &store, &runtime));
         work.await
             .map_err(|error| Unreachable::Broken(error.to_string()))
     }
@@ -135,7 +136,7 @@ impl Target for Model {
 /// Gives the export and import workers access to the model.
 struct SharedState(Arc<Mutex<State>>);
 
-impl Office for SharedState {
+impl ModelHandle for SharedState {
     fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now_us = state.now_us;
