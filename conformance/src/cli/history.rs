@@ -3,12 +3,13 @@
 mod answer;
 pub mod args;
 pub mod check;
-pub mod conclusion;
 mod file;
 pub mod schema;
 mod show;
 mod stats;
 pub mod verdict;
+
+use lookback_checker::conclusion;
 
 use super::NotMade;
 use args::{HistoryArgs, HistoryCommand};

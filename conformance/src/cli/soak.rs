@@ -23,7 +23,6 @@ use lookback_traffic::Profile;
 use serde_json::json;
 
 use super::history::check::{Judged, contract};
-use super::history::conclusion::VIOLATION;
 use super::{NotMade, listen, print};
 use crate::aws::clean::clean;
 use crate::aws::names::{Wanted, now_ms};
@@ -33,6 +32,7 @@ use crate::soak::artefact::Notes;
 use crate::soak::run::Progress;
 use crate::soak::{Plan, Recorded, soak};
 use args::SoakArgs;
+use lookback_checker::conclusion::VIOLATION;
 use report::Report;
 use saved::Saved;
 use target::Loaded;

@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 pub(crate) use bands::Band;
 
 use crate::contract::Contract;
+use crate::differences::Differences;
 use crate::history::History;
 use crate::register::Solver;
 use crate::trace::{READ_DURING_REPLACEMENT, Trace};
@@ -98,6 +99,7 @@ struct Findings {
     exhausted_searches: usize,
     unknowns: Vec<Unknown>,
     remarks: Vec<Remark>,
+    differences: BTreeMap<u64, Differences>,
     applied: BTreeMap<Rule, u64>,
 }
 
@@ -157,6 +159,7 @@ impl Findings {
             exhausted_searches: self.exhausted_searches,
             unknowns: self.unknowns,
             remarks: self.remarks,
+            differences: self.differences,
             rules: self
                 .applied
                 .into_iter()

@@ -42,7 +42,9 @@
 //! - The crate uses no clock, I/O or randomness. It shares only the protocol with the reference model: values, expressions
 //!   and the effect of one operation on one item.
 
+pub mod conclusion;
 pub mod contract;
+pub mod differences;
 pub mod history;
 pub mod item;
 pub mod judge;

@@ -7,10 +7,12 @@
 //! The output is self-contained: no network, script or font. Names come from users, and are escaped.
 
 mod html;
+mod plot;
 pub mod scale;
 mod scene;
 mod svg;
 mod text;
+pub mod timeline;
 pub(crate) mod wording;
 
 use crate::verdict::Violation;

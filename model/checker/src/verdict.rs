@@ -1,6 +1,9 @@
 //! The result of a check: a pass, a violation with a counterexample, or unknown with a reason.
 
+use std::collections::BTreeMap;
+
 use crate::contract::Grade;
+use crate::differences::Differences;
 
 #[allow(deprecated)]
 pub use crate::compat::Applied;
@@ -19,6 +22,8 @@ pub struct Verdict {
     pub remarks: Vec<Remark>,
     /// The rules that were applied, and to how much, in the order of their names.
     pub rules: Vec<RuleCount>,
+    /// The counts of wrong items, by the id of their backup, restore or export.
+    pub differences: BTreeMap<u64, Differences>,
 }
 
 /// The overall outcome.

@@ -168,7 +168,7 @@ impl Lacks {
     }
 
     /// Why a request is not sent.
-    pub(super) fn of_request(&self, request: &Request) -> Option<String> {
+    pub fn of_request(&self, request: &Request) -> Option<String> {
         let members = self.declared.iter().map(String::as_str).filter(|name| {
             name.split_once('.').is_some_and(|(operation, member)| {
                 operation == request.operation && contains(request, &format!("\"{member}\":"))

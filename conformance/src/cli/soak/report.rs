@@ -7,9 +7,9 @@ use lookback_checker::history::Stats;
 use serde_json::{Value, json};
 
 use crate::cli::history::check::Judged;
-use crate::cli::history::conclusion::Conclusion;
 use crate::cli::history::verdict;
 use crate::soak::artefact::Notes;
+use lookback_checker::conclusion::Conclusion;
 
 /// How many violations are reported in full.
 const VIOLATIONS_TOLD: usize = 3;
@@ -40,7 +40,9 @@ impl Report<'_> {
     /// The checker's verdict together with what the run noted outside the history.
     pub fn conclusion(&self) -> Conclusion {
         let mut conclusion = Conclusion::of(&self.judged.verdict);
-        let Conclusion { violated, unjudged } = &mut conclusion;
+        let Conclusion {
+            violated, unjudged, ..
+        } = &mut conclusion;
         let failed: u32 = self.notes.contradictions.values().sum();
         if failed > 0 {
             violated.push(format!(

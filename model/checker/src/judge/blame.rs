@@ -39,14 +39,21 @@ pub(super) fn blame(context: &CheckContext<'_>, impossible: &[u32], findings: &m
                 if let Some(last) = last {
                     last.also += 1;
                 }
-                continue;
+            } else {
+                let violation = violation(context, &mut solver, item, cause, &candidates);
+                if context.trace.may_explain(&violation) {
+                    continue;
+                }
+                known.push(findings.violations.len());
+                findings.violations.push(violation);
             }
-            let violation = violation(context, &mut solver, item, cause, &candidates);
-            if context.trace.may_explain(&violation) {
-                continue;
+            if let Cause::Artefact(index) = cause
+                && let Some(artefact) = context.trace.artefacts.get(index as usize)
+            {
+                let ops = candidates.iter().map(|candidate| candidate.op).collect();
+                let differences = findings.differences.entry(artefact.id).or_default();
+                differences.count(context.trace, item, ops);
             }
-            known.push(findings.violations.len());
-            findings.violations.push(violation);
         }
     }
 }

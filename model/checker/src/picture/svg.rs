@@ -1,58 +1,40 @@
-//! The picture as an image: where everything lies. What it looks like is in `svg/picture.css`.
+//! Lays out a witness on a [`Plot`], and adds what only witnesses have: permitted intervals and the contradiction.
 
 mod cuts;
 mod frame;
 mod lanes;
 
-use maud::{Markup, PreEscaped, Render, html};
+use maud::{Markup, html};
 
-use super::scale::{Scale, ScaleExtent};
-use super::scene::{Lane, Scene, Span};
+use super::plot::{GAPS_HEIGHT, LABEL_X, LANE_GAP, MARGIN, Plot, Px};
+use super::scale::{ScaleExtent, Scale};
+use super::scene::{Lane, Scene};
 use super::wording::{self, visible};
 use crate::verdict::Violation;
 
-const WIDTH: f64 = 1080.0;
-const MARGIN: f64 = 16.0;
-/// Where the labels begin.
-const LABEL_X: f64 = 28.0;
 /// Where the plot begins and ends.
 const PLOT_FROM: f64 = 316.0;
 const PLOT_TO: f64 = 1048.0;
-/// Between two neighbouring events, where there is room.
+/// The minimum distance between neighbouring events, if they all fit.
 const GAP_MIN: f64 = 26.0;
 
 const HEADLINE_COLUMNS: usize = 96;
 const HEADLINE_LINE: f64 = 24.0;
-const TEARS_HEIGHT: f64 = 26.0;
 const CLIENT_HEADING: f64 = 22.0;
 const ANCHOR_HEADING: f64 = 36.0;
 const CALL_HEIGHT: f64 = 22.0;
 const ROW: f64 = 40.0;
-const LANE_GAP: f64 = 8.0;
 const MARKS_HEIGHT: f64 = 48.0;
-const AXIS_HEIGHT: f64 = 52.0;
-const LEGEND_HEIGHT: f64 = 34.0;
 
-/// A coordinate, to a tenth of a pixel.
-#[derive(Clone, Copy)]
-struct Px(f64);
-
-impl Render for Px {
-    fn render_to(&self, out: &mut String) {
-        let tenths = format!("{:.1}", self.0);
-        out.push_str(tenths.strip_suffix(".0").unwrap_or(&tenths));
-    }
-}
-
-/// A lane and where it lies.
-struct Placed<'a> {
+/// A lane with its vertical position.
+struct LaneLayout<'a> {
     at: usize,
     lane: &'a Lane<'a>,
     top: f64,
     height: f64,
 }
 
-impl Placed<'_> {
+impl LaneLayout<'_> {
     fn row_top(&self, row: usize) -> f64 {
         self.top + heading(self.lane) + row as f64 * ROW
     }
@@ -62,19 +44,16 @@ impl Placed<'_> {
     }
 }
 
-/// What is drawn, and where.
+/// A scene with its layout.
 struct Figure<'a> {
     scene: &'a Scene<'a>,
-    scale: Scale,
-    lanes: Vec<Placed<'a>>,
-    top: f64,
+    plot: Plot,
+    lanes: Vec<LaneLayout<'a>>,
     common_top: f64,
     marks_top: f64,
-    axis_top: f64,
-    height: f64,
 }
 
-/// The image as a file of its own.
+/// A standalone image with a headline.
 pub(super) fn image(violation: &Violation) -> Markup {
     let headline = textwrap::wrap(&visible(violation.witness.headline()), HEADLINE_COLUMNS)
         .into_iter()
@@ -83,7 +62,7 @@ pub(super) fn image(violation: &Violation) -> Markup {
     draw(violation, &headline)
 }
 
-/// The image inside a page that tells the summary itself.
+/// An image without a headline, for a page that prints the summary.
 pub(super) fn inline(violation: &Violation) -> Markup {
     draw(violation, &[])
 }
@@ -109,33 +88,20 @@ fn draw(violation: &Violation, headline: &[String]) -> Markup {
         .iter()
         .map(|fact| visible(&fact.words) + "\n")
         .collect();
-    html! {
-        svg xmlns="http://www.w3.org/2000/svg" class="lookback" role="img"
-            viewBox={ "0 0 " (Px(WIDTH)) " " (Px(figure.height)) }
-            width=(Px(WIDTH)) height=(Px(figure.height))
-            aria-labelledby="lookback-title lookback-desc" {
-            title id="lookback-title" { (visible(&violation.witness.summary)) }
-            desc id="lookback-desc" { (described) }
-            style { (PreEscaped(include_str!("svg/picture.css"))) }
-            defs {
-                pattern id="lookback-hatch" width="7" height="7" patternUnits="userSpaceOnUse"
-                    patternTransform="rotate(45)" {
-                    rect class="hatch-ground" width="7" height="7" {}
-                    rect class="hatch-line" width="3" height="7" {}
+    let content = html! {
+        @if !headline.is_empty() {
+            text class="headline" x=(Px(LABEL_X - 4.0)) y=(Px(MARGIN + 18.0)) {
+                @for (at, line) in headline.iter().enumerate() {
+                    tspan x=(Px(LABEL_X - 4.0)) dy=(if at == 0 { Px(0.0) } else { Px(HEADLINE_LINE) }) { (line) }
                 }
             }
-            rect class="ground" width=(Px(WIDTH)) height=(Px(figure.height)) rx="12" {}
-            @if !headline.is_empty() {
-                text class="headline" x=(Px(LABEL_X - 4.0)) y=(Px(MARGIN + 18.0)) {
-                    @for (at, line) in headline.iter().enumerate() {
-                        tspan x=(Px(LABEL_X - 4.0)) dy=(if at == 0 { Px(0.0) } else { Px(HEADLINE_LINE) }) { (line) }
-                    }
-                }
-                text class="muted" x=(Px(LABEL_X - 4.0)) y=(Px(top - 14.0)) { (visible(&about)) }
-            }
-            (figure.render())
+            text class="muted" x=(Px(LABEL_X - 4.0)) y=(Px(top - 14.0)) { (visible(&about)) }
         }
-    }
+        (figure.render())
+    };
+    figure
+        .plot
+        .image("lookback", &violation.witness.summary, &described, &content)
 }
 
 fn heading(lane: &Lane<'_>) -> f64 {
@@ -148,7 +114,7 @@ fn heading(lane: &Lane<'_>) -> f64 {
 
 impl<'a> Figure<'a> {
     fn new(scene: &'a Scene<'a>, top: f64) -> Self {
-        let room = ScaleExtent {
+        let extent = ScaleExtent {
             left: PLOT_FROM,
             from: PLOT_FROM + 14.0,
             to: PLOT_TO - 40.0,
@@ -156,10 +122,10 @@ impl<'a> Figure<'a> {
             gap_min: GAP_MIN,
         };
         let mut lanes = Vec::with_capacity(scene.lanes.len());
-        let mut y = top + TEARS_HEIGHT;
+        let mut y = top + GAPS_HEIGHT;
         for (at, lane) in scene.lanes.iter().enumerate() {
             let height = heading(lane) + lane.rows.len() as f64 * ROW + 6.0;
-            lanes.push(Placed {
+            lanes.push(LaneLayout {
                 at,
                 lane,
                 top: y,
@@ -177,46 +143,41 @@ impl<'a> Figure<'a> {
         }
         Self {
             scene,
-            scale: Scale::new(scene.events_us.iter().copied(), room),
+            plot: Plot {
+                scale: Scale::new(scene.events_us.iter().copied(), extent),
+                left: PLOT_FROM,
+                right: PLOT_TO,
+                top,
+                bottom: y,
+            },
             lanes,
-            top,
             common_top,
             marks_top,
-            axis_top: y,
-            height: y + AXIS_HEIGHT + LEGEND_HEIGHT,
         }
     }
 
     fn render(&self) -> Markup {
         html! {
-            @for placed in &self.lanes { (self.panel(placed)) }
+            @for layout in &self.lanes { (self.panel(layout)) }
             (self.common_panel())
             (self.marks_panel())
-            @for placed in &self.lanes { (self.band_behind(placed)) }
-            @for placed in &self.lanes { (self.band(placed)) }
-            (self.mark_lines())
-            @for placed in &self.lanes { (self.rows(placed)) }
+            @for layout in &self.lanes { (self.band_behind(layout)) }
+            @for layout in &self.lanes { (self.band(layout)) }
+            @for mark in &self.scene.marks { (self.plot.marker(mark.at_us, "mark-line")) }
+            @for layout in &self.lanes { (self.rows(layout)) }
             (self.common())
-            (self.tears())
-            @for placed in &self.lanes { (self.anchors(placed)) }
-            @for placed in &self.lanes { (self.labels(placed)) }
+            (self.plot.gaps())
+            @for layout in &self.lanes { (self.anchors(layout)) }
+            @for layout in &self.lanes { (self.labels(layout)) }
             (self.common_labels())
             (self.mark_labels())
             @for distance in &self.scene.distances { (self.distance(distance)) }
-            (self.axis())
+            (self.plot.axis(self.scene.clock, &self.scene.events_us, self.scene.ticks_us()))
             (self.legend())
         }
     }
 
     fn x(&self, us: i64) -> f64 {
-        self.scale.at(us)
-    }
-
-    fn ends(&self, span: Span) -> (f64, f64) {
-        (self.x(span.low()), self.x(span.high()))
-    }
-
-    fn plot_bottom(&self) -> f64 {
-        self.axis_top
+        self.plot.scale.at(us)
     }
 }

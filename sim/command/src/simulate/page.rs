@@ -36,16 +36,7 @@ pub fn of(report: &Report, again: &str) -> String {
         h1 { (found) }
         p { (figures) }
         figure { (timeline::of(report)) }
-        ul.legend {
-            li.lives { "a node lives" }
-            li.leads { "it begins to lead a group" }
-            li.fault { "a fault" }
-            li.write { "a write" }
-            li.read { "a read" }
-            li.control { "a call for a table or a backup" }
-            li.failed { "no success" }
-            li.cut { "the cut of an artefact" }
-        }
+        p { "A dashed line marks the time of a backup, restore or export. Hover over a bar for its details." }
         @for violation in violations {
             h2 { (violation.rule.name()) }
             p { (violation.witness.details()) }

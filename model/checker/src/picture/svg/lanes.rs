@@ -1,48 +1,42 @@
-//! The lanes: panels, bands, calls, allowed cuts, and the distances that show the contradiction.
+//! The lanes of a witness: calls, bands (the intervals in which a backup may read), and the contradiction.
 
 use maud::{Markup, html};
 
-use super::{Figure, LABEL_X, MARGIN, PLOT_FROM, PLOT_TO, Placed, Px, ROW, WIDTH};
+use super::{Figure, LABEL_X, LaneLayout, PLOT_FROM, PLOT_TO, Px, ROW};
+use crate::picture::plot::MONOSPACE_WIDTH;
 use crate::picture::scene::{Cuts, Distance, Row, Span};
 use crate::picture::wording::{fit, visible};
 use crate::verdict::Role;
 
-/// Bands are shaded through all lanes as long as there are no more than so many artefacts.
+/// With more artefacts than this, each band is shaded only in its own lane.
 const BEHIND_MAX: usize = 2;
-/// How wide a letter is on average, of the labels and of names in the fixed-width font.
+/// The average width of a character of a label.
 const LABEL_LETTER: f64 = 7.0;
-const NAME_LETTER: f64 = 6.7;
-const BAR: f64 = 14.0;
 
 impl Figure<'_> {
-    pub(super) fn panel(&self, placed: &Placed<'_>) -> Markup {
-        let lane = placed.lane;
-        let name = visible(lane.name);
-        let baseline = placed.top + if lane.artefact { 24.0 } else { 17.0 };
+    pub(super) fn panel(&self, layout: &LaneLayout<'_>) -> Markup {
+        let lane = layout.lane;
+        let baseline = layout.top + if lane.artefact { 24.0 } else { 17.0 };
         html! {
-            rect class="panel" x=(Px(MARGIN)) y=(Px(placed.top)) width=(Px(WIDTH - 2.0 * MARGIN))
-                height=(Px(placed.height)) rx="8" {}
-            g {
-                title { (name) }
-                text class="lane" x=(Px(LABEL_X)) y=(Px(baseline)) { (fit(&name, 40, "…")) }
-            }
+            (self.plot.panel(layout.top, layout.height))
+            (self.plot.lane_label(lane.name, baseline))
         }
     }
 
     /// The band through all lanes, so that one sees what lies outside of it.
-    pub(super) fn band_behind(&self, placed: &Placed<'_>) -> Markup {
+    pub(super) fn band_behind(&self, layout: &LaneLayout<'_>) -> Markup {
         let artefacts = self
             .lanes
             .iter()
             .filter(|other| other.lane.artefact)
             .count();
-        let Some(band) = placed.lane.band.filter(|_| artefacts <= BEHIND_MAX) else {
+        let Some(band) = layout.lane.band.filter(|_| artefacts <= BEHIND_MAX) else {
             return html!();
         };
-        let (from, to) = self.ends(band);
+        let (from, to) = self.plot.ends(band);
         let (top, bottom) = (
-            self.lanes.first().map_or(self.top, |first| first.top),
-            self.plot_bottom(),
+            self.lanes.first().map_or(self.plot.top, |first| first.top),
+            self.plot.bottom,
         );
         html! {
             rect class="behind" x=(Px(from)) y=(Px(top)) width=(Px(to - from)) height=(Px(bottom - top)) {}
@@ -53,30 +47,30 @@ impl Figure<'_> {
     }
 
     /// The band in its own lane, and the call that asked for the artefact.
-    pub(super) fn band(&self, placed: &Placed<'_>) -> Markup {
+    pub(super) fn band(&self, layout: &LaneLayout<'_>) -> Markup {
         html! {
-            @if let Some(band) = placed.lane.band {
-                @let (from, to) = self.ends(band);
-                rect class="band" x=(Px(from)) y=(Px(placed.top)) width=(Px(to - from))
-                    height=(Px(placed.height)) {}
+            @if let Some(band) = layout.lane.band {
+                @let (from, to) = self.plot.ends(band);
+                rect class="band" x=(Px(from)) y=(Px(layout.top)) width=(Px(to - from))
+                    height=(Px(layout.height)) {}
             }
         }
     }
 
-    pub(super) fn anchors(&self, placed: &Placed<'_>) -> Markup {
-        let lane = placed.lane;
-        let y = placed.top + 18.0;
-        let bottom = placed.bottom();
-        let top = self.lanes.first().map_or(self.top, |first| first.top);
+    pub(super) fn anchors(&self, layout: &LaneLayout<'_>) -> Markup {
+        let lane = layout.lane;
+        let y = layout.top + 18.0;
+        let bottom = layout.bottom();
+        let top = self.lanes.first().map_or(self.plot.top, |first| first.top);
         html! {
             @for anchor in &lane.anchors_us {
                 @let x = self.x(*anchor);
-                line class="anchor" x1=(Px(x)) x2=(Px(x)) y1=(Px(placed.top)) y2=(Px(bottom)) {}
-                line class="anchor-behind" x1=(Px(x)) x2=(Px(x)) y1=(Px(top)) y2=(Px(placed.top)) {}
+                line class="anchor" x1=(Px(x)) x2=(Px(x)) y1=(Px(layout.top)) y2=(Px(bottom)) {}
+                line class="anchor-behind" x1=(Px(x)) x2=(Px(x)) y1=(Px(top)) y2=(Px(layout.top)) {}
                 path class="anchor-head" d={ "M" (Px(x)) " " (Px(y - 6.0)) "l6 6l-6 6l-6-6z" } {}
             }
             @if let (Some(band), first) = (lane.band, lane.anchors_us.first()) {
-                @let (from, to) = self.ends(band);
+                @let (from, to) = self.plot.ends(band);
                 @let wide = first.map_or(to, |us| self.x(*us)) - from;
                 @if wide > 250.0 {
                     text class="note halo" x=(Px(from + 8.0)) y=(Px(y + 4.0)) { "band: " (self.interval(band)) }
@@ -91,11 +85,11 @@ impl Figure<'_> {
                 }
             }
             @for call in &lane.calls {
-                (self.bar(*call, placed.top + 42.0, "call"))
-                @let (from, to) = self.ends(*call);
+                (self.plot.bar(*call, layout.top + 42.0, "call"))
+                @let (from, to) = self.plot.ends(*call);
                 @let flip = to + 52.0 > PLOT_TO;
                 text class="note halo" text-anchor=(if flip { "end" } else { "start" })
-                    x=(Px(if flip { from - 8.0 } else { to + 8.0 })) y=(Px(placed.top + 46.0)) { "its call" }
+                    x=(Px(if flip { from - 8.0 } else { to + 8.0 })) y=(Px(layout.top + 46.0)) { "its call" }
             }
         }
     }
@@ -107,56 +101,34 @@ impl Figure<'_> {
     }
 
     /// The bars and the allowed cuts of all rows.
-    pub(super) fn rows(&self, placed: &Placed<'_>) -> Markup {
-        let lane = placed.lane;
+    pub(super) fn rows(&self, layout: &LaneLayout<'_>) -> Markup {
+        let lane = layout.lane;
         html! {
             @for (at, row) in lane.rows.iter().enumerate() {
-                @let y = placed.row_top(at) + ROW / 2.0;
+                @let y = layout.row_top(at) + ROW / 2.0;
                 @if at > 0 || lane.artefact {
                     line class="rule" x1=(Px(LABEL_X)) x2=(Px(PLOT_TO)) y1=(Px(y - ROW / 2.0)) y2=(Px(y - ROW / 2.0)) {}
                 }
                 g {
                     title { (visible(&row.fact.words)) }
-                    @if !lane.artefact { (self.bar(row.shown, y, class(row))) }
-                    (self.cuts(placed, row, y))
+                    @if !lane.artefact { (self.plot.bar(row.shown, y, class(row))) }
+                    (self.cuts(layout, row, y))
                 }
-            }
-        }
-    }
-
-    /// A call, with an arrow at an open end.
-    fn bar(&self, span: Span, y: f64, class: &str) -> Markup {
-        let (from, to) = self.ends(span);
-        let width = (to - from).max(4.0);
-        let (top, middle) = (y - BAR / 2.0, y);
-        html! {
-            @if span.to_us.is_some() && span.from_us.is_some() {
-                rect class={ "bar " (class) } x=(Px(from)) y=(Px(top)) width=(Px(width)) height=(Px(BAR)) rx="3" {}
-            } @else {
-                @let right = if span.to_us.is_none() { to - 12.0 } else { to };
-                @let left = if span.from_us.is_none() { from + 12.0 } else { from };
-                path class={ "bar " (class) } d={
-                    "M" (Px(left)) " " (Px(top)) "H" (Px(right))
-                    @if span.to_us.is_none() { "L" (Px(to)) " " (Px(middle)) }
-                    "L" (Px(right)) " " (Px(top + BAR)) "H" (Px(left))
-                    @if span.from_us.is_none() { "L" (Px(from)) " " (Px(middle)) }
-                    "Z"
-                } {}
             }
         }
     }
 
     /// Numbers, what happened, and the items, left of the plot.
-    pub(super) fn labels(&self, placed: &Placed<'_>) -> Markup {
+    pub(super) fn labels(&self, layout: &LaneLayout<'_>) -> Markup {
         let room = PLOT_FROM - LABEL_X - 34.0;
         html! {
-            @for (at, row) in placed.lane.rows.iter().enumerate() {
-                @let y = placed.row_top(at) + ROW / 2.0;
+            @for (at, row) in layout.lane.rows.iter().enumerate() {
+                @let y = layout.row_top(at) + ROW / 2.0;
                 @let item = row.fact.item.as_deref().map(visible);
                 @if row.cuts == Cuts::Impossible {
-                    (self.nothing_words(placed.lane.band, y, "no instant explains it"))
+                    (self.empty_interval_label(layout.lane.band, y, "no instant explains it"))
                 }
-                @if !placed.lane.artefact && row.shown.to_us.is_none() {
+                @if !layout.lane.artefact && row.shown.to_us.is_none() {
                     text class="note halo" text-anchor="end" x=(Px(PLOT_TO - 16.0)) y=(Px(y - 11.0)) { "never answered" }
                 }
                 g {
@@ -167,7 +139,7 @@ impl Figure<'_> {
                     }
                     @if let Some(item) = &item {
                         text class="item" x=(Px(LABEL_X + 28.0)) y=(Px(y + 13.0)) {
-                            (fit(item, (room / NAME_LETTER) as usize, "…"))
+                            (fit(item, (room / MONOSPACE_WIDTH) as usize, "…"))
                         }
                     }
                 }
@@ -175,17 +147,17 @@ impl Figure<'_> {
         }
     }
 
-    /// The arrow that measures the contradiction, with its words.
+    /// The arrow that measures the contradiction, with its label.
     pub(super) fn distance(&self, distance: &Distance) -> Markup {
-        let Some(placed) = self.lanes.iter().find(|placed| placed.at == distance.lane) else {
+        let Some(layout) = self.lanes.iter().find(|layout| layout.at == distance.lane) else {
             return html!();
         };
-        let row = placed
+        let row = layout
             .lane
             .rows
             .iter()
             .position(|row| Some(row.number) == distance.number);
-        let y = row.map_or(placed.top + 42.0, |row| placed.row_top(row) + ROW / 2.0);
+        let y = row.map_or(layout.top + 42.0, |row| layout.row_top(row) + ROW / 2.0);
         let (from, to) = (self.x(distance.from_us), self.x(distance.to_us));
         let way = (to - from).signum();
         let length = distance.words.len() as f64 * 7.2;

@@ -1,7 +1,7 @@
 //! The one outcome of a command, which its exit status, text, JSON and page all report.
 
-use lookback_checker::contract::Grade;
-use lookback_checker::{Outcome, Verdict};
+use crate::contract::Grade;
+use crate::{Outcome, Verdict};
 
 /// The exit status of a violation.
 pub const VIOLATION: u8 = 1;
@@ -10,6 +10,7 @@ pub const UNKNOWN: u8 = 3;
 
 /// Everything that stands against a pass.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Conclusion {
     /// What is violated, a phrase for each kind.
     pub violated: Vec<String>,
