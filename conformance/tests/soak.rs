@@ -1,4 +1,4 @@
-//! Soaks against the reference server, as it is and as it should not be. The clock is moved: minutes take seconds.
+//! Soaks against the reference server, with and without planted defects. Its clock is moved, so minutes take seconds.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -11,10 +11,10 @@
 mod command;
 #[path = "soaking/damaged.rs"]
 mod damaged;
+#[path = "soaking/defective.rs"]
+mod defective;
 #[path = "process/guarded.rs"]
 mod guarded;
-#[path = "soaking/liar.rs"]
-mod liar;
 #[path = "soaking/outcome.rs"]
 mod outcome;
 
@@ -72,15 +72,20 @@ fn service(choices: Choices) -> Box<dyn Backend> {
     )
 }
 
-/// Without exports, whose files a [`liar::Liar`] would not write.
-fn lying(lie: liar::Lie) -> liar::Liar {
+/// The model with one defect. It offers exports only if the defect concerns them.
+fn with_defect(defect: defective::Defect) -> defective::DefectiveService {
     let settings = Settings {
         choices: Choices::exact(),
         ..Settings::default()
     };
-    liar::Liar::new(
-        Box::new(Service::new(settings).with_buckets(Buckets::Absent)),
-        lie,
+    use defective::Defect::{IonIgnored, IonTooLate, IonUnsupported};
+    let buckets = match defect {
+        IonIgnored | IonTooLate | IonUnsupported => Buckets::Served,
+        _ => Buckets::Absent,
+    };
+    defective::DefectiveService::new(
+        Box::new(Service::new(settings).with_buckets(buckets)),
+        defect,
     )
 }
 
@@ -104,14 +109,14 @@ async fn record(plan: &Plan, running: &Running) -> Recorded {
 fn verdict(recorded: &Recorded) -> Verdict {
     let contract = Contract::builtin("dynamodb").unwrap();
     let options = Options {
-        // What runs side by side depends on the machine: the search is to have an end, not to be short.
+        // A loaded machine makes more calls overlap, which lengthens the search.
         steps_max: 20_000_000,
         ..Options::default()
     };
     judge(&recorded.history, &contract, &options)
 }
 
-fn told(verdict: &Verdict) -> String {
+fn findings(verdict: &Verdict) -> String {
     let violations = verdict.violations.iter();
     let violations = violations.map(|violation| violation.witness.summary.clone());
     let unknowns = verdict
@@ -121,17 +126,21 @@ fn told(verdict: &Verdict) -> String {
     violations.chain(unknowns).collect::<Vec<_>>().join("\n")
 }
 
-/// Nothing is wrong. Clients run side by side, so now and then the bounded search gives up an item on which many wrote
-/// at once; all the others were judged.
+/// Tolerates a few unknowns: the bounded search may give up on an item with many concurrent writes.
 #[track_caller]
-fn assert_right(verdict: &Verdict) {
-    assert_ne!(verdict.outcome(), Outcome::Violation, "{}", told(verdict));
-    assert!(verdict.unknowns.len() <= 3, "{}", told(verdict));
+fn assert_no_violation(verdict: &Verdict) {
+    assert_ne!(
+        verdict.outcome(),
+        Outcome::Violation,
+        "{}",
+        findings(verdict)
+    );
+    assert!(verdict.unknowns.len() <= 3, "{}", findings(verdict));
     assert!(!verdict.rules.is_empty());
 }
 
 /// Whether a request has this member.
-fn has_asked_with(recorded: &Recorded, member: &str) -> bool {
+fn any_request_has(recorded: &Recorded, member: &str) -> bool {
     recorded.history.entries.iter().any(|entry| match entry {
         Entry::Call(call) => call.input.get().contains(&format!("\"{member}\":")),
         _ => false,
@@ -153,10 +162,10 @@ async fn passes(choices: Choices) {
     assert_eq!(recorded.notes.contradictions, BTreeMap::new());
     assert!(stats.ended && recorded.lost.is_empty());
     for member in ["AttributeUpdates", "Expected"] {
-        assert!(has_asked_with(&recorded, member), "no {member}");
+        assert!(any_request_has(&recorded, member), "no {member}");
     }
     let verdict = verdict(&recorded);
-    assert_right(&verdict);
+    assert_no_violation(&verdict);
     running.shutdown().await;
 }
 
@@ -176,7 +185,7 @@ async fn the_reference_passes_with_adversarial_choices() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_clock_that_stands_still_is_made_to_run() {
+async fn a_frozen_clock_is_advanced() {
     let running = serve(ClockKind::Manual, service(Choices::exact())).await;
     let plan = Plan {
         seconds: 20.0,
@@ -184,14 +193,14 @@ async fn a_clock_that_stands_still_is_made_to_run() {
     };
     let recorded = record(&plan, &running).await;
     let verdict = verdict(&recorded);
-    assert_right(&verdict);
+    assert_no_violation(&verdict);
     let stats = Stats::of(&recorded.history);
     assert!(stats.moved_us > 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_table_comes_back_from_its_system_backup() {
-    use lookback_traffic::DeedKind::{DeleteTable, RecoveryOn};
+    use lookback_traffic::AdminOperationKind::{DeleteTable, RecoveryOn};
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let mut plan = plan(5);
     plan.profile.deeds = vec![(RecoveryOn, 3), (DeleteTable, 2)];
@@ -203,24 +212,24 @@ async fn a_deleted_table_comes_back_from_its_system_backup() {
         recorded.notes
     );
     let verdict = verdict(&recorded);
-    assert_right(&verdict);
+    assert_no_violation(&verdict);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lies_are_found() {
-    for lie in liar::LIES {
-        let backend = lying(*lie);
+async fn planted_defects_are_found() {
+    for defect in defective::DEFECTS {
+        let backend = with_defect(*defect);
         let running = serve(ClockKind::Real, Box::new(backend)).await;
-        // What runs side by side depends on the machine: a lie may find nobody to tell it to.
+        // The interleaving depends on the machine, so one run may not trigger the defect.
         let mut found = None;
         for seed in 6..9 {
-            // Few calls at a time: to show that a large crowd of them has no order takes long.
+            // Few clients, because proving that many concurrent calls have no valid order is slow.
             let mut plan = Plan {
                 clients: 4,
                 ..plan(seed)
             };
-            if *lie == liar::Lie::TooEarly {
-                use lookback_traffic::DeedKind::{RecoveryOn, RestoreToSecond};
+            if *defect == defective::Defect::TooEarly {
+                use lookback_traffic::AdminOperationKind::{RecoveryOn, RestoreToSecond};
                 plan.profile.deeds = vec![(RecoveryOn, 1), (RestoreToSecond, 5)];
             }
             let recorded = record(&plan, &running).await;
@@ -229,13 +238,13 @@ async fn lies_are_found() {
                 break;
             }
         }
-        assert_eq!(found, Some(Outcome::Violation), "{lie:?}");
+        assert_eq!(found, Some(Outcome::Violation), "{defect:?}");
     }
 }
 
-/// EXPORT-FORMAT-017: nothing that a load does explains a file that is not as it is listed.
+/// EXPORT-FORMAT-017.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn files_of_exports_that_contradict_their_list_are_told_apart_from_what_is_odd() {
+async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
     let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
     let running = serve(ClockKind::Real, Box::new(service)).await;
     let target = Arc::new(damaged::Damaged(endpoint(&running.url(), None).await));
@@ -243,35 +252,37 @@ async fn files_of_exports_that_contradict_their_list_are_told_apart_from_what_is
     let recorded = soak(&plan(3), target, None, &Progress::default(), never)
         .await
         .unwrap();
-    let told: Vec<&String> = recorded.notes.contradictions.keys().collect();
-    let expected =
-        "the files of an export contradict each other: a data file is not as it is listed";
-    assert_eq!(told, [expected]);
-    let odd = recorded.notes.oddities.keys();
-    assert!(odd.clone().all(|why| !why.contains("export")), "{odd:?}");
+    let findings: Vec<&String> = recorded.notes.contradictions.keys().collect();
+    let expected = "the files of an export contradict each other: a data file's checksum or item count differs from the manifest";
+    assert_eq!(findings, [expected]);
+    let unjudged = recorded.notes.oddities.keys();
+    assert!(
+        unjudged.clone().all(|why| !why.contains("export")),
+        "{unjudged:?}"
+    );
     running.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_target_lacks_is_noted_once_and_left_out() {
-    let backend = lying(liar::Lie::NoBackups);
+async fn an_unimplemented_operation_is_noted_and_skipped() {
+    let backend = with_defect(defective::Defect::NoBackups);
     let running = serve(ClockKind::Real, Box::new(backend)).await;
     let mut plan = Plan {
         seconds: 20.0,
         ..plan(6)
     };
-    plan.profile.deeds = vec![(lookback_traffic::DeedKind::Backup, 1)];
+    plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::Backup, 1)];
     let recorded = record(&plan, &running).await;
     assert_eq!(recorded.notes.lacks, ["CreateBackup".to_owned()].into());
     assert_eq!(
         Stats::of(&recorded.history).operations["CreateBackup"].answered,
         0
     );
-    assert_right(&verdict(&recorded));
+    assert_no_violation(&verdict(&recorded));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn faults_are_written_down_and_judged_with() {
+async fn faults_are_recorded_and_cause_no_violation() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let url = running.url();
     let proxy = Proxy::start(&url, 8).await.unwrap();
@@ -282,13 +293,13 @@ async fn faults_are_written_down_and_judged_with() {
     let (plan, progress) = (plan(8), Progress::default());
     let recorded = soak(&plan, target, Some((faulty, &proxy)), &progress, never);
     let recorded = recorded.await.unwrap();
-    let mut befell: BTreeMap<u64, String> = BTreeMap::new();
+    let mut faults_by_call: BTreeMap<u64, String> = BTreeMap::new();
     for entry in &recorded.history.entries {
         if let Entry::Fault(fault) = entry {
-            befell.insert(fault.call.unwrap(), fault.kind.clone());
+            faults_by_call.insert(fault.call.unwrap(), fault.kind.clone());
         }
     }
-    let kinds: BTreeSet<&str> = befell.values().map(String::as_str).collect();
+    let kinds: BTreeSet<&str> = faults_by_call.values().map(String::as_str).collect();
     let all = [
         "answer-delayed",
         "answer-dropped",
@@ -301,10 +312,10 @@ async fn faults_are_written_down_and_judged_with() {
         let Entry::Return(returned) = entry else {
             continue;
         };
-        let lost = befell
+        let lost = faults_by_call
             .get(&returned.id)
             .is_some_and(|kind| kind == "answer-dropped" || kind == "reset");
-        // On a machine that does much else an answer may come too late by itself.
+        // On a loaded machine, a call may time out without a fault.
         let is_late = returned
             .uncertain
             .as_deref()
@@ -315,11 +326,11 @@ async fn faults_are_written_down_and_judged_with() {
         );
     }
     let verdict = verdict(&recorded);
-    assert_right(&verdict);
+    assert_no_violation(&verdict);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_is_written_down() {
+async fn a_restart_is_recorded() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let plan = Plan {
         seconds: 10.0,

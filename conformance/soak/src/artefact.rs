@@ -1,12 +1,11 @@
-//! What is done to the tables as a whole, beside the clients: artefacts are taken, restored, read and deleted, as
-//! `lookback-traffic` does it.
+//! Runs the admin operations of a soak: backups, restores, exports and table deletions, concurrently with the load.
 //!
-//! Each deed is a task of its own, a few at a time. What a target has not got is noted once and left out; what goes
-//! wrong for a reason of the run's own making (a table that is being deleted) is counted and told at the end.
+//! The items of each backup, restore or export go into the history as an *artefact*. Failures are counted in [`Notes`].
 
+mod admin_client;
 mod closing;
 mod deletion;
-mod errand;
+mod error;
 mod export;
 mod point_in_time;
 mod read;
@@ -19,57 +18,61 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use lookback_protocol::time::MINUTE_US;
 use lookback_traffic::artefact::back_up;
-use lookback_traffic::{Deed, DeedKind, Endless, Pause, Step, Traffic};
+use lookback_traffic::{AdminOperation, AdminOperationKind, Pause, Step, Traffic};
 use serde_json::Value;
 use tokio::sync::{OnceCell, RwLockReadGuard, Semaphore};
 use tokio::task::JoinSet;
 
-use super::caller::Caller;
+use crate::caller::Caller;
+use crate::run::Options;
 use lookback_runner::run::Answer;
 
-use errand::Errand;
+use admin_client::AdminClient;
+use error::{AdminError, require_success};
 use source::Source;
 pub use table::create;
 
-/// How many artefacts are under way at one time: the service restores 50 tables at once (API model).
-const AT_ONCE: u32 = 32;
-/// The band of an artefact on each side of its anchor, in microseconds: what bursts aim at (CONSISTENCY-001).
-const BAND_US: i64 = 60_000_000;
+/// The maximum number of concurrent admin operations. DynamoDB allows 50 concurrent restores (API model).
+const CONCURRENCY_MAX: u32 = 32;
+/// How long after its creation time a backup may still read items (CONSISTENCY-001).
+const BAND_US: i64 = MINUTE_US;
 
-/// The artefacts of a run.
+/// Runs the admin operations of one soak.
 pub struct Driver {
     caller: Caller,
     traffic: Traffic,
-    /// Who the calls are by: the numbers after the last client's, those that are free.
-    lanes: Mutex<BTreeSet<u32>>,
-    /// Where the names of what is made go on from.
+    options: Options,
+    /// Unused client ids for the history. They follow those of the load.
+    free_client_ids: Mutex<BTreeSet<u32>>,
+    /// The number in the next generated name.
     number: AtomicU64,
     prefix: String,
-    /// Whether the bucket of this run was made.
-    bucket_made: OnceCell<()>,
+    /// Set once the export bucket exists.
+    bucket_created: OnceCell<()>,
     bands: Arc<Bands>,
-    at_once: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     notes: Mutex<Notes>,
     tables: Vec<Source>,
-    /// When the target must be done, in microseconds on the recorder's clock.
+    /// When unfinished operations are abandoned, on the recorder's clock.
     deadline_us: AtomicI64,
 }
 
-/// What was left out, and why.
+/// Findings that are not part of the history. Each map counts the occurrences of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Notes {
-    /// Operations that the target has not got.
+    /// Operations and features that the target does not offer.
     pub lacks: BTreeSet<String>,
-    /// What was to be judged and could not be, and how often: the run does not pass.
+    /// Checks that could not be completed. They make the outcome unknown.
     pub oddities: BTreeMap<String, u32>,
-    /// Violations outside the history, and how often: a restore that fails, files of an export that contradict each other.
+    /// Violations, such as a failed restore or inconsistent export files.
     pub contradictions: BTreeMap<String, u32>,
-    /// What the run's own actions prevented, or what concerns only its clean-up, and how often: no effect on the outcome.
+    /// Failures of the clean-up, or caused by the run itself. They do not affect the outcome.
     pub skipped: BTreeMap<String, u32>,
 }
 
-/// The instants at which bands of artefacts end, on the recorder's clock.
+/// The ends of the intervals (*bands*) in which backups may read items, on the recorder's clock. Bursts of writes aim at them.
 #[derive(Debug, Default)]
 pub struct Bands(Mutex<BTreeSet<i64>>);
 
@@ -88,45 +91,8 @@ impl Bands {
     }
 }
 
-impl From<String> for Stop {
-    fn from(why: String) -> Self {
-        Self::Odd(why)
-    }
-}
-
-/// Why an artefact comes to nothing.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Stop {
-    /// The target has not got the operation.
-    Lacking(String),
-    /// Something else, in words that are the same for the same reason.
-    Odd(String),
-    /// The service has broken a promise, in such words.
-    Contradiction(String),
-    /// Nothing was there to judge, and the service is not at fault.
-    Skipped(String),
-}
-
-impl Stop {
-    /// Of a paged read without an end. Many pages are legal; a circle is not.
-    fn endless(operation: &str, why: Endless) -> Self {
-        match why {
-            Endless::Repeated => Self::Contradiction(format!("{operation} {why}")),
-            _ => Self::Odd(format!("{operation} {why}")),
-        }
-    }
-
-    /// The same for a deletion after the data was read: it has no bearing on the outcome.
-    fn of_clean_up(self) -> Self {
-        match self {
-            Self::Odd(why) => Self::Skipped(why),
-            other => other,
-        }
-    }
-}
-
 impl Driver {
-    /// For the tables of this traffic.
+    /// A driver for the tables of `traffic`. Its calls use client ids from `client` upwards.
     pub fn new(
         caller: Caller,
         traffic: Traffic,
@@ -140,20 +106,28 @@ impl Driver {
             number: AtomicU64::new(traffic.names().len() as u64),
             caller,
             traffic,
-            lanes: Mutex::new((client..client + AT_ONCE).collect()),
+            options: Options::default(),
+            free_client_ids: Mutex::new((client..client + CONCURRENCY_MAX).collect()),
             prefix: prefix.to_owned(),
-            bucket_made: OnceCell::new(),
+            bucket_created: OnceCell::new(),
             bands,
-            at_once: Arc::new(Semaphore::new(AT_ONCE as usize)),
+            permits: Arc::new(Semaphore::new(CONCURRENCY_MAX as usize)),
             notes: Mutex::default(),
             deadline_us: AtomicI64::new(i64::MAX),
         }
     }
 
-    /// Does deeds until the clock shows `end_us`, then waits for those that are under way until `deadline_us`.
+    pub(crate) fn with_options(self, options: Options) -> Self {
+        self.lock_notes()
+            .lacks
+            .extend(options.lacks.names().map(str::to_owned));
+        Self { options, ..self }
+    }
+
+    /// Starts admin operations until `end_us`, then waits for the unfinished ones until `deadline_us`.
     pub async fn run(self: &Arc<Self>, end_us: i64, deadline_us: i64) {
         self.set_deadline(deadline_us);
-        self.drawn_artefacts(end_us).await;
+        self.run_drawn_operations(end_us).await;
         self.remove_bucket().await;
     }
 
@@ -162,9 +136,9 @@ impl Driver {
     }
 
     /// Begins the profile's admin operations until `end_us`, and waits for them.
-    pub(crate) async fn drawn_artefacts(self: &Arc<Self>, end_us: i64) {
+    pub(crate) async fn run_drawn_operations(self: &Arc<Self>, end_us: i64) {
         let mut tasks = JoinSet::new();
-        for step in self.traffic.deeds() {
+        for step in self.traffic.admin_operations() {
             let now_us = self.caller.time.now_us();
             if self.caller.time.is_stopped() || now_us >= end_us {
                 break;
@@ -173,17 +147,17 @@ impl Driver {
                 Step::Pause(Pause::For { us }) => {
                     let us = i64::try_from(us).unwrap_or(i64::MAX);
                     let until_us = now_us.saturating_add(us).min(end_us);
-                    let _part = self.caller.time.take_part();
+                    let _task = self.caller.time.register_task();
                     self.caller.time.sleep_until(until_us).await;
                 }
-                Step::Deed(deed) => {
-                    // Where artefacts take longer than the pauses between them, the next one waits its turn.
-                    let Ok(permit) = self.at_once.clone().acquire_owned().await else {
+                Step::Deed(operation) => {
+                    // Applies back-pressure when operations take longer than the pauses between them.
+                    let Ok(permit) = self.permits.clone().acquire_owned().await else {
                         break;
                     };
                     let driver = self.clone();
                     tasks.spawn(async move {
-                        driver.deed(deed).await;
+                        driver.execute(operation).await;
                         drop(permit);
                     });
                 }
@@ -194,103 +168,114 @@ impl Driver {
         while tasks.join_next().await.is_some() {}
     }
 
-    /// What was left out, and why.
+    /// The findings so far.
     pub fn notes(&self) -> Notes {
         self.lock_notes().clone()
     }
 
-    async fn deed(&self, deed: Deed) {
-        let _part = self.caller.time.take_part();
+    async fn execute(&self, operation: AdminOperation) {
+        let _task = self.caller.time.register_task();
         let (Some(name), Some(source)) = (
-            self.traffic.names().get(deed.table),
-            self.tables.get(deed.table),
+            self.traffic.names().get(operation.table),
+            self.tables.get(operation.table),
         ) else {
             return;
         };
-        let client = self.lanes().pop_first().unwrap_or_default();
-        let errand = Errand {
-            driver: self,
-            client,
-        };
-        let done = match deed.kind {
-            DeedKind::Backup => back_up(&errand, name, 1).await,
-            DeedKind::BackupTwice => back_up(&errand, name, 2).await,
-            DeedKind::RecoveryOn => errand.recovery(name, true).await,
-            DeedKind::RecoveryOff => {
+        let client = self.free_client_ids().pop_first().unwrap_or_default();
+        let admin = AdminClient::new(self, client);
+        let done = match operation.kind {
+            AdminOperationKind::Backup => back_up(&admin, name, 1).await,
+            AdminOperationKind::BackupTwice => back_up(&admin, name, 2).await,
+            AdminOperationKind::RecoveryOn => admin.set_recovery(name, true).await,
+            AdminOperationKind::RecoveryOff => {
                 let _reset = source.reset();
-                errand.recovery(name, false).await
+                admin.set_recovery(name, false).await
             }
-            DeedKind::RestoreToSecond
-            | DeedKind::RestoreToMillisecond
-            | DeedKind::RestoreToLatest => match errand.instead(deed) {
+            AdminOperationKind::RestoreToSecond
+            | AdminOperationKind::RestoreToMillisecond
+            | AdminOperationKind::RestoreToLatest => match admin.export_draw(operation) {
                 Some(draw) => {
                     source
-                        .unless_reset(errand.export(Deed { draw, ..deed }, name))
+                        .unless_reset(admin.export(AdminOperation { draw, ..operation }, name))
                         .await
                 }
-                None => source.unless_reset(errand.look_back(deed, name)).await,
+                None => {
+                    source
+                        .unless_reset(admin.restore_to_point_in_time(operation, name))
+                        .await
+                }
             },
-            DeedKind::DeleteTable => errand.delete(deed.table, name).await,
+            AdminOperationKind::DeleteTable => admin.delete(operation.table, name).await,
         };
-        self.lanes().insert(client);
+        self.free_client_ids().insert(client);
         self.note(done);
     }
 
-    fn note(&self, done: Result<(), Stop>) {
-        match done {
-            Ok(()) => {}
-            Err(Stop::Skipped(why)) => *self.lock_notes().skipped.entry(why).or_default() += 1,
-            Err(Stop::Lacking(operation)) => {
-                self.lock_notes().lacks.insert(operation);
+    fn note(&self, done: Result<(), AdminError>) {
+        let Err(error) = done else { return };
+        // Exports and SYSTEM backups violate only a contract that promises them.
+        let promises = |kind| {
+            self.options
+                .contract
+                .as_ref()
+                .is_none_or(|contract| contract.promise(kind).is_some())
+        };
+        let mut notes = self.lock_notes();
+        let counts = match &error {
+            AdminError::Unsupported(name) => {
+                notes.lacks.insert(name.clone());
+                return;
             }
-            Err(Stop::Odd(why)) => *self.lock_notes().oddities.entry(why).or_default() += 1,
-            Err(Stop::Contradiction(why)) => {
-                *self.lock_notes().contradictions.entry(why).or_default() += 1;
+            AdminError::Violation(_) => &mut notes.contradictions,
+            AdminError::CorruptExport(_) if promises("export") || promises("export-at") => {
+                &mut notes.contradictions
             }
-        }
+            AdminError::NoSystemBackup if promises("system-backup") => &mut notes.contradictions,
+            AdminError::Skipped(_) | AdminError::CorruptExport(_) | AdminError::NoSystemBackup => {
+                &mut notes.skipped
+            }
+            AdminError::Rejected { .. }
+            | AdminError::RecoveryDisabled
+            | AdminError::ExportFailed(_)
+            | AdminError::Unjudged(_) => &mut notes.oddities,
+        };
+        *counts.entry(error.to_string()).or_default() += 1;
     }
 
-    /// Keeps a table from being deleted.
-    async fn keep(&self, table: &str) -> Option<RwLockReadGuard<'_, ()>> {
-        let place = self.traffic.names().iter().position(|name| name == table)?;
-        Some(self.tables.get(place)?.lock.read().await)
+    /// Prevents the run from deleting a table while the guard is held.
+    async fn prevent_deletion(&self, table: &str) -> Option<RwLockReadGuard<'_, ()>> {
+        let index = self.traffic.names().iter().position(|name| name == table)?;
+        Some(self.tables.get(index)?.lock.read().await)
     }
 
-    /// A call that is not written down.
-    async fn asked(&self, operation: &str, body: &Value) -> Result<Answer, Stop> {
-        self.has(operation)?;
-        self.caller.until_back().await;
-        let answer = self.caller.ask(operation, body).await;
-        let answer = answer.map_err(|_| Stop::Odd(format!("{operation}: no answer")))?;
-        judged(operation, answer)
+    /// Sends a request that is not recorded in the history.
+    async fn request_unrecorded(
+        &self,
+        operation: &str,
+        body: &Value,
+    ) -> Result<Answer, AdminError> {
+        self.require(operation)?;
+        self.caller.wait_for_restart().await;
+        let answer = self.caller.call_unrecorded(operation, body).await;
+        let answer = answer.map_err(|_| AdminError::Unjudged(format!("{operation}: no answer")))?;
+        require_success(operation, answer)
     }
 
-    fn has(&self, operation: &str) -> Result<(), Stop> {
+    /// Fails if the target is known or declared to lack this operation or feature.
+    fn require(&self, operation: &str) -> Result<(), AdminError> {
         if self.lock_notes().lacks.contains(operation) {
-            return Err(Stop::Lacking(operation.to_owned()));
+            return Err(AdminError::Unsupported(operation.to_owned()));
         }
         Ok(())
     }
 
-    fn lanes(&self) -> MutexGuard<'_, BTreeSet<u32>> {
-        self.lanes.lock().unwrap_or_else(PoisonError::into_inner)
+    fn free_client_ids(&self) -> MutexGuard<'_, BTreeSet<u32>> {
+        self.free_client_ids
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock_notes(&self) -> MutexGuard<'_, Notes> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// An answer that is a success, or why it is none.
-fn judged(operation: &str, answer: Answer) -> Result<Answer, Stop> {
-    if answer.is_ok() {
-        return Ok(answer);
-    }
-    let unsupported = answer.error() == Some("UnsupportedOperationException");
-    if unsupported || answer.not_implemented().is_some() {
-        return Err(Stop::Lacking(operation.to_owned()));
-    }
-    let status = || format!("HTTP {}", answer.raw.status);
-    let error = answer.error().map_or_else(status, str::to_owned);
-    Err(Stop::Odd(format!("{operation}: {error}")))
 }

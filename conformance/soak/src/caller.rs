@@ -1,42 +1,43 @@
-//! Calls that are written down, and calls that are not.
+//! Sends requests to the target, with or without recording them in the history.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use serde_json::Value;
 
-use super::estimate::{Estimator, Told, date_us};
-use super::recorder::{Ended, Recorder};
+use super::estimate::{ClockReading, Estimator, date_us};
+use super::recorder::{CallOutcome, Recorder};
 use super::time::Time;
 use lookback_runner::run::Answer;
 use lookback_runner::target::{Request, Target, Unreachable};
 
-/// The header that tells a call's id to whatever stands between the client and the target.
+/// The header that carries a call's id to the fault proxy.
 pub const CALL_HEADER: &str = "x-lookback-call";
 
-/// How long a call may take before nobody knows what became of it.
-const CALL_WITHIN: Duration = Duration::from_secs(15);
-/// How often a call that is not written down is tried.
-const TRIES: u64 = 8;
+/// After this time, a call's outcome is recorded as uncertain.
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+/// The maximum number of attempts of an unrecorded call.
+const ATTEMPTS_MAX: u64 = 8;
 
 /// Calls the target.
 pub struct Caller {
-    /// Who is called.
+    /// The service under test.
     pub target: Arc<dyn Target>,
-    /// Where it is written down.
+    /// Records the history.
     pub recorder: Arc<Recorder>,
     /// The recorder's clock.
     pub time: Arc<Time>,
-    /// What is known of the target's clock, shared by all callers.
+    /// The estimate of the target's clock, shared by all callers.
     pub estimator: Arc<Mutex<Estimator>>,
-    /// Set while nobody can be reached on purpose.
+    /// Set while the run restarts the target.
     pub away: Arc<AtomicBool>,
 }
 
 impl Caller {
-    /// The same, by another way.
-    pub fn by_way_of(&self, target: Arc<dyn Target>) -> Self {
+    /// A caller that shares this one's state but sends to `target`.
+    pub fn with_target(&self, target: Arc<dyn Target>) -> Self {
         Self {
             target,
             recorder: self.recorder.clone(),
@@ -46,9 +47,9 @@ impl Caller {
         }
     }
 
-    /// Sends a request and writes down how it ended: its id, and the answer if one came.
+    /// Sends and records a request. Returns the call's id, and the response if there was one.
     pub async fn call(&self, client: u32, operation: &str, body: Vec<u8>) -> (u64, Option<Answer>) {
-        let _gate = self.time.pass().await;
+        let _gate = self.time.lock_for_call().await;
         let id = self.recorder.call(client, operation, &body);
         let request = Request {
             operation: operation.to_owned(),
@@ -58,32 +59,32 @@ impl Caller {
             ..Request::default()
         };
         let called_us = self.time.now_us();
-        let outcome = tokio::time::timeout(CALL_WITHIN, self.target.call(&request)).await;
+        let outcome = tokio::time::timeout(CALL_TIMEOUT, self.target.call(&request)).await;
         let returned_us = self.time.now_us();
-        let (ended, answer) = match outcome {
+        let (call_outcome, answer) = match outcome {
             Ok(Ok(raw)) => {
                 let answer = Answer::new(raw);
-                (ended(&answer), Some(answer))
+                (call_outcome(&answer), Some(answer))
             }
-            // Nobody was there to take it: it had no effect.
+            // The connection was refused, so the request had no effect.
             Ok(Err(error @ Unreachable::Refused(_))) => (
-                Ended::Refused("NotConnected".to_owned(), told(&error)),
+                CallOutcome::Refused("NotConnected".to_owned(), error_body(&error)),
                 None,
             ),
-            Ok(Err(error)) => (Ended::Uncertain(error.to_string()), None),
+            Ok(Err(error)) => (CallOutcome::Uncertain(error.to_string()), None),
             Err(_) => {
-                let why = format!("no answer within {} s", CALL_WITHIN.as_secs());
-                (Ended::Uncertain(why), None)
+                let why = format!("no answer within {} s", CALL_TIMEOUT.as_secs());
+                (CallOutcome::Uncertain(why), None)
             }
         };
-        self.recorder.returned(id, ended);
+        self.recorder.returned(id, call_outcome);
         if let Some(answer) = &answer {
-            self.learn(operation, (called_us, returned_us), answer);
+            self.observe_clock(operation, (called_us, returned_us), answer);
         }
         (id, answer)
     }
 
-    /// The same, for a body that is at hand as a value.
+    /// Like [`Self::call`], with a JSON value as the body.
     pub async fn call_with(
         &self,
         client: u32,
@@ -94,15 +95,15 @@ impl Caller {
             .await
     }
 
-    /// Sends a request that is not written down, and tries again where that may help: a poll, a page of an artefact.
+    /// Sends a request without recording it, and retries temporary failures. Used for polls and for reading restored tables.
     ///
     /// # Errors
-    /// No answer that is behaviour; in words.
-    pub async fn ask(&self, operation: &str, body: &Value) -> Result<Answer, String> {
+    /// Every attempt was throttled, got HTTP 500 or got no response.
+    pub async fn call_unrecorded(&self, operation: &str, body: &Value) -> Result<Answer, String> {
         let request = Request::of(operation, body);
         let mut why = String::new();
-        for attempt in 0..TRIES {
-            let gate = self.time.pass().await;
+        for attempt in 0..ATTEMPTS_MAX {
+            let gate = self.time.lock_for_call().await;
             let called_us = self.time.now_us();
             let outcome = self.target.call(&request).await;
             let returned_us = self.time.now_us();
@@ -110,7 +111,7 @@ impl Caller {
             match outcome {
                 Ok(raw) => {
                     let answer = Answer::new(raw);
-                    self.learn(operation, (called_us, returned_us), &answer);
+                    self.observe_clock(operation, (called_us, returned_us), &answer);
                     if !answer.is_throttle() && answer.raw.status != 500 {
                         return Ok(answer);
                     }
@@ -126,9 +127,14 @@ impl Caller {
         Err(why)
     }
 
-    /// What the answer tells of the target's clock.
-    fn learn(&self, operation: &str, (called_us, returned_us): (i64, i64), answer: &Answer) {
-        let told = |told_us, unit_us, doubted| Told {
+    /// Feeds the timestamps of a response to the clock estimate.
+    fn observe_clock(
+        &self,
+        operation: &str,
+        (called_us, returned_us): (i64, i64),
+        answer: &Answer,
+    ) {
+        let reading = |told_us, unit_us, doubted| ClockReading {
             called_us,
             returned_us,
             told_us,
@@ -136,7 +142,7 @@ impl Caller {
             doubted,
         };
         if let Some(date_us) = answer.header("date").and_then(date_us) {
-            self.tell(told(date_us, 1_000_000, false));
+            self.add_clock_reading(reading(date_us, SECOND_US, false));
         }
         let created = match operation {
             "CreateBackup" => answer.at("/BackupDetails/BackupCreationDateTime"),
@@ -144,24 +150,24 @@ impl Caller {
             _ => None,
         };
         let created = created.filter(|_| answer.is_ok()).and_then(Value::as_f64);
-        // Some emulators tell these in whole seconds: that says no more than the Date header does.
+        // Some emulators report whole seconds, which adds nothing to the Date header.
         if let Some(created_s) = created.filter(|seconds| seconds.fract() != 0.0) {
-            self.tell(told(micros(created_s), 1_000, true));
+            self.add_clock_reading(reading(micros(created_s), MILLISECOND_US, true));
         }
     }
 
-    /// Takes a time that the target told.
-    pub fn tell(&self, told: Told) {
+    /// Updates the clock estimate, and periodically records it.
+    pub fn add_clock_reading(&self, reading: ClockReading) {
         let mut estimator = self
             .estimator
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        if let Some(bounds) = estimator.add(self.time.real_us(), told) {
+        if let Some(bounds) = estimator.add(self.time.real_us(), reading) {
             self.recorder.estimate(bounds);
         }
     }
 
-    /// What the target's clock shows now, in microseconds since the Unix epoch: the middle of what is known.
+    /// The best estimate of the target's current time, in microseconds since the Unix epoch.
     pub fn target_now_us(&self) -> Option<i64> {
         let mut estimator = self
             .estimator
@@ -172,16 +178,22 @@ impl Caller {
     }
 
     /// Waits for the end of a restart.
-    pub(crate) async fn until_back(&self) {
-        while self.is_away() && !self.time.is_stopped() {
+    pub(crate) async fn wait_for_restart(&self) {
+        while self.is_restarting() && !self.time.is_stopped() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     }
 
-    /// Whether nobody can be reached on purpose.
-    pub fn is_away(&self) -> bool {
+    /// Whether the run is restarting the target.
+    pub fn is_restarting(&self) -> bool {
         self.away.load(Ordering::Relaxed)
     }
+}
+
+pub(crate) fn request_body(request: &lookback_protocol::wire::Request) -> Vec<u8> {
+    let mut body = Vec::new();
+    request.to_json(&mut body);
+    body
 }
 
 /// Sets a member of a request's body.
@@ -191,28 +203,28 @@ pub fn set(body: &mut Value, member: &str, value: impl Into<Value>) {
     }
 }
 
-/// Epoch seconds as they stand on the wire, in microseconds.
+/// Converts seconds to microseconds.
 pub fn micros(seconds: f64) -> i64 {
     (seconds * 1e6).round() as i64
 }
 
-fn told(error: &Unreachable) -> Vec<u8> {
+fn error_body(error: &Unreachable) -> Vec<u8> {
     serde_json::json!({ "message": error.to_string() })
         .to_string()
         .into_bytes()
 }
 
-/// What an answer says about the call.
-fn ended(answer: &Answer) -> Ended {
+/// Classifies a response for the history.
+fn call_outcome(answer: &Answer) -> CallOutcome {
     let body = answer.raw.body.clone();
     match (answer.is_ok(), answer.error()) {
-        (true, _) => Ended::Answered(body),
-        // An error of the service's own may come after the work was done.
+        (true, _) => CallOutcome::Answered(body),
+        // A server error may occur after the write took effect.
         (false, Some(error)) if answer.raw.status >= 500 && !answer.is_throttle() => {
-            Ended::Uncertain(format!("HTTP {} {error}", answer.raw.status))
+            CallOutcome::Uncertain(format!("HTTP {} {error}", answer.raw.status))
         }
-        (false, Some(error)) => Ended::Refused(error.to_owned(), body),
-        (false, None) => Ended::Uncertain(answer.outline()),
+        (false, Some(error)) => CallOutcome::Refused(error.to_owned(), body),
+        (false, None) => CallOutcome::Uncertain(answer.outline()),
     }
 }
 
@@ -221,8 +233,8 @@ mod tests {
     use super::*;
     use lookback_runner::target::RawAnswer;
 
-    fn of(status: u16, body: &str) -> Ended {
-        ended(&Answer::new(RawAnswer {
+    fn of(status: u16, body: &str) -> CallOutcome {
+        call_outcome(&Answer::new(RawAnswer {
             status,
             body: body.as_bytes().to_vec(),
             ..RawAnswer::default()
@@ -230,19 +242,19 @@ mod tests {
     }
 
     #[test]
-    fn only_a_refusal_that_is_one_says_that_nothing_was_done() {
-        assert!(matches!(of(200, "{}"), Ended::Answered(_)));
+    fn only_a_client_error_proves_that_a_call_had_no_effect() {
+        assert!(matches!(of(200, "{}"), CallOutcome::Answered(_)));
         let refused = of(400, r#"{"__type":"x#ConditionalCheckFailedException"}"#);
         assert!(
-            matches!(refused, Ended::Refused(error, _) if error == "ConditionalCheckFailedException")
+            matches!(refused, CallOutcome::Refused(error, _) if error == "ConditionalCheckFailedException")
         );
         assert!(matches!(
             of(500, r#"{"__type":"x#InternalServerError"}"#),
-            Ended::Uncertain(_)
+            CallOutcome::Uncertain(_)
         ));
         assert!(matches!(
             of(502, "<html>bad gateway</html>"),
-            Ended::Uncertain(_)
+            CallOutcome::Uncertain(_)
         ));
     }
 }

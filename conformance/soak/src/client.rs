@@ -1,47 +1,57 @@
-//! One client: one call at a time, from its stream.
+//! Runs one client of the load, one call at a time.
 
 use std::time::Duration;
 
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::WireItem;
 use lookback_traffic::{Call, Client, Cursors, Pause, Step, next_page};
 
 use super::artefact::Bands;
-use super::caller::Caller;
+use super::caller::{Caller, request_body};
 
-/// The most pages that one Query or Scan is followed over.
+/// The page limit of one Query or Scan.
 const PAGES_MAX: usize = 20;
-/// How long a client waits before it calls again where nobody can be reached.
-const AWAY: Duration = Duration::from_millis(200);
+/// The pause after a failed call during a restart.
+const RESTART_PAUSE: Duration = Duration::from_millis(200);
 
-/// How far the end of a band may be that a client really waits for, in microseconds.
-const NEAR_US: i64 = 2_000_000;
+/// The longest wait for the end of a backup's read interval on a real clock.
+const BAND_WAIT_US_MAX: i64 = 2 * SECOND_US;
 
-/// Runs a stream until the clock shows `end_us`, or the run is over.
+/// Runs a client's steps until `end_us`, or until the run stops.
 pub async fn run(caller: &Caller, number: u32, stream: Client, bands: &Bands, end_us: i64) {
-    let _part = caller.time.take_part();
+    run_steps(caller, number, stream, bands, end_us).await;
+}
+
+pub(crate) async fn run_steps(
+    caller: &Caller,
+    number: u32,
+    stream: impl Iterator<Item = Step>,
+    bands: &Bands,
+    end_us: i64,
+) {
+    let _task = caller.time.register_task();
     for step in stream {
         if caller.time.is_stopped() || caller.time.now_us() >= end_us {
             return;
         }
         match step {
             Step::Pause(pause) => sleep(caller, pause, bands, end_us).await,
-            Step::Call(call) => follow(caller, number, *call).await,
+            Step::Call(call) => call_all_pages(caller, number, *call).await,
             Step::Deed(_) => {}
         }
     }
 }
 
-/// One call, and the pages after it.
-pub(crate) async fn follow(caller: &Caller, number: u32, call: Call) {
+/// Sends a request and follows its pagination.
+pub(crate) async fn call_all_pages(caller: &Caller, number: u32, call: Call) {
     let mut request = call.request;
     let mut cursors = Cursors::new(PAGES_MAX);
     loop {
-        let mut body = Vec::new();
-        request.to_json(&mut body);
+        let body = request_body(&request);
         let (_, answer) = caller.call(number, request.operation().name(), body).await;
         let Some(answer) = answer else {
-            if caller.is_away() {
-                caller.time.sleep(AWAY).await;
+            if caller.is_restarting() {
+                caller.time.sleep(RESTART_PAUSE).await;
             }
             return;
         };
@@ -75,8 +85,8 @@ async fn sleep(caller: &Caller, pause: Pause, bands: &Bands, end_us: i64) {
                 .await;
         }
         Pause::BandEdge { before_us } => {
-            // Where time cannot be moved, a client that waited for a far edge would leave the target without load.
-            let near = |edge_us: &i64| time.is_movable() || edge_us - now_us <= NEAR_US;
+            // On a real clock, a long wait would leave the target without load.
+            let near = |edge_us: &i64| time.is_movable() || edge_us - now_us <= BAND_WAIT_US_MAX;
             let edge_us = bands.next_edge_us(now_us).filter(near);
             let edge_us = edge_us.unwrap_or_else(|| second_edge(caller, now_us));
             time.sleep_exactly_until(before(edge_us, before_us).min(end_us))
@@ -85,8 +95,8 @@ async fn sleep(caller: &Caller, pause: Pause, bands: &Bands, end_us: i64) {
     }
 }
 
-/// The next whole second of the target's clock, on the recorder's.
+/// The next whole second of the target's clock, in the recorder's time.
 fn second_edge(caller: &Caller, now_us: i64) -> i64 {
     let target_us = caller.target_now_us().unwrap_or(now_us);
-    now_us + 1_000_000 - target_us.rem_euclid(1_000_000)
+    now_us + SECOND_US - target_us.rem_euclid(SECOND_US)
 }

@@ -1,37 +1,38 @@
-//! How far the target's clock is from the recorder's, again and again.
+//! Estimates the offset between the target's clock and the recorder's.
 //!
-//! Each time that the target tells in the answer to a call bounds the difference: the target's clock showed it at some
-//! instant between the call and the return. Many such intervals, intersected over the last seconds, leave little more
-//! than the time that a request takes, also where each time is told in whole seconds.
+//! A timestamp in a response was read between the call and its return, which bounds the offset. Intersecting many recent
+//! bounds narrows it to about one round trip, even if the timestamps are whole seconds.
 
 use std::collections::VecDeque;
 
-/// How long a sample counts, in microseconds of this machine's clock.
+#[allow(deprecated)]
+pub use crate::compat::Told;
+
+/// How long a sample is used, in real time.
 const WINDOW_US: i64 = 10_000_000;
-/// How often an estimate is made, in microseconds of this machine's clock.
-const EVERY_US: i64 = 500_000;
-/// How many samples are kept where they contradict each other: the newest.
+/// The interval between estimates, in real time.
+const INTERVAL_US: i64 = 500_000;
+/// How many of the newest samples are kept after a contradiction.
 const KEPT: usize = 8;
 /// By how much two clocks may drift apart, in parts per million.
 const DRIFT_PPM: i64 = 200;
 
-/// One time that the target told.
+/// A timestamp that the target reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct ClockReading {
     /// When the call was made, in microseconds on the recorder's clock.
     pub called_us: i64,
     /// When it returned, in microseconds on the recorder's clock.
     pub returned_us: i64,
-    /// The time that the target told, in microseconds since the Unix epoch.
+    /// The reported time, in microseconds since the Unix epoch.
     pub told_us: i64,
-    /// The unit in which it was told, in microseconds: what is finer was cut off.
+    /// The resolution to which it was truncated, in microseconds.
     pub unit_us: i64,
-    /// Whether it is the time of an artefact or a table, which the run is there to doubt: it makes an estimate finer and
-    /// never moves it.
+    /// Whether it is a creation time, which is itself under test. Such a reading may narrow an estimate but never shifts it.
     pub doubted: bool,
 }
 
-impl Told {
+impl ClockReading {
     fn bounds(self) -> (i64, i64) {
         (
             self.told_us - self.returned_us,
@@ -49,24 +50,24 @@ struct Sample {
 }
 
 impl Sample {
-    /// The bounds as they hold later: clocks drift apart.
+    /// The bounds at a later time, widened by the possible drift.
     fn widened(self, real_us: i64) -> (i64, i64) {
         let drift_us = (real_us - self.taken_us) * DRIFT_PPM / 1_000_000;
         (self.bounds_us.0 - drift_us, self.bounds_us.1 + drift_us)
     }
 }
 
-/// Bounds of the difference, from what was told lately.
+/// Computes bounds of the clock offset from recent readings.
 #[derive(Clone, Debug, Default)]
 pub struct Estimator {
-    /// By how much the target's clock may lag behind between two moves, where it stands still: widens every bound.
+    /// How far a frozen target clock may lag between two moves. It widens every bound.
     slack_us: i64,
     samples: VecDeque<Sample>,
-    made_us: Option<i64>,
+    last_estimate_us: Option<i64>,
 }
 
 impl Estimator {
-    /// For a clock that runs evenly, give or take so much.
+    /// An estimator that widens every bound by `slack_us`.
     pub fn new(slack_us: i64) -> Self {
         Self {
             slack_us,
@@ -74,48 +75,47 @@ impl Estimator {
         }
     }
 
-    /// Takes a sample; gives an estimate where it is time for one. `real_us` is this machine's clock.
-    pub fn add(&mut self, real_us: i64, told: Told) -> Option<(i64, i64)> {
-        let (low_us, high_us) = told.bounds();
+    /// Adds a reading taken at the real time `real_us`. Returns new bounds if an estimate is due.
+    pub fn add(&mut self, real_us: i64, reading: ClockReading) -> Option<(i64, i64)> {
+        let (low_us, high_us) = reading.bounds();
         let slack_us = self.slack_us;
         self.samples.push_back(Sample {
             taken_us: real_us,
             bounds_us: (low_us - slack_us, high_us + slack_us),
-            doubted: told.doubted,
+            doubted: reading.doubted,
         });
         let is_old = |sample: &Sample| real_us - sample.taken_us > WINDOW_US;
         while self.samples.front().is_some_and(is_old) {
             self.samples.pop_front();
         }
         if self
-            .made_us
-            .is_some_and(|made_us| real_us - made_us < EVERY_US)
+            .last_estimate_us
+            .is_some_and(|last_estimate_us| real_us - last_estimate_us < INTERVAL_US)
         {
             return None;
         }
-        self.made_us = Some(real_us);
+        self.last_estimate_us = Some(real_us);
         self.bounds(real_us)
     }
 
-    /// The bounds as they are known now; none where nothing was told yet.
+    /// The current bounds. `None` before the first reading.
     pub fn bounds(&mut self, real_us: i64) -> Option<(i64, i64)> {
         let all = self.samples.iter().map(|sample| sample.widened(real_us));
-        let sure = self.samples.iter().filter(|sample| !sample.doubted);
-        let sure = sure.map(|sample| sample.widened(real_us));
-        let mut common = sure
+        let trusted = self.samples.iter().filter(|sample| !sample.doubted);
+        let trusted = trusted.map(|sample| sample.widened(real_us));
+        let mut common = trusted
             .clone()
-            .reduce(both)
+            .reduce(intersection)
             .or_else(|| all.clone().next_back())?;
         if common.0 > common.1 {
-            // They contradict each other: the clock was set, or one of its times is told late. What holds from now on
-            // will show; until then all of it may be true.
-            let hull = sure.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
+            // The samples disagree: the clock was set, or a timestamp was stale. Any of them may be right, so cover them all.
+            let hull = trusted.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)));
             let newest = self.samples.len().saturating_sub(KEPT);
             self.samples.drain(..newest);
             return hull;
         }
         for bounds in all {
-            let finer = both(common, bounds);
+            let finer = intersection(common, bounds);
             if finer.0 <= finer.1 {
                 common = finer;
             }
@@ -124,8 +124,7 @@ impl Estimator {
     }
 }
 
-/// What lies within both.
-fn both(one: (i64, i64), other: (i64, i64)) -> (i64, i64) {
+fn intersection(one: (i64, i64), other: (i64, i64)) -> (i64, i64) {
     (one.0.max(other.0), one.1.min(other.1))
 }
 
@@ -143,10 +142,10 @@ mod tests {
 
     const OFFSET_US: i64 = 1_700_000_000_123_456;
 
-    /// A call that takes 2 ms; the target tells the time after 1 ms, in this unit.
-    fn told(called_us: i64, offset_us: i64, unit_us: i64) -> Told {
+    /// A call of 2 ms in which the target reads its clock after 1 ms.
+    fn reading(called_us: i64, offset_us: i64, unit_us: i64) -> ClockReading {
         let now_us = called_us + 1_000 + offset_us;
-        Told {
+        ClockReading {
             called_us,
             returned_us: called_us + 2_000,
             told_us: now_us - now_us.rem_euclid(unit_us),
@@ -158,7 +157,7 @@ mod tests {
     #[test]
     fn one_time_in_whole_seconds_bounds_to_a_second() {
         let mut estimator = Estimator::new(0);
-        let (low, high) = estimator.add(0, told(0, OFFSET_US, 1_000_000)).unwrap();
+        let (low, high) = estimator.add(0, reading(0, OFFSET_US, 1_000_000)).unwrap();
         assert!(low <= OFFSET_US && OFFSET_US <= high);
         assert_eq!(high - low, 1_002_000);
     }
@@ -170,7 +169,7 @@ mod tests {
         for call in 0..2_000_i64 {
             let at_us = call * 4_567;
             last = estimator
-                .add(at_us, told(at_us, OFFSET_US, 1_000_000))
+                .add(at_us, reading(at_us, OFFSET_US, 1_000_000))
                 .or(last);
         }
         let (low, high) = last.unwrap();
@@ -179,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_set_is_never_missed() {
+    fn the_bounds_hold_when_the_clock_jumps() {
         let mut estimator = Estimator::new(0);
         for call in 0..4_000_i64 {
             let at_us = call * 10_000;
@@ -188,19 +187,19 @@ mod tests {
             } else {
                 OFFSET_US - 5_000_000
             };
-            if let Some((low, high)) = estimator.add(at_us, told(at_us, offset_us, 1_000)) {
+            if let Some((low, high)) = estimator.add(at_us, reading(at_us, offset_us, 1_000)) {
                 assert!(low <= offset_us && offset_us <= high, "call {call}");
             }
         }
     }
 
     #[test]
-    fn the_time_of_an_artefact_makes_an_estimate_finer_and_never_moves_it() {
+    fn a_creation_time_narrows_an_estimate_but_never_shifts_it() {
         let mut estimator = Estimator::new(0);
-        let date = estimator.add(0, told(0, OFFSET_US, 1_000_000)).unwrap();
-        let doubted = |offset_us| Told {
+        let date = estimator.add(0, reading(0, OFFSET_US, 1_000_000)).unwrap();
+        let doubted = |offset_us| ClockReading {
             doubted: true,
-            ..told(600_000, offset_us, 1_000)
+            ..reading(600_000, offset_us, 1_000)
         };
         let wrong = estimator
             .add(600_000, doubted(OFFSET_US - 30_000_000))

@@ -1,4 +1,4 @@
-//! What goes wrong on purpose: on the way to the target, and with the target itself.
+//! Fault injection: network faults and restarts of the target.
 
 pub mod draw;
 pub mod proxy;

@@ -1,27 +1,26 @@
-//! Load, faults and artefacts on a running target, and a verdict on what came back.
+//! Puts a service under load and faults, takes backups, restores and exports meanwhile, and checks their data.
 //!
-//! ```text
-//! traffic ── clients ──┐                    ┌── faults ── target
-//!            deeds ────┼── caller ── time ──┤
-//!            pacer ────┘      │             └── target's clock
-//!                         recorder ── history ── judge
-//! ```
+//! 1. [`soak`] or [`soak_with`] runs a [`Plan`] and returns what it [`Recorded`].
+//! 2. [`Report::judge`] checks that against a contract.
+//! 3. [`Report::conclusion`] is the outcome, and [`Report::html`] the page.
 //!
-//! - [`time`]: the recorder's clock, which moves along where the target's clock is moved; [`pacer`]: who moves it;
-//! - [`recorder`]: what happened, line by line, in a file that a killed run leaves readable;
-//! - [`caller`]: calls that are written down; [`client`]: one client's stream of them;
-//! - [`artefact`]: backups, restores and deletions beside the clients, and what they hold;
-//! - [`estimate`]: how far the two clocks are apart; [`faults`]: what goes wrong on the way, on purpose;
-//! - [`run`]: all of it together.
+//! The other modules are the parts of a run. [`client`] and [`artefact`] send item and admin operations through a
+//! [`caller`], and the [`recorder`] logs them. [`time`], [`pacer`] and [`estimate`] handle the clocks, and [`faults`]
+//! injects faults.
 
 pub mod artefact;
 pub mod caller;
 pub mod client;
+mod compat;
 pub mod estimate;
 pub mod faults;
+mod lacks;
 pub mod pacer;
 pub mod recorder;
+mod report;
 pub mod run;
 pub mod time;
 
-pub use run::{Plan, Recorded, soak};
+pub use lacks::{MissingCapabilities, UnknownCapability};
+pub use report::{Report, WrongItems};
+pub use run::{Options, Plan, Recorded, soak, soak_with};

@@ -1,8 +1,7 @@
-//! Moves a movable clock along: minutes pass in seconds.
+//! Advances a target's movable clock, so that minutes pass in seconds.
 //!
-//! While clients are at work the clock moves in steps of a fraction of a second, between which whoever has woken does
-//! its calls side by side; where somebody waits for an exact time, a step ends there. When only artefacts are waited
-//! for it jumps from one waiting to the next.
+//! During the load, the clock advances in fractions of a second, and the tasks that wake up run between the steps. A step
+//! never skips an exact wake-up time. After the load, the clock jumps from one wake-up time to the next.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,30 +10,30 @@ use std::time::Duration;
 use oorandom::Rand64;
 
 use super::caller::{Caller, micros};
-use super::estimate::Told;
+use super::estimate::ClockReading;
 
-/// The steps of the clock while clients are at work, in microseconds.
+/// The length of a step during the load.
 const STEP_US: std::ops::Range<u64> = 30_000..400_000;
-/// The longest step while only artefacts are waited for, in microseconds.
+/// The longest step after the load.
 const IDLE_STEP_US_MAX: i64 = 60_000_000;
 /// The shortest step that is worth a request, in microseconds.
 const STEP_US_MIN: i64 = 500;
-/// How long those who have woken get before the next step, at most.
+/// The longest wait for woken tasks before the next step.
 const TURN_MS_MAX: u32 = 15;
-/// How often a clock is looked for that does not answer.
-const LOST: Duration = Duration::from_millis(200);
+/// The pause before retrying a clock that does not respond.
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// Moves the clock of one run.
 pub struct Pacer<'a> {
-    /// How the target is reached without detours.
+    /// Reaches the target directly, without the fault proxy.
     pub caller: &'a Caller,
-    /// Whether clients are at work.
+    /// Whether the load is still running.
     pub loading: &'a AtomicBool,
-    /// Whether the clock stands still by itself: then it is made to run.
+    /// Whether the clock is frozen between moves. Each step then also adds the real time that has passed.
     pub stands_still: bool,
-    /// What the steps are drawn from.
+    /// The generator of step lengths.
     pub draws: Rand64,
-    /// When a clock that stands still was moved last, in microseconds of this machine's clock.
+    /// The real time of the last move of a frozen clock, in microseconds.
     pub followed_us: i64,
 }
 
@@ -50,24 +49,24 @@ pub async fn stands_still(caller: &Caller) -> Result<bool, String> {
 }
 
 impl Pacer<'_> {
-    /// Moves the clock on and on, if it can be moved; whoever runs it ends it with the run.
+    /// Keeps advancing a movable clock. It never returns: drop the future to stop it.
     pub async fn run(mut self) -> Infallible {
         while self.caller.time.is_movable() && !self.caller.time.is_stopped() {
-            self.turn().await;
+            self.yield_to_tasks().await;
             let step_us = self.step_us();
             if step_us < STEP_US_MIN && !self.stands_still {
                 continue;
             }
-            if self.caller.is_away() || self.move_on(step_us.max(0)).await.is_err() {
-                tokio::time::sleep(LOST).await;
-                self.find().await;
+            if self.caller.is_restarting() || self.advance(step_us.max(0)).await.is_err() {
+                tokio::time::sleep(RETRY_PAUSE).await;
+                self.resynchronise().await;
             }
         }
         std::future::pending().await
     }
 
-    /// Lets those who have woken do what they woke for.
-    async fn turn(&self) {
+    /// Gives the woken tasks time to run.
+    async fn yield_to_tasks(&self) {
         for _ in 0..TURN_MS_MAX {
             tokio::time::sleep(Duration::from_millis(1)).await;
             if self.caller.time.all_asleep() {
@@ -90,10 +89,10 @@ impl Pacer<'_> {
         }
     }
 
-    /// Moves both clocks by so much.
-    async fn move_on(&mut self, step_us: i64) -> Result<(), ()> {
+    /// Advances the target's clock and the recorder's.
+    async fn advance(&mut self, step_us: i64) -> Result<(), ()> {
         let caller = self.caller;
-        let _gate = caller.time.shut().await;
+        let _gate = caller.time.lock_exclusively().await;
         let mut target_us = step_us;
         if self.stands_still {
             let real_us = caller.time.real_us();
@@ -108,17 +107,17 @@ impl Pacer<'_> {
         Ok(())
     }
 
-    /// After a move that may or may not have happened: looks where the clock is now.
-    async fn find(&mut self) {
-        let _gate = self.caller.time.shut().await;
+    /// Reads the clock again after a move whose outcome is unknown.
+    async fn resynchronise(&mut self) {
+        let _gate = self.caller.time.lock_exclusively().await;
         self.followed_us = self.caller.time.real_us();
-        self.look().await;
+        self.read_clock().await;
     }
 
-    async fn look(&self) {
+    async fn read_clock(&self) {
         let called_us = self.caller.time.now_us();
         if let Ok(now_s) = self.caller.target.now().await {
-            self.caller.tell(Told {
+            self.caller.add_clock_reading(ClockReading {
                 called_us,
                 returned_us: self.caller.time.now_us(),
                 told_us: micros(now_s),

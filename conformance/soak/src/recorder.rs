@@ -1,8 +1,7 @@
-//! Writes down what happens, in the order in which it happens.
+//! Records the history of a run.
 //!
-//! One lock decides the order: the time of a call is read under it before the request goes out, the time of a return
-//! after the answer has come, so that the interval between them holds whatever the call did. Each line reaches the
-//! file before the next one is made: a run that is killed leaves a history that can be read.
+//! One lock orders all entries. A call is timestamped before it is sent and again after its response, so its effect lies
+//! in that interval. Entries are written unbuffered, so a killed run leaves a readable file.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -17,6 +16,8 @@ use serde_json::value::RawValue;
 
 use super::time::Time;
 
+pub use crate::compat::Ended;
+
 /// A history that is being written.
 #[derive(Debug)]
 pub struct Recorder {
@@ -28,8 +29,8 @@ pub struct Recorder {
 struct Inner {
     history: History,
     file: Option<File>,
-    /// The first thing that went wrong with the file.
-    trouble: Option<io::Error>,
+    /// The first error of writing the file.
+    write_error: Option<io::Error>,
     calls: u64,
     artefacts: u64,
     ended: bool,
@@ -37,20 +38,20 @@ struct Inner {
 
 /// How a call ended.
 #[derive(Clone, Debug)]
-pub enum Ended {
-    /// An answer came: its body.
+pub enum CallOutcome {
+    /// Success, with the response body.
     Answered(Vec<u8>),
-    /// It was refused: the error's name, and the body.
+    /// A rejection, with the error name and the response body.
     Refused(String, Vec<u8>),
-    /// Nobody knows; why.
+    /// The call may or may not have taken effect, for this reason.
     Uncertain(String),
 }
 
 impl Recorder {
-    /// A history with this header, also written to a file where one is named.
+    /// Starts a history, which is also written to `file` if given.
     ///
     /// # Errors
-    /// The file cannot be made.
+    /// The file cannot be created.
     pub fn begin(time: Arc<Time>, header: Header, file: Option<&Path>) -> io::Result<Self> {
         let mut line = Vec::new();
         append_line(&Entry::History(header.clone()), &mut line);
@@ -63,7 +64,7 @@ impl Recorder {
                 ..History::default()
             },
             file,
-            trouble: None,
+            write_error: None,
             calls: 0,
             artefacts: 0,
             ended: false,
@@ -74,7 +75,7 @@ impl Recorder {
         })
     }
 
-    /// A request goes out now: its id.
+    /// Records a request that is about to be sent, and returns its id.
     pub fn call(&self, client: u32, op: &str, body: &[u8]) -> u64 {
         let input = raw(body).unwrap_or_else(|| RawValue::NULL.to_owned());
         let mut inner = self.lock();
@@ -91,17 +92,17 @@ impl Recorder {
         id
     }
 
-    /// A call has ended.
-    pub fn returned(&self, id: u64, ended: Ended) {
+    /// Records the outcome of a call.
+    pub fn returned(&self, id: u64, ended: CallOutcome) {
         let (output, error, uncertain) = match ended {
-            Ended::Answered(body) => match raw(&body) {
+            CallOutcome::Answered(body) => match raw(&body) {
                 Some(output) => (Some(output), None, None),
-                // TagResource and its like answer without a body (WIRE-014).
+                // Operations such as TagResource return an empty body (WIRE-014).
                 None if body.is_empty() => (raw(b"{}"), None, None),
                 None => (None, None, Some("the answer is not JSON".to_owned())),
             },
-            Ended::Refused(error, body) => (raw(&body), Some(error), None),
-            Ended::Uncertain(why) => (None, None, Some(why)),
+            CallOutcome::Refused(error, body) => (raw(&body), Some(error), None),
+            CallOutcome::Uncertain(why) => (None, None, Some(why)),
         };
         let mut inner = self.lock();
         let at_us = self.time.now_us();
@@ -115,7 +116,7 @@ impl Recorder {
         }));
     }
 
-    /// What an artefact holds was read; its id is given here.
+    /// Records the items of a backup, restore or export, and assigns its id.
     pub fn artefact(&self, artefact: Artefact) {
         let mut inner = self.lock();
         inner.artefacts += 1;
@@ -123,7 +124,7 @@ impl Recorder {
         inner.push(Entry::Artefact(Artefact { id, ..artefact }));
     }
 
-    /// Something was done to the target or to the way to it.
+    /// Records an injected fault.
     pub fn fault(&self, kind: &str, call: Option<u64>, note: Option<String>) {
         let mut inner = self.lock();
         let at_us = self.time.now_us();
@@ -135,7 +136,7 @@ impl Recorder {
         }));
     }
 
-    /// The target's clock was moved by so much: the recorder's moves along.
+    /// Records a move of the target's clock, and advances the recorder's clock equally.
     pub fn moved(&self, moved_us: i64) {
         let mut inner = self.lock();
         let at_us = self.time.now_us();
@@ -143,7 +144,7 @@ impl Recorder {
         self.time.jump(moved_us);
     }
 
-    /// The target's clock minus the recorder's lies between these two.
+    /// Records bounds of the target's clock minus the recorder's.
     pub fn estimate(&self, (offset_us_min, offset_us_max): (i64, i64)) {
         let mut inner = self.lock();
         let at_us = self.time.now_us();
@@ -154,7 +155,7 @@ impl Recorder {
         }));
     }
 
-    /// Nobody writes any more. What comes later is not written down.
+    /// Marks the history as complete. Later entries are ignored.
     pub fn end(&self) {
         let mut inner = self.lock();
         let at_us = self.time.now_us();
@@ -168,13 +169,13 @@ impl Recorder {
         (inner.calls, inner.artefacts)
     }
 
-    /// The history so far.
+    /// Moves the history out of the recorder.
     ///
     /// # Errors
     /// It could not be written to its file.
     pub fn take(&self) -> io::Result<History> {
         let mut inner = self.lock();
-        match inner.trouble.take() {
+        match inner.write_error.take() {
             Some(error) => Err(error),
             None => Ok(std::mem::take(&mut inner.history)),
         }
@@ -195,18 +196,18 @@ impl Inner {
     }
 
     fn write(&mut self, entry: &Entry) {
-        let Some(file) = self.file.as_mut().filter(|_| self.trouble.is_none()) else {
+        let Some(file) = self.file.as_mut().filter(|_| self.write_error.is_none()) else {
             return;
         };
         let mut line = Vec::new();
         append_line(entry, &mut line);
         if let Err(error) = file.write_all(&line) {
-            self.trouble = Some(error);
+            self.write_error = Some(error);
         }
     }
 }
 
-/// A body as it came; none where it is not JSON.
+/// Wraps a body without changing it. `None` if it is not JSON.
 pub fn raw(body: &[u8]) -> Option<Box<RawValue>> {
     serde_json::from_slice(body).ok()
 }
@@ -222,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_so_far_can_be_read_at_any_time() {
+    fn the_file_is_readable_after_every_entry() {
         let folder = std::env::temp_dir().join(format!("lookback-recorder-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let file = folder.join("history.jsonl");
@@ -230,7 +231,7 @@ mod tests {
         let id = recorder.call(3, "PutItem", b"{\"TableName\":\"t\",\n\"Item\":{}}");
         let lines = std::fs::read(&file).unwrap();
         assert_eq!(read(&lines).unwrap().entries.len(), 1);
-        recorder.returned(id, Ended::Uncertain("a time-out".to_owned()));
+        recorder.returned(id, CallOutcome::Uncertain("a time-out".to_owned()));
         let lines = std::fs::read(&file).unwrap();
         assert_eq!(read(&lines).unwrap().entries.len(), 2);
         std::fs::remove_dir_all(&folder).unwrap();
@@ -257,10 +258,10 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_is_no_json_is_uncertain() {
+    fn a_response_that_is_not_json_is_uncertain() {
         let recorder = recorder(None);
         let id = recorder.call(0, "PutItem", b"{}");
-        recorder.returned(id, Ended::Answered(b"<html>".to_vec()));
+        recorder.returned(id, CallOutcome::Answered(b"<html>".to_vec()));
         let history = recorder.take().unwrap();
         let Some(Entry::Return(returned)) = history.entries.last() else {
             panic!("{history:?}")

@@ -1,4 +1,4 @@
-//! All of it together: tables, clients, deeds, the clock, and the end.
+//! Runs a soak: creates the tables, runs the load and the admin operations, and makes the final checks.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use lookback_checker::History;
 use lookback_checker::history::Header;
-use lookback_traffic::{Profile, Traffic};
+use lookback_checker::{Contract, History};
+use lookback_protocol::time::{HOUR_US, SECOND_US};
+use lookback_traffic::{Profile, Step, Traffic};
 use oorandom::Rand64;
 use tokio::task::JoinSet;
 
@@ -17,84 +18,94 @@ use super::caller::Caller;
 use super::client;
 use super::estimate::Estimator;
 use super::faults::proxy::Proxy;
-use super::faults::restart::{Restart, restart_within};
+use super::faults::restart::{Restart, restart_and_wait};
+use super::lacks::{MOVABLE_CLOCK, MissingCapabilities};
 use super::pacer::{Pacer, stands_still};
 use super::recorder::Recorder;
 use super::time::Time;
 use lookback_runner::target::Target;
 
-/// By how much a clock that stands still may lag behind the recorder's between two moves, in microseconds.
+/// How far a frozen target clock may lag behind the recorder's between two moves.
 const SLACK_US: i64 = 200_000;
-/// How long artefacts may take on a movable clock after the load has ended, in microseconds: longer than any legal
-/// restore.
-const DRAIN_US: i64 = 4 * 3_600 * 1_000_000;
+/// The wait for unfinished admin operations on a movable clock. It exceeds any legal restore time.
+const DRAIN_US: i64 = 4 * HOUR_US;
 
-/// What a soak does.
+/// The parameters of a soak.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// What everything is drawn from.
+    /// The seed of all random choices.
     pub seed: u64,
-    /// What is done how often.
+    /// The tables and the mix of operations.
     pub profile: Profile,
-    /// How many clients, each one call at a time.
+    /// The number of concurrent clients.
     pub clients: u32,
-    /// How long the clients work, in seconds of the target's clock.
+    /// The duration of the load, in seconds of the target's clock.
     pub seconds: f64,
-    /// How long artefacts that are under way may take after that on a clock that cannot be moved, in seconds.
+    /// How long unfinished admin operations may take after the load, in seconds. Ignored on a movable clock.
     pub wait_s_max: f64,
-    /// What names of this run start with.
+    /// The prefix of every table, backup and bucket name.
     pub prefix: String,
-    /// What is run in the middle to restart the target.
+    /// A shell command that restarts the target halfway through the load.
     pub restart: Option<String>,
-    /// What the history says of itself.
+    /// The header of the history.
     pub header: Header,
-    /// Where the history is written while it is made.
+    /// A file to which the history is streamed.
     pub file: Option<PathBuf>,
 }
 
-/// Where a soak stands, for whoever watches.
+/// What the target offers and promises. By default, everything.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// Capabilities that the run does not use.
+    pub lacks: MissingCapabilities,
+    /// If set, faulty exports and missing SYSTEM backups are violations only if this contract promises them.
+    pub contract: Option<Contract>,
+}
+
+/// Counters for a progress display.
 #[derive(Debug, Default)]
 pub struct Progress {
     /// Calls so far.
     pub calls: AtomicU64,
-    /// Artefacts so far.
+    /// Backups, restores and exports read so far.
     pub artefacts: AtomicU64,
     /// Seconds on the target's clock so far.
     pub passed_s: AtomicU64,
 }
 
-/// What a soak has recorded.
+/// The result of a soak, before it is judged.
 #[derive(Clone, Debug)]
 pub struct Recorded {
-    /// What happened.
+    /// All recorded calls and restored items.
     pub history: History,
-    /// What was left out, and why.
+    /// Findings outside the history.
     pub notes: Notes,
-    /// Tables that nobody has deleted and that are gone.
+    /// Tables that disappeared although the run did not delete them.
     pub lost: Vec<String>,
     /// Whether it was ended early.
     pub interrupted: bool,
 }
 
-/// Why a soak could not be made: one line.
+/// Why a soak could not run.
 #[derive(Debug, thiserror::Error)]
 pub enum SoakError {
     /// The history cannot be written.
     #[error("cannot write the history: {0}; give another file")]
     History(#[from] std::io::Error),
-    /// A table cannot be made.
-    #[error("{0}; see whether the target is as it should be")]
+    /// A table cannot be created.
+    #[error("{0}; check the service, or declare what it does not offer with --lacks")]
     Table(String),
-    /// Its clock does not answer.
+    /// The target's clock does not respond.
     #[error("the target's clock does not answer: {0}")]
     Clock(String),
 }
 
-/// Runs a plan against a target until its end, or until `stop` is ready. What goes through `faulty` goes wrong now
-/// and then: clients use it where it is there, artefacts never.
+/// Runs a plan to its end, or until `stop` completes. With `faulty`, the load goes through that fault proxy. Admin
+/// operations always go directly to `target`.
 ///
 /// # Errors
-/// The run could not be made at all.
+/// The run could not start, or its history could not be written.
 pub async fn soak(
     plan: &Plan,
     target: Arc<dyn Target>,
@@ -102,7 +113,24 @@ pub async fn soak(
     progress: &Progress,
     stop: impl Future<Output = ()>,
 ) -> Result<Recorded, SoakError> {
-    let time = Arc::new(Time::new(target.describe().movable_clock));
+    soak_with(plan, &Options::default(), target, faulty, progress, stop).await
+}
+
+/// Like [`soak`], for a target that does not offer or promise everything.
+///
+/// # Errors
+/// The run could not start, or its history could not be written.
+pub async fn soak_with(
+    plan: &Plan,
+    options: &Options,
+    target: Arc<dyn Target>,
+    faulty: Option<(Arc<dyn Target>, &Proxy)>,
+    progress: &Progress,
+    stop: impl Future<Output = ()>,
+) -> Result<Recorded, SoakError> {
+    let is_movable =
+        target.describe().movable_clock && !options.lacks.names().any(|name| name == MOVABLE_CLOCK);
+    let time = Arc::new(Time::new(is_movable));
     let recorder = Arc::new(Recorder::begin(
         time.clone(),
         plan.header.clone(),
@@ -122,17 +150,24 @@ pub async fn soak(
             caller.estimator = Arc::new(Mutex::new(Estimator::new(SLACK_US)));
         }
     }
-    let work = Work {
+    let work = Run {
         plan,
-        traffic: Traffic::new(plan.seed, &plan.profile, &plan.prefix).with_hard_values(),
-        by_faults: faulty
+        options,
+        traffic: Traffic::new(
+            plan.seed,
+            &options.lacks.restrict(&plan.profile),
+            &plan.prefix,
+        )
+        .with_hard_values()
+        .with_hard_keys(),
+        proxied_caller: faulty
             .as_ref()
-            .map(|(target, _)| caller.by_way_of(target.clone())),
+            .map(|(target, _)| caller.with_target(target.clone())),
         caller: &caller,
         loading: AtomicBool::new(true),
     };
     if let Some((_, proxy)) = &faulty {
-        proxy.tell(recorder.clone());
+        proxy.record_to(recorder.clone());
     }
     let pacer = Pacer {
         caller: &caller,
@@ -142,9 +177,9 @@ pub async fn soak(
         followed_us: time.real_us(),
     };
     let done = tokio::select! {
-        done = work.whole() => done,
+        done = work.execute() => done,
         never = pacer.run() => match never {},
-        never = watch(&recorder, &time, progress) => match never {},
+        never = update_progress(&recorder, &time, progress) => match never {},
         never = stop_at(stop, &time) => match never {},
     };
     let (notes, lost) = done?;
@@ -164,36 +199,36 @@ pub async fn soak(
     })
 }
 
-/// Tells whoever watches where the run stands.
-async fn watch(recorder: &Recorder, time: &Time, progress: &Progress) -> Infallible {
+async fn update_progress(recorder: &Recorder, time: &Time, progress: &Progress) -> Infallible {
     loop {
         let (calls, artefacts) = recorder.counts();
         progress.calls.store(calls, Ordering::Relaxed);
         progress.artefacts.store(artefacts, Ordering::Relaxed);
-        let passed_s = u64::try_from(time.now_us() / 1_000_000).unwrap_or(0);
+        let passed_s = u64::try_from(time.now_us() / SECOND_US).unwrap_or(0);
         progress.passed_s.store(passed_s, Ordering::Relaxed);
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
 
-/// Ends the run once `stop` is ready: whoever sleeps wakes, what is under way ends by itself.
+/// Stops the run when `stop` completes. Sleeping tasks wake up, and calls in flight finish.
 async fn stop_at(stop: impl Future<Output = ()>, time: &Time) -> Infallible {
     stop.await;
     time.stop();
     std::future::pending().await
 }
 
-struct Work<'a> {
+struct Run<'a> {
     plan: &'a Plan,
+    options: &'a Options,
     traffic: Traffic,
     caller: &'a Caller,
-    by_faults: Option<Caller>,
+    proxied_caller: Option<Caller>,
     loading: AtomicBool,
 }
 
-impl Work<'_> {
-    /// Tables, load, artefacts, a last look.
-    async fn whole(&self) -> Result<(Notes, Vec<String>), SoakError> {
+impl Run<'_> {
+    /// Returns the findings outside the history, and the tables that were lost.
+    async fn execute(&self) -> Result<(Notes, Vec<String>), SoakError> {
         let time = &self.caller.time;
         for (request, name) in self.traffic.tables().iter().zip(self.traffic.names()) {
             let made = create(self.caller, 0, request, name).await;
@@ -211,35 +246,38 @@ impl Work<'_> {
             (self.plan.wait_s_max * 1e6) as i64
         };
         let bands = Arc::new(Bands::default());
-        let driver = Arc::new(Driver::new(
-            self.caller.by_way_of(self.caller.target.clone()),
-            self.traffic.clone(),
-            self.plan.clients,
-            &self.plan.prefix,
-            bands.clone(),
-        ));
+        let driver = Arc::new(
+            Driver::new(
+                self.caller.with_target(self.caller.target.clone()),
+                self.traffic.clone(),
+                self.plan.clients,
+                &self.plan.prefix,
+                bands.clone(),
+            )
+            .with_options(self.options.clone()),
+        );
         let clients = async {
             self.clients(&bands, end_us).await;
             self.loading.store(false, Ordering::Relaxed);
         };
         let restarting = async {
             if let Some(command) = &self.plan.restart {
-                let _part = time.take_part();
+                let _task = time.register_task();
                 time.sleep_until(begun_us + load_us / 2).await;
                 if !time.is_stopped() {
                     let restart = Restart::new(command);
-                    restart_within(self.caller, &restart).await;
+                    restart_and_wait(self.caller, &restart).await;
                 }
             }
         };
         driver.set_deadline(end_us + drain_us);
-        tokio::join!(clients, driver.drawn_artefacts(end_us), restarting);
+        tokio::join!(clients, driver.run_drawn_operations(end_us), restarting);
         driver.set_deadline(time.now_us() + drain_us);
-        let lost = driver.last_look().await;
-        // A user's own profile says itself which operations the service is to get.
+        let lost = driver.final_scans().await;
+        // A custom profile gets only the operations that it lists.
         let built_in = [Profile::drawn(self.plan.seed), Profile::steady()];
         if built_in.contains(&self.plan.profile) && lost.is_empty() && !time.is_stopped() {
-            driver.closing_artefacts().await;
+            driver.run_final_operations().await;
         }
         driver.remove_bucket().await;
         Ok((driver.notes(), lost))
@@ -247,11 +285,18 @@ impl Work<'_> {
 
     async fn clients(&self, bands: &Arc<Bands>, end_us: i64) {
         let mut tasks = JoinSet::new();
-        let by = self.by_faults.as_ref().unwrap_or(self.caller);
+        let by = self.proxied_caller.as_ref().unwrap_or(self.caller);
         for number in 0..self.plan.clients {
-            let caller = by.by_way_of(by.target.clone());
+            let caller = by.with_target(by.target.clone());
             let (stream, bands) = (self.traffic.client(number), bands.clone());
-            tasks.spawn(async move { client::run(&caller, number, stream, &bands, end_us).await });
+            let lacks = self.options.lacks.clone();
+            let stream = stream.filter(move |step| match step {
+                Step::Call(call) => lacks.allows(&call.request),
+                _ => true,
+            });
+            tasks.spawn(
+                async move { client::run_steps(&caller, number, stream, &bands, end_us).await },
+            );
         }
         while tasks.join_next().await.is_some() {}
     }

@@ -1,7 +1,6 @@
-//! The recorder's clock, and whoever waits for it.
+//! The recorder's clock: this machine's monotonic clock plus all moves of the target's clock.
 //!
-//! It is this machine's monotone clock plus whatever the target's clock was moved by. Calls pass a gate that is shut
-//! while the clock is moved: no call is under way then, so that a move is a clean cut in every call's time.
+//! Calls hold a shared lock and moves an exclusive one, so the clock never jumps during a call.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
@@ -16,11 +15,11 @@ pub struct Time {
     started: Instant,
     moved_us: AtomicI64,
     gate: RwLock<()>,
-    /// Told of every move and of the stop.
+    /// Notified on every move and on stop.
     changes: watch::Sender<()>,
     stopped: AtomicBool,
     sleepers: Mutex<Sleepers>,
-    /// Tasks that are doing something: not asleep.
+    /// The number of registered tasks that are not sleeping.
     awake: AtomicUsize,
     movable: bool,
 }
@@ -28,11 +27,11 @@ pub struct Time {
 #[derive(Debug, Default)]
 struct Sleepers {
     next: u64,
-    /// When each wakes, and whether a move must not pass that time.
+    /// Each sleeper's wake-up time, and whether a move must stop exactly there.
     wakes: BTreeMap<u64, (i64, bool)>,
 }
 
-/// A task that takes part in the run: while it is awake the clock is not moved at once.
+/// A task's registration. While the task is not sleeping, the next move of the clock is briefly delayed.
 #[derive(Debug)]
 pub struct Awake<'a>(&'a Time);
 
@@ -56,7 +55,7 @@ impl Drop for Asleep<'_> {
 }
 
 impl Time {
-    /// Begins now. `movable`: whether somebody moves it.
+    /// Starts the clock. `movable` says whether the run advances it.
     pub fn new(movable: bool) -> Self {
         Self {
             started: Instant::now(),
@@ -81,29 +80,29 @@ impl Time {
         i64::try_from(self.started.elapsed().as_micros()).unwrap_or(i64::MAX)
     }
 
-    /// Whether somebody moves it.
+    /// Whether the run advances the clock.
     pub fn is_movable(&self) -> bool {
         self.movable
     }
 
-    /// Moves the clock on and wakes whoever waited for that. Only the recorder calls this, with its entry.
+    /// Advances the clock and wakes the sleepers. Only the recorder calls this, so every move is recorded.
     pub(super) fn jump(&self, by_us: i64) {
         self.moved_us.fetch_add(by_us, Ordering::SeqCst);
         self.changes.send_replace(());
     }
 
-    /// Takes part in the run from now on.
-    pub fn take_part(&self) -> Awake<'_> {
+    /// Registers the current task until the guard is dropped.
+    pub fn register_task(&self) -> Awake<'_> {
         self.awake.fetch_add(1, Ordering::Relaxed);
         Awake(self)
     }
 
-    /// Whether everybody who takes part is asleep.
+    /// Whether all registered tasks are sleeping.
     pub fn all_asleep(&self) -> bool {
         self.awake.load(Ordering::Relaxed) == 0
     }
 
-    /// Ends all waiting: the run is over.
+    /// Stops the run and wakes all sleepers.
     pub fn stop(&self) {
         self.stopped.store(true, Ordering::Relaxed);
         self.changes.send_replace(());
@@ -114,27 +113,27 @@ impl Time {
         self.stopped.load(Ordering::Relaxed)
     }
 
-    /// Holds the gate open for a call.
-    pub async fn pass(&self) -> RwLockReadGuard<'_, ()> {
+    /// Takes the shared lock that each call holds.
+    pub async fn lock_for_call(&self) -> RwLockReadGuard<'_, ()> {
         self.gate.read().await
     }
 
-    /// Shuts the gate for a move, once no call is under way.
-    pub async fn shut(&self) -> RwLockWriteGuard<'_, ()> {
+    /// Waits for the calls in flight and blocks new ones.
+    pub async fn lock_exclusively(&self) -> RwLockWriteGuard<'_, ()> {
         self.gate.write().await
     }
 
-    /// Waits until the clock shows this time, or the run is over; a move may pass it.
+    /// Sleeps until `at_us` or until the run stops. A move may overshoot that time.
     pub async fn sleep_until(&self, at_us: i64) {
         self.wait(at_us, false).await;
     }
 
-    /// The same, and no move passes it.
+    /// Like [`Self::sleep_until`], but no move overshoots.
     pub async fn sleep_exactly_until(&self, at_us: i64) {
         self.wait(at_us, true).await;
     }
 
-    /// Lets so much time pass.
+    /// Sleeps for a duration of this clock.
     pub async fn sleep(&self, time: Duration) {
         let us = i64::try_from(time.as_micros()).unwrap_or(i64::MAX);
         self.sleep_until(self.now_us().saturating_add(us)).await;
@@ -165,7 +164,7 @@ impl Time {
         Asleep { time: self, id }
     }
 
-    /// When the next sleeper wakes, and the next one whose time no move may pass.
+    /// The earliest wake-up time of all sleepers, and of the exact ones.
     pub fn next_wakes(&self) -> (Option<i64>, Option<i64>) {
         let sleepers = self.sleepers();
         let any = sleepers.wakes.values().map(|(at_us, _)| *at_us).min();
@@ -185,12 +184,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_move_wakes_whoever_waited_for_it() {
+    async fn a_move_wakes_the_sleepers() {
         let time = Arc::new(Time::new(true));
         let sleeper = tokio::spawn({
             let time = time.clone();
             async move {
-                let _part = time.take_part();
+                let _task = time.register_task();
                 time.sleep(Duration::from_secs(3_600)).await;
                 time.now_us()
             }
@@ -207,7 +206,7 @@ mod tests {
     #[tokio::test]
     async fn a_stop_ends_all_waiting() {
         let time = Time::new(false);
-        let _part = time.take_part();
+        let _task = time.register_task();
         let wait = time.sleep(Duration::from_secs(3_600));
         let stop = async { time.stop() };
         tokio::join!(wait, stop);
@@ -215,12 +214,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_gate_waits_for_calls_under_way() {
+    async fn a_move_waits_for_calls_in_flight() {
         let time = Time::new(true);
-        let call = time.pass().await;
-        let shut = tokio::time::timeout(Duration::from_millis(20), time.shut()).await;
-        assert!(shut.is_err());
+        let call = time.lock_for_call().await;
+        let lock_exclusively =
+            tokio::time::timeout(Duration::from_millis(20), time.lock_exclusively()).await;
+        assert!(lock_exclusively.is_err());
         drop(call);
-        drop(time.shut().await);
+        drop(time.lock_exclusively().await);
     }
 }

@@ -1,4 +1,4 @@
-//! Backups and restores beside the clients: taken, restored, read, written down and removed again.
+//! Takes and restores backups during the load. The rows of each restored copy go into the history as an *artefact*.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -9,41 +9,44 @@ use lookback_checker::Contract;
 use lookback_checker::contract::{Anchor, Scope};
 use lookback_checker::history::Artefact;
 use lookback_soak::artefact::Notes;
-use lookback_soak::recorder::{Ended, Recorder, raw};
+use lookback_soak::recorder::{CallOutcome, Recorder, raw};
 use lookback_soak::time::Time;
 use oorandom::Rand64;
 use tokio::sync::RwLock;
 
 use crate::clock::Clock;
-use crate::command::{CommandError, Shell, Told};
+use crate::command::{CommandError, CommandOutput, Shell};
 use crate::failure::Failure;
 use crate::isolation;
 use crate::profile::{ArtefactCommands, Profile};
 use crate::store::Store;
 
-/// The number of the first client that takes and restores; those below it are the load.
-pub const FIRST_CLIENT: u32 = 1_000;
-/// Numbers of groups: one for each database of an artefact.
-const GROUPS: u64 = 100;
-/// How long a server that an interrupted command has just started gets to write the file by which `drop` finds it.
-const SETTLES: Duration = Duration::from_millis(500);
+#[allow(deprecated)]
+pub use crate::compat::{Errand, errands, text_of};
 
-/// One artefact that is to be made.
+/// The first client id of backup and restore commands. The load uses lower ids.
+pub const FIRST_CLIENT: u32 = 1_000;
+/// The number of group ids reserved for each restore: one per database.
+const GROUPS: u64 = 100;
+/// The wait after an interrupt, so that a server that just started can write the pid file that `drop` needs.
+const INTERRUPT_GRACE: Duration = Duration::from_millis(500);
+
+/// One scheduled backup and restore.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Errand {
-    /// When, as a share of the load: 1 is its very end.
+pub struct PlannedRestore {
+    /// Its time as a fraction of the load's duration. 1 means after the last write.
     pub at: f64,
     /// Its number in the run.
     pub number: u64,
-    /// Which of the profile's artefacts it is.
+    /// Its index in [`Profile::artefacts`].
     pub kind: usize,
 }
 
-/// All errands of a run in the order of their time. The last one of each kind comes at the very end: the newest state is the one
-/// that people restore.
-pub fn errands(seed: u64, profile: &Profile) -> Vec<Errand> {
+/// Schedules a run's restores, in order. The last of each kind follows the load, because users usually restore the
+/// newest state.
+pub fn plan_restores(seed: u64, profile: &Profile) -> Vec<PlannedRestore> {
     let mut draws = Rand64::new(u128::from(seed) << 64);
-    let mut errands = Vec::new();
+    let mut restores = Vec::new();
     for (kind, commands) in profile.artefacts.iter().enumerate() {
         for time in 1..=commands.times {
             let at = if time == commands.times {
@@ -51,45 +54,45 @@ pub fn errands(seed: u64, profile: &Profile) -> Vec<Errand> {
             } else {
                 draws.rand_float()
             };
-            errands.push(Errand {
+            restores.push(PlannedRestore {
                 at,
                 number: 0,
                 kind,
             });
         }
     }
-    errands.sort_by(|one, other| one.at.total_cmp(&other.at));
-    for (number, errand) in (1..).zip(&mut errands) {
-        errand.number = number;
+    restores.sort_by(|one, other| one.at.total_cmp(&other.at));
+    for (number, planned) in (1..).zip(&mut restores) {
+        planned.number = number;
     }
-    errands
+    restores
 }
 
-/// Does errands.
+/// Runs the scheduled backups and restores.
 #[derive(Debug)]
 pub struct Driver {
-    /// How the store does it.
+    /// The backup and restore commands.
     pub profile: Profile,
-    /// What it promises.
+    /// The guarantees that are checked.
     pub contract: Contract,
-    /// What is restored.
+    /// The source databases.
     pub store: Store,
     /// The server's clock.
     pub clock: Clock,
-    /// Where all of it is written down.
+    /// Records the history.
     pub recorder: Recorder,
     /// Runs the commands.
     pub shell: Shell,
     /// The folder of the run.
     pub folder: PathBuf,
-    /// What went otherwise than planned.
+    /// Findings outside the history.
     pub notes: Mutex<Notes>,
-    /// Held by whoever replaces the store's content: nothing else is restored meanwhile.
+    /// Locked exclusively by an in-place restore, and shared by all other restores.
     pub alone: RwLock<()>,
 }
 
 impl Driver {
-    /// Runs what the profile wants to be run once before its artefacts.
+    /// Runs the profile's `prepare` commands.
     ///
     /// # Errors
     /// A command failed: nothing can be restored.
@@ -103,29 +106,29 @@ impl Driver {
         Ok(())
     }
 
-    /// Does one errand at an instant of the recorder's clock that has just passed.
-    pub async fn run(&self, client: u32, errand: &Errand, at_us: i64, time: &Time) {
+    /// Runs one backup and restore. `at_us` is its target, a past time on the recorder's clock.
+    pub async fn run(&self, client: u32, planned: &PlannedRestore, at_us: i64, time: &Time) {
         // Every failure is in the notes.
-        let _ = self.attempt(client, errand, at_us, time).await;
+        let _ = self.attempt(client, planned, at_us, time).await;
     }
 
-    /// The same; gives whether the artefact was recorded. A copy that can harm its source stops the run and is the only error.
+    /// Like [`Self::run`], but returns whether rows were recorded. It fails, and stops the run, only if the copy can harm its source.
     pub(crate) async fn attempt(
         &self,
         client: u32,
-        errand: &Errand,
+        planned: &PlannedRestore,
         at_us: i64,
         time: &Time,
     ) -> Result<bool, Failure> {
         let Some(commands) = self
             .profile
             .artefacts
-            .get(errand.kind)
+            .get(planned.kind)
             .filter(|_| !time.is_stopped())
         else {
             return Ok(false);
         };
-        let name = format!("lookback_{}", errand.number);
+        let name = format!("lookback_{}", planned.number);
         let folder = self.folder.join(&name);
         if let Err(error) = self.shell.make_folder(&folder) {
             self.note(&Failure::Unjudged(format!("cannot make a folder: {error}")));
@@ -141,17 +144,17 @@ impl Driver {
             ("LB_OUT", folder.display().to_string()),
             ("LB_ISOLATE", isolation::options(&folder)),
             ("LB_NAME", name),
-            ("LB_TIME", text_of(target_us)),
+            ("LB_TIME", timestamp_text(target_us)),
             ("LB_TIME_US", target_us.to_string()),
         ];
         let variables = variables.map(|(name, value)| (name.to_owned(), value));
-        let made = Made {
+        let job = RestoreJob {
             commands,
             shell: self.shell.with(variables),
             folder,
             client,
             target_us,
-            number: errand.number,
+            number: planned.number,
         };
         let replaces = self
             .contract
@@ -159,10 +162,10 @@ impl Driver {
             .is_some_and(|it| it.in_place);
         let done = if replaces {
             let _alone = self.alone.write().await;
-            // Nobody writes between the restore and the look at what it left.
-            let _shut = time.shut().await;
+            // Blocks the clients until the restored rows have been read.
+            let _clients_blocked = time.lock_exclusively().await;
             // It is not interrupted: the store would be left half restored.
-            let done = self.make(&made).await;
+            let done = self.take_and_restore(&job).await;
             if done.is_err() {
                 // What the store holds is unknown, so later calls could not be judged.
                 time.stop();
@@ -170,10 +173,10 @@ impl Driver {
             Some(done)
         } else {
             let _others = self.alone.read().await;
-            unless_stopped(time, self.make(&made)).await
+            unless_stopped(time, self.take_and_restore(&job)).await
         };
         match &done {
-            None => tokio::time::sleep(SETTLES).await,
+            None => tokio::time::sleep(INTERRUPT_GRACE).await,
             Some(Ok(())) => {}
             Some(Err(failure)) => self.note(failure),
         }
@@ -187,40 +190,41 @@ impl Driver {
         if let Some(drop) = &commands.drop {
             let what = format!("drop of {}", commands.kind);
             // A restore that failed may have left nothing to drop.
-            if let Err(error) = made.shell.run(&what, drop, &made.folder).await
+            if let Err(error) = job.shell.run(&what, drop, &job.folder).await
                 && result == Ok(true)
             {
                 let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
                 *notes.skipped.entry(error.to_string()).or_default() += 1;
             }
         }
-        // What is left of it goes with the folder of the run.
-        let _ = tokio::fs::remove_dir_all(&made.folder).await;
+        // Any remainder is deleted with the run's folder.
+        let _ = tokio::fs::remove_dir_all(&job.folder).await;
         result
     }
 
-    async fn make(&self, made: &Made<'_>) -> Result<(), Failure> {
-        let commands = made.commands;
+    async fn take_and_restore(&self, job: &RestoreJob<'_>) -> Result<(), Failure> {
+        let commands = job.commands;
         let (mut asked, mut anchor_us) = (None, None);
         if let Some(take) = &commands.take {
-            let (call, told) = self.call(made, "take", take).await?;
+            let (call, output) = self.call(job, "take", take).await?;
             asked = Some(call);
-            anchor_us = told.anchor_us;
+            anchor_us = output.anchor_us;
         }
-        let (call, told) = self.call(made, "restore", &commands.restore).await?;
+        let (call, output) = self.call(job, "restore", &commands.restore).await?;
         let promise = self.contract.promise(&commands.kind);
-        let anchor_us = told.anchor_us.or(anchor_us).or_else(|| {
+        let anchor_us = output.anchor_us.or(anchor_us).or_else(|| {
             let is_asked_for = commands.take.is_none() && promise?.anchor == Anchor::Time;
-            is_asked_for.then_some(made.target_us)
+            is_asked_for.then_some(job.target_us)
         });
         let is_exempt = promise.is_some_and(|it| it.in_place)
-            || made.folder.join(isolation::DECLARATION).exists();
+            || job.folder.join(isolation::DECLARATION).exists();
         let contents = self
             .store
-            .read_restored(&told.url.into_vec(), !is_exempt)
+            .read_restored(&output.url.into_vec(), !is_exempt)
             .await;
-        let contents =
-            contents.map_err(|failure| failure.within(&format!("what {} left", commands.kind)))?;
+        let contents = contents.map_err(|failure| {
+            failure.within(&format!("reading the result of {}", commands.kind))
+        })?;
         let is_whole = promise.is_some_and(|promise| promise.tied == Scope::Cluster);
         for (database, tables) in self.store.databases().into_iter().enumerate() {
             let database = u64::try_from(database).unwrap_or(0);
@@ -229,12 +233,12 @@ impl Driver {
                 self.recorder.artefact(Artefact {
                     id: 0,
                     kind: commands.kind.clone(),
-                    name: Some(made.number.to_string()),
+                    name: Some(job.number.to_string()),
                     table: self.store.names.get(table).cloned().unwrap_or_default(),
                     call: Some(asked.unwrap_or(call)),
                     anchor_us,
                     position: None,
-                    group: Some(made.number * GROUPS + if is_whole { 0 } else { database }),
+                    group: Some(job.number * GROUPS + if is_whole { 0 } else { database }),
                     items: rows
                         .filter_map(|row| raw(row.item().to_string().as_bytes()))
                         .collect(),
@@ -245,35 +249,35 @@ impl Driver {
         Ok(())
     }
 
-    /// Runs a command as a call of the history: its id, and what the command told.
+    /// Runs a command and records it as a call. Returns the call's id and the command's output.
     async fn call(
         &self,
-        made: &Made<'_>,
+        job: &RestoreJob<'_>,
         verb: &str,
         script: &str,
-    ) -> Result<(u64, Told), Failure> {
-        let what = format!("{verb} of {}", made.commands.kind);
-        let call = self.recorder.call(made.client, &what, b"{}");
-        match made.shell.execute(script, &made.folder).await {
-            Ok(told) => {
+    ) -> Result<(u64, CommandOutput), Failure> {
+        let what = format!("{verb} of {}", job.commands.kind);
+        let call = self.recorder.call(job.client, &what, b"{}");
+        match job.shell.execute(script, &job.folder).await {
+            Ok(output) => {
                 self.recorder
-                    .returned(call, Ended::Answered(b"{}".to_vec()));
-                Ok((call, told.unwrap_or_default()))
+                    .returned(call, CallOutcome::Answered(b"{}".to_vec()));
+                Ok((call, output.unwrap_or_default()))
             }
             Err(error) => {
                 self.recorder
-                    .returned(call, Ended::Uncertain(error.to_string()));
+                    .returned(call, CallOutcome::Uncertain(error.to_string()));
                 Err(error.within(&what))
             }
         }
     }
 
-    /// Notes an artefact for which no time was left.
-    pub fn left_out(&self, errand: &Errand) {
+    /// Notes a restore that was not started before the deadline.
+    pub fn left_out(&self, planned: &PlannedRestore) {
         let kind = self
             .profile
             .artefacts
-            .get(errand.kind)
+            .get(planned.kind)
             .map_or("", |it| &it.kind);
         self.note(&Failure::Unjudged(format!(
             "{kind}: no time was left for it; raise --max-wait or lower times"
@@ -307,8 +311,8 @@ pub(crate) async fn unless_stopped<T>(time: &Time, work: impl Future<Output = T>
     }
 }
 
-/// An artefact while it is made.
-struct Made<'a> {
+/// A backup and restore in progress.
+struct RestoreJob<'a> {
     commands: &'a ArtefactCommands,
     shell: Shell,
     folder: PathBuf,
@@ -317,8 +321,8 @@ struct Made<'a> {
     number: u64,
 }
 
-/// A time as PostgreSQL reads it, whatever the server's zone is.
-pub fn text_of(us: i64) -> String {
+/// Formats a time for PostgreSQL, with an explicit UTC offset.
+pub fn timestamp_text(us: i64) -> String {
     let time = Timestamp::from_microsecond(us).unwrap_or_default();
     time.strftime("%F %T.%6f+00").to_string()
 }
@@ -328,23 +332,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errands_come_in_order_and_one_of_each_kind_at_the_very_end() {
+    fn restores_are_ordered_and_one_of_each_kind_follows_the_load() {
         let text = "about = 'x'\ncontract = 'x'\n[[artefact]]\nkind = 'a'\ntimes = 30\nrestore = ''\n[[artefact]]\nkind = 'b'\nrestore = ''\n";
         let profile = Profile::read(text, "x").unwrap();
-        let all = errands(7, &profile);
-        assert_eq!(all, errands(7, &profile));
+        let all = plan_restores(7, &profile);
+        assert_eq!(all, plan_restores(7, &profile));
         assert_eq!(all.len(), 31);
         assert!(
             all.windows(2)
                 .all(|two| two[0].at <= two[1].at && two[0].number < two[1].number)
         );
-        let last: Vec<usize> = all[29..].iter().map(|errand| errand.kind).collect();
+        let last: Vec<usize> = all[29..].iter().map(|planned| planned.kind).collect();
         assert_eq!(last, [0, 1]);
         assert!(all[28].at < 1.0);
     }
 
     #[test]
     fn times_have_microseconds_and_a_zone() {
-        assert_eq!(text_of(1_000_001), "1970-01-01 00:00:01.000001+00");
+        assert_eq!(timestamp_text(1_000_001), "1970-01-01 00:00:01.000001+00");
     }
 }

@@ -1,43 +1,43 @@
-//! One client: its calls, one at a time, and how they went.
+//! Runs one client's operations as SQL and records their outcomes.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use lookback_soak::recorder::{Ended, Recorder};
+use lookback_soak::recorder::{CallOutcome, Recorder};
 use lookback_soak::time::Time;
 use serde_json::{Value, json};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, Error, Row as Found};
+use tokio_postgres::{Client, Error, Row as ResultRow};
 
 use crate::artefact::Driver;
-use crate::load::{Calls, Deed, How, Place};
+use crate::load::{Calls, Operation, RowId, TransactionOptions};
 use crate::row::{self, Row};
-use crate::store::{connect, rows, words};
+use crate::store::{connect, error_message, rows};
 
-/// How long a call may take before nobody waits for it any more.
-const TAKES_MAX: Duration = Duration::from_secs(20);
+/// After this time, a call's outcome is recorded as uncertain.
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a client waits before it connects again.
-const RECONNECTS_AFTER: Duration = Duration::from_millis(50);
+const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 /// The condition of a write did not hold.
-const REFUSED: &str = "ConditionalCheckFailedException";
+const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 
-/// Why a call was not done.
-enum Failed {
+/// Why a call failed.
+enum CallError {
     /// Its condition did not hold.
     Condition,
-    /// The server says so.
+    /// The server or the connection reported an error.
     Error(Error),
 }
 
-impl From<Error> for Failed {
+impl From<Error> for CallError {
     fn from(error: Error) -> Self {
         Self::Error(error)
     }
 }
 
-/// Calls until the clock shows this time, or the run is over.
+/// Runs a client until `until_us`, or until the run stops.
 pub async fn run(
     number: u32,
     mut calls: Calls,
@@ -48,14 +48,14 @@ pub async fn run(
     let (store, recorder) = (&driver.store, &driver.recorder);
     let mut connections: Vec<Option<Client>> = store.urls.iter().map(|_| None).collect();
     while time.now_us() < until_us.load(Ordering::Relaxed) && !time.is_stopped() {
-        let deed = calls.next_deed();
-        let gate = time.pass().await;
+        let operation = calls.next_operation();
+        let gate = time.lock_for_call().await;
         if time.is_stopped() {
             return;
         }
-        let url = store.url_of(deed.table());
-        let place = store.urls.iter().position(|it| it == url).unwrap_or(0);
-        let Some(connection) = connections.get_mut(place) else {
+        let url = store.url_of(operation.table());
+        let database = store.urls.iter().position(|it| it == url).unwrap_or(0);
+        let Some(connection) = connections.get_mut(database) else {
             return;
         };
         if connection.as_ref().is_none_or(Client::is_closed) {
@@ -63,11 +63,11 @@ pub async fn run(
         }
         let Some(client) = connection.as_ref() else {
             drop(gate);
-            tokio::time::sleep(RECONNECTS_AFTER).await;
+            tokio::time::sleep(RECONNECT_PAUSE).await;
             continue;
         };
-        if !call(number, &deed, client, &store.names, recorder).await {
-            // Whatever it still does ends with its connection.
+        if !call(number, &operation, client, &store.names, recorder).await {
+            // Closing the connection aborts a statement that is still running.
             *connection = None;
         }
         drop(gate);
@@ -86,109 +86,116 @@ pub async fn scan(number: u32, client: &Client, table: &str, recorder: &Recorder
                 let items: Vec<Value> = rows.iter().map(Row::item).collect();
                 let answer =
                     json!({ "Count": items.len(), "ScannedCount": items.len(), "Items": items });
-                Ended::Answered(answer.to_string().into_bytes())
+                CallOutcome::Answered(answer.to_string().into_bytes())
             }
-            Err(error) => Ended::Uncertain(error.to_string()),
+            Err(error) => CallOutcome::Uncertain(error.to_string()),
         },
     );
 }
 
-/// Does one call and writes down how it went; false where nobody knows.
+/// Runs and records one operation. Returns false if its outcome is uncertain.
 pub async fn call(
     number: u32,
-    deed: &Deed,
+    operation: &Operation,
     client: &Client,
     names: &[String],
     recorder: &Recorder,
 ) -> bool {
-    let (operation, request) = deed.request(names);
-    let id = recorder.call(number, operation, request.to_string().as_bytes());
-    let done = tokio::time::timeout(TAKES_MAX, perform(deed, client, names)).await;
+    let (name, request) = operation.request(names);
+    let id = recorder.call(number, name, request.to_string().as_bytes());
+    let done = tokio::time::timeout(TIMEOUT, perform(operation, client, names)).await;
     let ended = match done {
-        Ok(Ok(answer)) => Ended::Answered(answer.to_string().into_bytes()),
-        Ok(Err(Failed::Condition)) => Ended::Refused(REFUSED.to_owned(), b"{}".to_vec()),
-        Ok(Err(Failed::Error(error))) => ended(&error),
-        Err(_) => Ended::Uncertain("no answer in time".to_owned()),
+        Ok(Ok(answer)) => CallOutcome::Answered(answer.to_string().into_bytes()),
+        Ok(Err(CallError::Condition)) => {
+            CallOutcome::Refused(CONDITION_FAILED.to_owned(), b"{}".to_vec())
+        }
+        Ok(Err(CallError::Error(error))) => ended(&error),
+        Err(_) => CallOutcome::Uncertain("no answer in time".to_owned()),
     };
-    let is_known = !matches!(ended, Ended::Uncertain(_));
+    let is_known = !matches!(ended, CallOutcome::Uncertain(_));
     recorder.returned(id, ended);
     is_known
 }
 
-/// What an error says about the call: only some say that nothing was done.
-fn ended(error: &Error) -> Ended {
+/// Classifies an error for the history.
+fn ended(error: &Error) -> CallOutcome {
     match error.code() {
         Some(code) if is_certain(code) => {
-            Ended::Refused(format!("SQLSTATE {}", code.code()), b"{}".to_vec())
+            CallOutcome::Refused(format!("SQLSTATE {}", code.code()), b"{}".to_vec())
         }
-        _ => Ended::Uncertain(words(error)),
+        _ => CallOutcome::Uncertain(error_message(error)),
     }
 }
 
-/// Whether the transaction was surely rolled back. A broken connection says nothing, nor does a server that was told to stop:
-/// the commit may have been written by then.
+/// Whether the transaction was certainly rolled back. After a broken connection or a shutdown, it may have committed.
 fn is_certain(code: &SqlState) -> bool {
     *code != SqlState::T_R_STATEMENT_COMPLETION_UNKNOWN
         && ["40", "22", "23", "42"].contains(&code.code().get(..2).unwrap_or_default())
 }
 
-async fn perform(deed: &Deed, client: &Client, names: &[String]) -> Result<Value, Failed> {
-    let name = |place: &Place| names.get(place.table).map_or("", String::as_str);
-    match deed {
-        Deed::Get(place) => Ok(get(client, name(place), &place.key).await?),
-        Deed::Put(place, row) => put(client, name(place), row).await,
-        Deed::Insert(place, row) => {
+async fn perform(
+    operation: &Operation,
+    client: &Client,
+    names: &[String],
+) -> Result<Value, CallError> {
+    let name = |row_id: &RowId| names.get(row_id.table).map_or("", String::as_str);
+    match operation {
+        Operation::Get(row_id) => Ok(get(client, name(row_id), &row_id.key).await?),
+        Operation::Put(row_id, row) => put(client, name(row_id), row).await,
+        Operation::Insert(row_id, row) => {
             let statement = format!(
                 "INSERT INTO {} (k, v, w) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
-                name(place)
+                name(row_id)
             );
-            met(client.execute_typed(&statement, &of_row(row)).await?)
+            require_row(client.execute_typed(&statement, &parameters(row)).await?)
         }
-        Deed::Count(place, writer) => {
+        Operation::Count(row_id, writer) => {
             let statement = format!(
                 "UPDATE {} SET v = v + 1, w = $2 WHERE k = $1 RETURNING v, w",
-                name(place)
+                name(row_id)
             );
             let given: [(&(dyn ToSql + Sync), Type); 2] =
-                [(&place.key, Type::TEXT), (writer, Type::TEXT)];
+                [(&row_id.key, Type::TEXT), (writer, Type::TEXT)];
             let found = client.query_typed_opt(&statement, &given).await?;
-            let found = found.ok_or(Failed::Condition)?;
-            Ok(json!({ "Attributes": item(&place.key, &found) }))
+            let found = found.ok_or(CallError::Condition)?;
+            Ok(json!({ "Attributes": item(&row_id.key, &found) }))
         }
-        Deed::Claim(place, row, below) => {
+        Operation::Claim(row_id, row, below) => {
             let statement = format!(
                 "UPDATE {} SET v = $2, w = $3 WHERE k = $1 AND v < $4 RETURNING v",
-                name(place)
+                name(row_id)
             );
-            let [key, number, writer] = of_row(row);
+            let [key, number, writer] = parameters(row);
             let given = [
                 key,
                 number,
                 writer,
                 (below as &(dyn ToSql + Sync), Type::INT8),
             ];
-            met(client.execute_typed(&statement, &given).await?)
+            require_row(client.execute_typed(&statement, &given).await?)
         }
-        Deed::Delete(place) => match delete_present(client, name(place), &place.key).await {
-            Err(Failed::Condition) => {
-                transaction(client, "BEGIN", delete(client, name(place), &place.key)).await
+        Operation::Delete(row_id) => {
+            match delete_present(client, name(row_id), &row_id.key).await {
+                Err(CallError::Condition) => {
+                    transaction(client, "BEGIN", delete(client, name(row_id), &row_id.key)).await
+                }
+                done => done,
             }
-            done => done,
-        },
-        Deed::Look(places) => {
+        }
+        Operation::Look(row_ids) => {
             let begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
-            let looking = async {
+            let reading = async {
                 let mut found = Vec::new();
-                for place in places {
-                    found.push(get(client, name(place), &place.key).await?);
+                for row_id in row_ids {
+                    found.push(get(client, name(row_id), &row_id.key).await?);
                 }
                 Ok(json!({ "Responses": found }))
             };
-            transaction(client, begin, looking).await
+            transaction(client, begin, reading).await
         }
-        Deed::Write(
+        Operation::Write(
             rows,
-            How {
+            TransactionOptions {
                 repeatable,
                 held_us,
             },
@@ -198,13 +205,13 @@ async fn perform(deed: &Deed, client: &Client, names: &[String]) -> Result<Value
                 false => "BEGIN",
             };
             let writing = async {
-                for (number, (place, row)) in rows.iter().enumerate() {
+                for (number, (row_id, row)) in rows.iter().enumerate() {
                     if number == 1 && *held_us > 0 {
                         tokio::time::sleep(Duration::from_micros(*held_us)).await;
                     }
                     match row {
-                        Some(row) => put(client, name(place), row).await?,
-                        None => delete(client, name(place), &place.key).await?,
+                        Some(row) => put(client, name(row_id), row).await?,
+                        None => delete(client, name(row_id), &row_id.key).await?,
                     };
                 }
                 Ok(json!({}))
@@ -217,8 +224,8 @@ async fn perform(deed: &Deed, client: &Client, names: &[String]) -> Result<Value
 async fn transaction(
     client: &Client,
     begin: &str,
-    work: impl Future<Output = Result<Value, Failed>>,
-) -> Result<Value, Failed> {
+    work: impl Future<Output = Result<Value, CallError>>,
+) -> Result<Value, CallError> {
     client.batch_execute(begin).await?;
     match work.await {
         Ok(answer) => {
@@ -226,7 +233,7 @@ async fn transaction(
             Ok(answer)
         }
         Err(failed) => {
-            // The first error is the one that tells; without a connection there is nothing to roll back.
+            // Report the first error. If ROLLBACK fails, the connection is gone, and the transaction with it.
             let _ = client.batch_execute("ROLLBACK").await;
             Err(failed)
         }
@@ -244,19 +251,19 @@ async fn get(client: &Client, table: &str, key: &String) -> Result<Value, Error>
     })
 }
 
-async fn put(client: &Client, table: &str, row: &Row) -> Result<Value, Failed> {
+async fn put(client: &Client, table: &str, row: &Row) -> Result<Value, CallError> {
     let statement = format!(
         "INSERT INTO {table} (k, v, w) VALUES ($1, $2, $3) ON CONFLICT (k) DO UPDATE SET v = excluded.v, w = excluded.w"
     );
-    client.execute_typed(&statement, &of_row(row)).await?;
+    client.execute_typed(&statement, &parameters(row)).await?;
     Ok(json!({}))
 }
 
 /// Deletes within a transaction. A DELETE that finds no row locks nothing and logs nothing, so it is not the atomic write that
 /// the history records. Inserting the row first makes it one.
-async fn delete(client: &Client, table: &str, key: &String) -> Result<Value, Failed> {
+async fn delete(client: &Client, table: &str, key: &String) -> Result<Value, CallError> {
     match delete_present(client, table, key).await {
-        Err(Failed::Condition) => {
+        Err(CallError::Condition) => {
             let row = Row {
                 key: key.clone(),
                 number: 0,
@@ -269,22 +276,24 @@ async fn delete(client: &Client, table: &str, key: &String) -> Result<Value, Fai
     }
 }
 
-async fn delete_present(client: &Client, table: &str, key: &String) -> Result<Value, Failed> {
+async fn delete_present(client: &Client, table: &str, key: &String) -> Result<Value, CallError> {
     let statement = format!("DELETE FROM {table} WHERE k = $1");
-    met(client
-        .execute_typed(&statement, &[(key, Type::TEXT)])
-        .await?)
+    require_row(
+        client
+            .execute_typed(&statement, &[(key, Type::TEXT)])
+            .await?,
+    )
 }
 
-/// A write under a condition was done where it met a row.
-fn met(rows: u64) -> Result<Value, Failed> {
+/// A conditional write succeeded if it affected a row.
+fn require_row(rows: u64) -> Result<Value, CallError> {
     match rows {
-        0 => Err(Failed::Condition),
+        0 => Err(CallError::Condition),
         _ => Ok(json!({})),
     }
 }
 
-fn of_row(row: &Row) -> [(&(dyn ToSql + Sync), Type); 3] {
+fn parameters(row: &Row) -> [(&(dyn ToSql + Sync), Type); 3] {
     [
         (&row.key, Type::TEXT),
         (&row.number, Type::INT8),
@@ -292,7 +301,7 @@ fn of_row(row: &Row) -> [(&(dyn ToSql + Sync), Type); 3] {
     ]
 }
 
-fn item(key: &str, found: &Found) -> Value {
+fn item(key: &str, found: &ResultRow) -> Value {
     let row = Row {
         key: key.to_owned(),
         number: found.get(0),
@@ -306,7 +315,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_was_surely_rolled_back_is_a_refusal() {
+    fn only_a_certain_rollback_is_a_rejection() {
         for certain in ["40001", "40P01", "23505", "22003", "42P01"] {
             assert!(is_certain(&SqlState::from_code(certain)), "{certain}");
         }

@@ -1,27 +1,26 @@
-//! The server's clock against the recorder's.
+//! Estimates the offset between the server's clock and the recorder's.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use lookback_soak::estimate::{Estimator, Told};
+use lookback_soak::estimate::{ClockReading, Estimator};
 use lookback_soak::recorder::Recorder;
 use lookback_soak::time::Time;
 use tokio_postgres::Client;
 
 use crate::store::connect;
 
-/// How often the server is asked.
-const EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The time of the clock itself: `now()` would be that of the transaction.
+/// Uses `clock_timestamp()`, because `now()` is the start of the transaction.
 const NOW: &str = "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint";
 
-/// What is known of the server's clock.
+/// An estimate of the server's clock.
 #[derive(Debug, Default)]
 pub struct Clock(Mutex<Estimator>);
 
 impl Clock {
-    /// Asks the server again and again, until the run is over.
+    /// Polls the server's clock until the run stops.
     pub async fn watch(&self, url: &str, recorder: &Recorder, time: &Time) {
         let mut client = None;
         while !time.is_stopped() {
@@ -31,17 +30,17 @@ impl Clock {
             if let Some(client) = &client {
                 self.ask(client, recorder, time).await;
             }
-            tokio::time::sleep(EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Asks the server once; false where it does not answer.
+    /// Reads the server's clock once. Returns false if the query fails.
     pub async fn ask(&self, client: &Client, recorder: &Recorder, time: &Time) -> bool {
         let called_us = time.now_us();
         let Ok(row) = client.query_one(NOW, &[]).await else {
             return false;
         };
-        let told = Told {
+        let reading = ClockReading {
             called_us,
             returned_us: time.now_us(),
             told_us: row.get(0),
@@ -49,13 +48,13 @@ impl Clock {
             doubted: false,
         };
         let mut estimator = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(bounds) = estimator.add(time.real_us(), told) {
+        if let Some(bounds) = estimator.add(time.real_us(), reading) {
             recorder.estimate(bounds);
         }
         true
     }
 
-    /// What the server's clock shows when the recorder's shows this, in microseconds since 1970: the middle of what is known.
+    /// Converts the recorder's time to the server's, in microseconds since the Unix epoch.
     pub fn on_server_us(&self, at_us: i64, time: &Time) -> Option<i64> {
         let mut estimator = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (low_us, high_us) = estimator.bounds(time.real_us())?;

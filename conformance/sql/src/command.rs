@@ -1,10 +1,10 @@
-//! One command of a profile, run and understood.
+//! Runs a profile's shell commands and parses their output. They get these variables:
 //!
 //! | variable | what it holds |
 //! |---|---|
 //! | `LB_DIR` | a folder for the whole run |
-//! | `LB_OUT` | a folder for this artefact alone |
-//! | `LB_NAME` | a name for it that nothing else has: `lookback_12` |
+//! | `LB_OUT` | a folder for this backup and restore |
+//! | `LB_NAME` | its unique name, such as `lookback_12` |
 //! | `LB_ISOLATE` | options for `pg_ctl start -o` that separate a restored copy from its source |
 //! | `LB_CLEANUP` | a file of commands that run at the end, however the run ends |
 //! | `LB_URL`, `LB_URL_2`, ... | the databases of the store |
@@ -21,6 +21,9 @@ use tokio::process::Command;
 
 use crate::connection::secrets::redact_for;
 use crate::failure::Failure;
+
+#[allow(deprecated)]
+pub use crate::compat::Told;
 
 /// The file that holds the process group of a running command, for [`crate::guard`].
 pub(crate) const RUNNING: &str = ".running";
@@ -40,31 +43,31 @@ const SETUP_ERRORS: [&str; 11] = [
 ];
 
 /// How long a command may take.
-const TAKES_MAX: Duration = Duration::from_secs(600);
-/// How much of what a command said is told, in lines.
-const LINES_TOLD: usize = 5;
+const TIMEOUT: Duration = Duration::from_secs(600);
+/// How many lines of a failed command's output are quoted.
+const QUOTED_LINES_MAX: usize = 5;
 
-/// How commands are run: what all of one run have in common.
+/// The environment of a run's commands.
 #[derive(Clone, Debug)]
 pub struct Shell {
-    /// Where they run.
+    /// The working directory.
     pub folder: PathBuf,
-    /// Where their programs are.
+    /// The value of PATH.
     pub path: OsString,
-    /// Who runs them, as user and group; none: whoever runs Lookback.
+    /// The user and group ids to run as. `None` keeps the current ones.
     pub owner: Option<(u32, u32)>,
-    /// What they are told.
+    /// Additional environment variables.
     pub variables: Vec<(String, String)>,
 }
 
-/// What a command says of itself in its last line.
+/// The JSON object on the last line of a command's output.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Told {
+pub struct CommandOutput {
     /// Where the result can be read: one address for each database of the store.
     #[serde(default)]
     pub url: Urls,
-    /// The time that the store gave it, in microseconds since 1970 on the store's clock.
+    /// The backup's time on the server's clock, in microseconds since the Unix epoch.
     #[serde(default)]
     pub anchor_us: Option<i64>,
 }
@@ -73,7 +76,7 @@ pub struct Told {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(untagged)]
 pub enum Urls {
-    /// Of a store with one database.
+    /// For a single database.
     One(String),
     /// In the order of the store's databases.
     Several(Vec<String>),
@@ -86,7 +89,7 @@ impl Default for Urls {
 }
 
 impl Urls {
-    /// All of them.
+    /// The addresses as a list.
     pub fn into_vec(self) -> Vec<String> {
         match self {
             Self::One(url) => vec![url],
@@ -95,7 +98,7 @@ impl Urls {
     }
 }
 
-/// Why a command came to nothing: what it was, and what it said last.
+/// A command failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{what}: {why}")]
 pub struct CommandError {
@@ -106,7 +109,7 @@ pub struct CommandError {
 }
 
 impl Shell {
-    /// The same with more variables.
+    /// A copy with more variables.
     pub fn with(&self, more: impl IntoIterator<Item = (String, String)>) -> Self {
         let mut shell = self.clone();
         shell.variables.extend(more);
@@ -116,15 +119,15 @@ impl Shell {
     /// Makes a folder that the commands can write to.
     ///
     /// # Errors
-    /// It cannot be made, or not be given away.
+    /// It cannot be created, or its owner cannot be changed.
     pub fn make_folder(&self, folder: &Path) -> std::io::Result<()> {
         std::fs::create_dir_all(folder)?;
-        self.give(folder)
+        self.change_owner(folder)
     }
 
-    /// Gives a file or folder to whoever runs the commands.
+    /// Makes the commands' user the owner of a path.
     #[cfg(unix)]
-    fn give(&self, path: &Path) -> std::io::Result<()> {
+    fn change_owner(&self, path: &Path) -> std::io::Result<()> {
         match self.owner {
             Some((user, group)) => std::os::unix::fs::chown(path, Some(user), Some(group)),
             None => Ok(()),
@@ -132,11 +135,11 @@ impl Shell {
     }
 
     #[cfg(not(unix))]
-    fn give(&self, _: &Path) -> std::io::Result<()> {
+    fn change_owner(&self, _: &Path) -> std::io::Result<()> {
         Ok(())
     }
 
-    /// Says where a process runs, as whom, and what it is told.
+    /// Sets a process's working directory, user and environment.
     pub(crate) fn prepare(&self, command: &mut Command) {
         command
             .current_dir(&self.folder)
@@ -148,7 +151,7 @@ impl Shell {
         }
     }
 
-    /// Runs a command; gives what its last line tells, if that is JSON. `out`: a folder for what it prints.
+    /// Runs a command and returns its last line, if that is JSON. Its output is captured in the folder `out`.
     ///
     /// # Errors
     /// It does not start, does not end, or fails.
@@ -157,7 +160,7 @@ impl Shell {
         what: &str,
         script: &str,
         out: &Path,
-    ) -> Result<Option<Told>, CommandError> {
+    ) -> Result<Option<CommandOutput>, CommandError> {
         self.execute(script, out)
             .await
             .map_err(|failure| CommandError {
@@ -166,18 +169,22 @@ impl Shell {
             })
     }
 
-    /// The same, with what a failure means. Dropping the future ends the command and its processes.
-    pub(crate) async fn execute(&self, script: &str, out: &Path) -> Result<Option<Told>, Failure> {
+    /// Like [`Self::run`], but classifies a failure. Dropping the future terminates the command's processes.
+    pub(crate) async fn execute(
+        &self,
+        script: &str,
+        out: &Path,
+    ) -> Result<Option<CommandOutput>, Failure> {
         let failed = Failure::Unjudged;
-        // Files and no pipes: a server that a command leaves behind keeps its output open.
-        let (said, errors) = (out.join("said"), out.join("errors"));
+        // Files instead of pipes: a server that the command starts would keep a pipe open.
+        let (stdout, errors) = (out.join("said"), out.join("errors"));
         let file = |path: &Path| File::create(path).map_err(|error| failed(error.to_string()));
         let mut command = Command::new("sh");
         self.prepare(&mut command);
         command
             .args(["-euc", script])
             .stdin(Stdio::null())
-            .stdout(file(&said)?)
+            .stdout(file(&stdout)?)
             .stderr(file(&errors)?)
             .kill_on_drop(true);
         // A terminal sends Ctrl-C to the whole foreground group: it would look like a failed restore, and abort the clean-up.
@@ -190,12 +197,12 @@ impl Shell {
             ))
         })?;
         let mut group = Group::new(running.id(), out);
-        let status = match tokio::time::timeout(TAKES_MAX, running.wait()).await {
+        let status = match tokio::time::timeout(TIMEOUT, running.wait()).await {
             Ok(status) => status.map_err(|error| failed(error.to_string()))?,
             Err(_) => {
                 return Err(failed(format!(
                     "did not end within {} s",
-                    TAKES_MAX.as_secs()
+                    TIMEOUT.as_secs()
                 )));
             }
         };
@@ -205,24 +212,24 @@ impl Shell {
             let bytes = std::fs::read(path).unwrap_or_default();
             String::from_utf8_lossy(&bytes).trim_end().to_owned()
         };
-        let said = text(&said);
+        let stdout = text(&stdout);
         if !status.success() {
             let errors = text(&errors);
-            let told = if errors.is_empty() { &said } else { &errors };
-            let why = format!("{status}: {}", last_lines(&self.redact(told)));
-            return Err(match blames_setup(status, &last_lines(told)) {
+            let output = if errors.is_empty() { &stdout } else { &errors };
+            let why = format!("{status}: {}", last_lines(&self.redact(output)));
+            return Err(match blames_setup(status, &last_lines(output)) {
                 true => failed(why),
                 false => Failure::Broken(why),
             });
         }
-        let last = said.lines().next_back().unwrap_or_default();
+        let last = stdout.lines().next_back().unwrap_or_default();
         if !last.starts_with('{') {
             return Ok(None);
         }
         serde_json::from_str(last).map(Some).map_err(|error| {
 let why = self.redact(&format!("{error}: {last}"));
 failed(format!(
- "its last line is no answer: {why}; end with a line like {{\"url\": \"postgresql://...\"}}"
+ "its last line is invalid: {why}; end with a line like {{\"url\": \"postgresql://...\"}}"
 ))
 })
     }
@@ -277,7 +284,7 @@ impl Drop for Group {
 
 fn last_lines(text: &str) -> String {
     let lines: Vec<&str> = text.lines().collect();
-    let first = lines.len().saturating_sub(LINES_TOLD);
+    let first = lines.len().saturating_sub(QUOTED_LINES_MAX);
     lines.get(first..).unwrap_or_default().join(" | ")
 }
 
@@ -285,7 +292,7 @@ fn last_lines(text: &str) -> String {
 mod tests {
     use super::*;
 
-    async fn run(script: &str) -> Result<Option<Told>, CommandError> {
+    async fn run(script: &str) -> Result<Option<CommandOutput>, CommandError> {
         let folder = tempfile::tempdir().unwrap();
         let shell = Shell {
             folder: folder.path().to_owned(),
@@ -297,32 +304,32 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_last_line_tells_where_the_result_is() {
-        let told = run(r#"echo begun; printf '{"url": "%s"}\n' "$LB_TIME""#).await;
-        let told = told.unwrap().unwrap();
-        assert_eq!(told.url.into_vec(), ["it's now"]);
+    async fn the_last_line_holds_the_address() {
+        let output = run(r#"echo begun; printf '{"url": "%s"}\n' "$LB_TIME""#).await;
+        let output = output.unwrap().unwrap();
+        assert_eq!(output.url.into_vec(), ["it's now"]);
         assert_eq!(run("echo done").await.unwrap(), None);
         let several = run(r#"echo '{"url": ["a", "b"], "anchor_us": 5}'"#).await;
         assert_eq!(several.unwrap().unwrap().url.into_vec().len(), 2);
     }
 
     #[tokio::test]
-    async fn a_command_that_fails_is_told_with_its_last_words() {
-        let told = run("echo of no use >&2; false; echo '{}'").await;
-        let told = told.unwrap_err().to_string();
+    async fn a_failure_quotes_the_last_output() {
+        let output = run("echo of no use >&2; false; echo '{}'").await;
+        let output = output.unwrap_err().to_string();
         assert!(
-            told.starts_with("restore: exit status: 1: of no use"),
-            "{told}"
+            output.starts_with("restore: exit status: 1: of no use"),
+            "{output}"
         );
-        let told = run(r#"echo '{"ulr": "x"}'"#).await.unwrap_err().to_string();
+        let output = run(r#"echo '{"ulr": "x"}'"#).await.unwrap_err().to_string();
         assert!(
-            told.contains("ulr") && told.contains("end with a line"),
-            "{told}"
+            output.contains("ulr") && output.contains("end with a line"),
+            "{output}"
         );
     }
 
     #[tokio::test]
-    async fn what_a_command_leaves_behind_holds_nobody_up() {
+    async fn background_processes_are_not_awaited() {
         let started = std::time::Instant::now();
         run("sleep 5 & echo '{}'").await.unwrap();
         assert!(started.elapsed() < Duration::from_secs(4));

@@ -9,7 +9,7 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::{Client, Error, NoTls};
 
-use crate::store::{StoreError, words};
+use crate::store::{StoreError, error_message};
 use settings::{Endpoint, Mode, Settings};
 
 /// Why there is no connection.
@@ -110,9 +110,9 @@ async fn negotiate(settings: &Settings, endpoint: &Endpoint) -> Result<Client, (
         };
         let cause = cause_of(&error);
         if cause != Cause::Access || error.code() == Some(&SqlState::INVALID_PASSWORD) {
-            return Err((cause, words(&error)));
+            return Err((cause, error_message(&error)));
         }
-        reasons.push(words(&error).replace(
+        reasons.push(error_message(&error).replace(
             "password missing",
             "password missing: set PGPASSWORD, or add a line to ~/.pgpass",
         ));

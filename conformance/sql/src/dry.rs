@@ -1,24 +1,24 @@
-//! A dry run: every command of a profile as it would be run, without running it.
+//! `--dry-run`: prints a profile's commands and checks their syntax without running them.
 
 use std::fmt::Write;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use crate::artefact::text_of;
+use crate::artefact::timestamp_text;
 use crate::connection::secrets::redact;
 use crate::isolation;
 use crate::profile::Profile;
 use crate::programs::path_with;
 
-/// Any time: 22 December 2026.
+/// An example time: 22 December 2026.
 const TIME_US: i64 = 1_797_948_300_123_456;
 
-/// What a dry run has shown.
+/// The result of a dry run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DryRun {
-    /// The commands with their variables, for people.
+    /// The commands and example values of their variables.
     pub text: String,
-    /// What is wrong: a program that is not installed, a command that the shell cannot read.
+    /// Missing programs and syntax errors.
     pub wrong: Vec<String>,
 }
 
@@ -44,7 +44,7 @@ pub fn dry_run(profile: &Profile) -> DryRun {
         ),
         ("LB_NAME", "lookback_1".to_owned()),
         ("LB_URL", "the first --url".to_owned()),
-        ("LB_TIME", text_of(TIME_US)),
+        ("LB_TIME", timestamp_text(TIME_US)),
         ("LB_TIME_US", TIME_US.to_string()),
     ];
     for (name, value) in variables {
@@ -52,14 +52,14 @@ pub fn dry_run(profile: &Profile) -> DryRun {
     }
     for (what, script) in commands(profile) {
         let _ = write!(text, "\n# {what}\n{}\n", redact(script.trim()));
-        if let Err(why) = can_be_read(script) {
+        if let Err(why) = check_syntax(script) {
             wrong.push(format!("{what}: {why}"));
         }
     }
     DryRun { text, wrong }
 }
 
-/// All commands in the order in which a run meets them, with what they are.
+/// The name and script of each command, in the order in which they run.
 pub fn commands(profile: &Profile) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     let server = profile.server.as_ref();
@@ -80,20 +80,20 @@ pub fn commands(profile: &Profile) -> Vec<(String, &str)> {
     all
 }
 
-/// Whether the shell understands a command; it runs nothing.
-fn can_be_read(script: &str) -> Result<(), String> {
-    let told = |error: std::io::Error| error.to_string();
+/// Checks a script's syntax with `sh -n`.
+fn check_syntax(script: &str) -> Result<(), String> {
+    let message = |error: std::io::Error| error.to_string();
     let mut shell = Command::new("sh")
         .arg("-n")
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
         .spawn()
-        .map_err(told)?;
+        .map_err(message)?;
     if let Some(mut input) = shell.stdin.take() {
-        input.write_all(script.as_bytes()).map_err(told)?;
+        input.write_all(script.as_bytes()).map_err(message)?;
     }
-    let output = shell.wait_with_output().map_err(told)?;
+    let output = shell.wait_with_output().map_err(message)?;
     match output.status.success() {
         true => Ok(()),
         false => Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()),
@@ -105,14 +105,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_that_the_shell_cannot_read_and_a_missing_program_are_told() {
+    fn syntax_errors_and_missing_programs_are_reported() {
         let text = "about = 'x'\ncontract = 'x'\nneeds = ['no-such-program']\ninstall = 'pray'\n\
                     [[artefact]]\nkind = 'a'\nrestore = 'if true; then'\n";
-        let told = dry_run(&Profile::read(text, "x").unwrap());
-        assert_eq!(told.wrong.len(), 2, "{told:?}");
-        assert!(told.wrong[0].contains("pray"));
-        assert!(told.wrong[1].starts_with("restore of a: "));
-        assert!(told.text.contains("if true; then"));
+        let output = dry_run(&Profile::read(text, "x").unwrap());
+        assert_eq!(output.wrong.len(), 2, "{output:?}");
+        assert!(output.wrong[0].contains("pray"));
+        assert!(output.wrong[1].starts_with("restore of a: "));
+        assert!(output.text.contains("if true; then"));
     }
 
     #[test]
@@ -121,7 +121,7 @@ mod tests {
             let profile = Profile::load(name).unwrap();
             let unreadable: Vec<_> = commands(&profile)
                 .into_iter()
-                .filter_map(|(what, script)| Some((what, can_be_read(script).err()?)))
+                .filter_map(|(what, script)| Some((what, check_syntax(script).err()?)))
                 .collect();
             assert_eq!(unreadable, []);
         }

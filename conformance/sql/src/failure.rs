@@ -1,9 +1,9 @@
-//! What an artefact that could not be read means for the verdict.
+//! Classifies failed backups and restores for the verdict.
 
 use crate::connection::{Cause, Rejected};
-use crate::store::{StoreError, words};
+use crate::store::{StoreError, error_message};
 
-/// Why an artefact was not recorded.
+/// Why no restored rows were recorded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
     /// The backup or the restore failed: a violation.
@@ -18,7 +18,7 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// The same, with the step that failed before its message.
+    /// Prefixes the message with the step that failed.
     pub fn within(mut self, step: &str) -> Self {
         let (Self::Broken(why) | Self::Unjudged(why) | Self::Harmful(why)) = &mut self;
         *why = format!("{step}: {why}");
@@ -39,7 +39,7 @@ impl From<Rejected> for Failure {
 
 impl From<tokio_postgres::Error> for Failure {
     fn from(error: tokio_postgres::Error) -> Self {
-        Self::Broken(words(&error))
+        Self::Broken(error_message(&error))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Cleans up after a run that was killed: servers that commands have started go on by themselves.
+//! Cleans up after a killed run, whose servers would otherwise keep running.
 
 use std::process::Stdio;
 
@@ -10,38 +10,38 @@ use crate::profile::Profile;
 /// Runs what commands have written to `$LB_CLEANUP`.
 pub(crate) const CLEANUP: &str = r#"[ ! -s "$LB_CLEANUP" ] || sh -u "$LB_CLEANUP""#;
 
-/// A process that waits for the end of this one, however it ends.
+/// A watchdog process that cleans up when this process exits, even if it is killed.
 #[derive(Debug)]
 pub struct Guard(Child);
 
 impl Guard {
-    /// Sets it up. `own_server`: whether the profile's server is this run's.
+    /// Starts the watchdog. With `own_server`, it also stops the profile's server.
     ///
     /// # Errors
     /// It does not start.
-    pub fn set(shell: &Shell, profile: &Profile, own_server: bool) -> std::io::Result<Self> {
+    pub fn spawn(shell: &Shell, profile: &Profile, own_server: bool) -> std::io::Result<Self> {
         let mut command = Command::new("sh");
         shell.prepare(&mut command);
         command
             .args(["-c", &script(profile, own_server)])
-            // Its end is that of this process.
+            // The pipe closes when this process exits, which wakes the watchdog.
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null());
-        // Ctrl-C is for this process alone.
+        // The watchdog must survive Ctrl-C.
         #[cfg(unix)]
         command.process_group(0);
         command.spawn().map(Self)
     }
 
-    /// Nothing is left to clean up.
-    pub async fn lift(mut self) {
-        // It may only have gone already.
+    /// Stops the watchdog without cleaning up.
+    pub async fn cancel(mut self) {
+        // This fails only if it has already exited.
         let _ = self.0.kill().await;
     }
 }
 
-/// Ends running commands, drops whatever was restored and not yet dropped, stops the server, deletes the folder.
+/// Terminates running commands, drops the remaining copies, stops the server and deletes the folder.
 fn script(profile: &Profile, own_server: bool) -> String {
     let drops = profile.artefacts.iter().filter_map(|it| it.drop.as_deref());
     let drops: String = drops.map(|drop| format!("(\n{drop}\n)\n")).collect();
@@ -76,7 +76,7 @@ mod tests {
                            [[artefact]]\nkind = 'a'\nrestore = ''\ndrop = 'echo \"$LB_NAME\" >> \"$LOG\"'\n";
 
     #[tokio::test]
-    async fn what_a_killed_run_leaves_is_dropped_and_stopped() {
+    async fn a_killed_run_is_cleaned_up() {
         let folder = tempfile::tempdir().unwrap();
         let (run, log) = (folder.path().join("run"), folder.path().join("log"));
         std::fs::create_dir_all(run.join("lookback_3")).unwrap();
@@ -90,11 +90,11 @@ mod tests {
             ],
         };
         let profile = Profile::read(PROFILE, "x").unwrap();
-        let lifted = Guard::set(&shell, &profile, true).unwrap();
-        lifted.lift().await;
+        let cancelled = Guard::spawn(&shell, &profile, true).unwrap();
+        cancelled.cancel().await;
         assert!(run.is_dir() && !log.exists());
 
-        let mut guard = Guard::set(&shell, &profile, true).unwrap();
+        let mut guard = Guard::spawn(&shell, &profile, true).unwrap();
         // As when this process dies.
         drop(guard.0.stdin.take());
         let begun = Instant::now();

@@ -15,7 +15,7 @@ const FIX: &str = "start it with pg_ctl start -o \"$LB_ISOLATE\"";
 const REPAIR: &str = "Check your archive for .history files of test restores: they make your next recovery fail unless it sets \
     recovery_target_timeline = 'current' (docs/postgresql.md, \"Repair an archive\")";
 
-/// Queries that return a row on a copy that does this. They use `pg_settings`, since not every version has every setting.
+/// Each hazard, with a query that returns a row if it applies. They use `pg_settings`, since not every version has every setting.
 const HAZARDS: [(&str, &str); 4] = [
     (
         "archives its WAL",

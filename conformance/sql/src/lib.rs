@@ -1,27 +1,17 @@
-//! Load, backups and restores on a store that speaks PostgreSQL's protocol, recorded as a history.
+//! Checks the backups and restores of a PostgreSQL-compatible database under load.
 //!
-//! ```text
-//! profile ── commands ──┬── server of its own          (start, stop)
-//!                       └── artefacts ── results ──┐   (prepare, take, restore, drop)
-//! load ── clients ── store ────────────────────────┴── recorder ── history ── judge
-//! ```
+//! [`Profile::load`] reads the user's backup and restore commands. [`soak`] runs a [`Plan`] and returns a history for
+//! `lookback_soak::Report`. [`dry::dry_run`] checks the commands without running them.
 //!
-//! - [`profile`]: a store as data: how its backups are taken and restored, and which contract they are to keep;
-//! - [`command`]: one command of a profile, run and understood; [`programs`]: where what it needs is installed;
-//! - [`dry`]: all commands of a profile, shown and tested without running them;
-//! - [`load`]: what the clients do, drawn from a seed; [`client`]: doing it, and writing down how it went;
-//! - [`row`]: a row as an item of a history, so that the judge, witnesses and pictures are those of every other store;
-//! - [`store`]: the tables of the run: made, read and dropped, and nothing else of the database is touched;
-//! - [`artefact`]: backups and restores beside the clients; [`clock`]: the server's clock against the recorder's;
-//! - `schedule`: their order and targets; `isolation`: a copy must not harm its source; `failure`: what a failed one means;
-//! - `connection`: addresses, passwords and TLS by libpq's conventions;
-//! - [`guard`]: who cleans up when this process is killed;
-//! - [`run`]: all of it together.
+//! The other modules are the parts of a run. [`load`] generates operations and [`client`] runs them on the tables of the
+//! [`store`]. [`artefact`] takes and restores backups through [`command`]. [`row`] maps rows to DynamoDB items, so that the
+//! same checker applies. [`guard`] cleans up after a killed run.
 
 pub mod artefact;
 pub mod client;
 pub mod clock;
 pub mod command;
+mod compat;
 mod connection;
 pub mod dry;
 mod failure;

@@ -1,9 +1,12 @@
-//! What the clients do, drawn from a seed. The stream never depends on answers: the same seed gives the same calls.
+//! Generates the clients' operations from a seed. They never depend on responses.
 
 use oorandom::Rand64;
 use serde_json::{Value, json};
 
 use crate::row::{self, Row};
+
+#[allow(deprecated)]
+pub use crate::compat::{Deed, How, Place};
 
 /// How many keys each table has, and how many of them get half of the calls.
 const KEYS: u64 = 48;
@@ -13,10 +16,10 @@ const PAUSE_US_MAX: u64 = 4_000;
 /// How long a transaction may stay open between its first row and the next, in microseconds.
 const HELD_US_MAX: u64 = 12_000;
 
-/// A row of a table, by the number of the table.
+/// Identifies a row.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
-    /// The table.
+pub struct RowId {
+    /// The table's index.
     pub table: usize,
     /// The key.
     pub key: String,
@@ -24,35 +27,35 @@ pub struct Place {
 
 /// One call of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Deed {
+pub enum Operation {
     /// Reads a row.
-    Get(Place),
-    /// Writes a row, whether it is there or not.
-    Put(Place, Row),
-    /// Writes a row that must not be there.
-    Insert(Place, Row),
-    /// Adds one to a row that must be there, and sees the sum.
-    Count(Place, String),
-    /// Writes a row whose number must be below this.
-    Claim(Place, Row, i64),
+    Get(RowId),
+    /// Inserts or replaces a row.
+    Put(RowId, Row),
+    /// Inserts a row if it does not exist.
+    Insert(RowId, Row),
+    /// Increments an existing row's number and returns the row.
+    Count(RowId, String),
+    /// Replaces a row if its number is below this limit.
+    Claim(RowId, Row, i64),
     /// Deletes a row.
-    Delete(Place),
+    Delete(RowId),
     /// Reads rows in one transaction.
-    Look(Vec<Place>),
+    Look(Vec<RowId>),
     /// Writes rows in one transaction; `None` deletes.
-    Write(Vec<(Place, Option<Row>)>, How),
+    Write(Vec<(RowId, Option<Row>)>, TransactionOptions),
 }
 
-/// How a transaction goes.
+/// The options of a write transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct How {
+pub struct TransactionOptions {
     /// REPEATABLE READ instead of READ COMMITTED.
     pub repeatable: bool,
-    /// How long it stays open after its first row, in microseconds: others overtake it.
+    /// How long it pauses after its first row, in microseconds, so that later transactions commit first.
     pub held_us: u64,
 }
 
-/// The calls of one client.
+/// The generator of one client's operations.
 #[derive(Clone, Debug)]
 pub struct Calls {
     draws: Rand64,
@@ -63,7 +66,7 @@ pub struct Calls {
 }
 
 impl Calls {
-    /// Those of this client, on these tables by database.
+    /// `databases` lists the table indexes of each database.
     pub fn new(seed: u64, client: u32, databases: &[Vec<usize>]) -> Self {
         Self {
             draws: Rand64::new((u128::from(seed) << 64) | u128::from(client + 1)),
@@ -83,18 +86,18 @@ impl Calls {
         self.databases.get(database).cloned().unwrap_or_default()
     }
 
-    fn place(&mut self, tables: &[usize]) -> Place {
+    fn row_id(&mut self, tables: &[usize]) -> RowId {
         let table = self.below(tables.len());
         let keys = if self.below(2) == 0 { HOT_KEYS } else { KEYS };
-        Place {
+        RowId {
             table: tables.get(table).copied().unwrap_or(0),
             key: format!("k{:02}", self.draws.rand_range(0..keys)),
         }
     }
 
-    fn row(&mut self, place: &Place) -> Row {
+    fn row(&mut self, row_id: &RowId) -> Row {
         Row {
-            key: place.key.clone(),
+            key: row_id.key.clone(),
             number: i64::try_from(self.below(100)).unwrap_or(0),
             writer: self.writer(),
         }
@@ -104,17 +107,17 @@ impl Calls {
         format!("c{}-{}", self.client, self.calls)
     }
 
-    /// Different rows of one database, in an order of their own now and then: then transactions meet in deadlocks.
-    fn places(&mut self) -> Vec<Place> {
+    /// Distinct rows of one database. Their order is sometimes reversed, to provoke deadlocks.
+    fn row_ids(&mut self) -> Vec<RowId> {
         let tables = self.tables();
         let rows = 2 + self.below(3);
-        let mut places: Vec<Place> = (0..rows).map(|_| self.place(&tables)).collect();
-        places.sort();
-        places.dedup();
+        let mut row_ids: Vec<RowId> = (0..rows).map(|_| self.row_id(&tables)).collect();
+        row_ids.sort();
+        row_ids.dedup();
         if self.below(30) == 0 {
-            places.reverse();
+            row_ids.reverse();
         }
-        places
+        row_ids
     }
 
     /// The pause before the next call, in microseconds.
@@ -123,15 +126,15 @@ impl Calls {
     }
 
     /// The next call.
-    pub fn next_deed(&mut self) -> Deed {
+    pub fn next_operation(&mut self) -> Operation {
         self.calls += 1;
         let kind = self.below(100);
         if kind >= 78 {
-            let places = self.places();
+            let row_ids = self.row_ids();
             if kind >= 94 {
-                return Deed::Look(places);
+                return Operation::Look(row_ids);
             }
-            let how = How {
+            let options = TransactionOptions {
                 repeatable: self.below(4) == 0,
                 held_us: if self.below(5) == 0 {
                     self.draws.rand_range(0..HELD_US_MAX)
@@ -139,33 +142,34 @@ impl Calls {
                     0
                 },
             };
-            let rows = places.into_iter().map(|place| {
-                let row = (self.below(8) > 0).then(|| self.row(&place));
-                (place, row)
+            let rows = row_ids.into_iter().map(|row_id| {
+                let row = (self.below(8) > 0).then(|| self.row(&row_id));
+                (row_id, row)
             });
-            return Deed::Write(rows.collect(), how);
+            return Operation::Write(rows.collect(), options);
         }
         let tables = self.tables();
-        let place = self.place(&tables);
-        let row = self.row(&place);
+        let row_id = self.row_id(&tables);
+        let row = self.row(&row_id);
         match kind {
-            0..25 => Deed::Get(place),
-            25..50 => Deed::Put(place, row),
-            50..56 => Deed::Insert(place, row),
-            56..66 => Deed::Count(place, row.writer),
-            66..72 => Deed::Claim(place, row, 50),
-            _ => Deed::Delete(place),
+            0..25 => Operation::Get(row_id),
+            25..50 => Operation::Put(row_id, row),
+            50..56 => Operation::Insert(row_id, row),
+            56..66 => Operation::Count(row_id, row.writer),
+            66..72 => Operation::Claim(row_id, row, 50),
+            _ => Operation::Delete(row_id),
         }
     }
 }
 
-impl Deed {
-    /// As the request of a history: the operation, and its body.
+impl Operation {
+    /// The equivalent DynamoDB operation and request body, for the history.
     pub fn request(&self, names: &[String]) -> (&'static str, Value) {
-        let name = |place: &Place| names.get(place.table).cloned().unwrap_or_default();
+        let name = |row_id: &RowId| names.get(row_id.table).cloned().unwrap_or_default();
         let put =
-            |place: &Place, row: &Row| json!({ "TableName": name(place), "Item": row.item() });
-        let at = |place: &Place| json!({ "TableName": name(place), "Key": row::key(&place.key) });
+            |row_id: &RowId, row: &Row| json!({ "TableName": name(row_id), "Item": row.item() });
+        let at =
+            |row_id: &RowId| json!({ "TableName": name(row_id), "Key": row::key(&row_id.key) });
         let with = |mut body: Value, members: Value| {
             if let (Some(body), Value::Object(members)) = (body.as_object_mut(), members) {
                 body.extend(members);
@@ -173,43 +177,43 @@ impl Deed {
             body
         };
         match self {
-            Self::Get(place) => (
+            Self::Get(row_id) => (
                 "GetItem",
-                with(at(place), json!({ "ConsistentRead": true })),
+                with(at(row_id), json!({ "ConsistentRead": true })),
             ),
-            Self::Put(place, row) => ("PutItem", put(place, row)),
-            Self::Insert(place, row) => {
+            Self::Put(row_id, row) => ("PutItem", put(row_id, row)),
+            Self::Insert(row_id, row) => {
                 let condition = json!({ "ConditionExpression": "attribute_not_exists(k)" });
-                ("PutItem", with(put(place, row), condition))
+                ("PutItem", with(put(row_id, row), condition))
             }
-            Self::Count(place, writer) => {
+            Self::Count(row_id, writer) => {
                 let update = json!({
                     "UpdateExpression": "SET v = v + :one, w = :w",
                     "ConditionExpression": "attribute_exists(k)",
                     "ExpressionAttributeValues": { ":one": row::number(1), ":w": row::text(writer) },
                     "ReturnValues": "ALL_NEW",
                 });
-                ("UpdateItem", with(at(place), update))
+                ("UpdateItem", with(at(row_id), update))
             }
-            Self::Claim(place, row, below) => {
+            Self::Claim(row_id, row, below) => {
                 let condition = json!({
                     "ConditionExpression": "v < :below",
                     "ExpressionAttributeValues": { ":below": row::number(*below) },
                 });
-                ("PutItem", with(put(place, row), condition))
+                ("PutItem", with(put(row_id, row), condition))
             }
-            Self::Delete(place) => ("DeleteItem", at(place)),
-            Self::Look(places) => {
-                let gets = places.iter().map(|place| json!({ "Get": at(place) }));
+            Self::Delete(row_id) => ("DeleteItem", at(row_id)),
+            Self::Look(row_ids) => {
+                let gets = row_ids.iter().map(|row_id| json!({ "Get": at(row_id) }));
                 (
                     "TransactGetItems",
                     json!({ "TransactItems": gets.collect::<Vec<_>>() }),
                 )
             }
             Self::Write(rows, _) => {
-                let writes = rows.iter().map(|(place, row)| match row {
-                    Some(row) => json!({ "Put": put(place, row) }),
-                    None => json!({ "Delete": at(place) }),
+                let writes = rows.iter().map(|(row_id, row)| match row {
+                    Some(row) => json!({ "Put": put(row_id, row) }),
+                    None => json!({ "Delete": at(row_id) }),
                 });
                 (
                     "TransactWriteItems",
@@ -219,18 +223,18 @@ impl Deed {
         }
     }
 
-    /// The table whose database it works on.
+    /// Its first table, which determines the database.
     pub fn table(&self) -> usize {
-        let first = |place: Option<&Place>| place.map_or(0, |place| place.table);
+        let first = |row_id: Option<&RowId>| row_id.map_or(0, |row_id| row_id.table);
         match self {
-            Self::Get(place)
-            | Self::Put(place, _)
-            | Self::Insert(place, _)
-            | Self::Count(place, _)
-            | Self::Claim(place, ..)
-            | Self::Delete(place) => place.table,
-            Self::Look(places) => first(places.first()),
-            Self::Write(rows, _) => first(rows.first().map(|(place, _)| place)),
+            Self::Get(row_id)
+            | Self::Put(row_id, _)
+            | Self::Insert(row_id, _)
+            | Self::Count(row_id, _)
+            | Self::Claim(row_id, ..)
+            | Self::Delete(row_id) => row_id.table,
+            Self::Look(row_ids) => first(row_ids.first()),
+            Self::Write(rows, _) => first(rows.first().map(|(row_id, _)| row_id)),
         }
     }
 }
@@ -239,13 +243,13 @@ impl Deed {
 mod tests {
     use super::*;
 
-    fn calls(seed: u64, client: u32) -> Vec<Deed> {
+    fn calls(seed: u64, client: u32) -> Vec<Operation> {
         let mut calls = Calls::new(seed, client, &[vec![0, 1], vec![2, 3]]);
-        (0..2_000).map(|_| calls.next_deed()).collect()
+        (0..2_000).map(|_| calls.next_operation()).collect()
     }
 
     #[test]
-    fn the_same_seed_gives_the_same_calls_and_another_one_others() {
+    fn calls_are_determined_by_seed_and_client() {
         assert_eq!(calls(7, 1), calls(7, 1));
         assert_ne!(calls(7, 1), calls(8, 1));
         assert_ne!(calls(7, 1), calls(7, 2));
@@ -254,22 +258,26 @@ mod tests {
     #[test]
     fn a_transaction_stays_in_one_database_and_names_each_row_once() {
         let all = calls(7, 1);
-        let written = all.iter().filter_map(|deed| match deed {
-            Deed::Write(rows, _) => Some(rows),
+        let written = all.iter().filter_map(|operation| match operation {
+            Operation::Write(rows, _) => Some(rows),
             _ => None,
         });
         let mut across = 0;
         for rows in written {
-            let mut places: Vec<&Place> = rows.iter().map(|(place, _)| place).collect();
+            let mut row_ids: Vec<&RowId> = rows.iter().map(|(row_id, _)| row_id).collect();
             assert!(
-                places
+                row_ids
                     .iter()
-                    .all(|place| place.table / 2 == places[0].table / 2)
+                    .all(|row_id| row_id.table / 2 == row_ids[0].table / 2)
             );
-            across += u32::from(places.iter().any(|place| place.table != places[0].table));
-            places.sort();
-            places.dedup();
-            assert_eq!(places.len(), rows.len());
+            across += u32::from(
+                row_ids
+                    .iter()
+                    .any(|row_id| row_id.table != row_ids[0].table),
+            );
+            row_ids.sort();
+            row_ids.dedup();
+            assert_eq!(row_ids.len(), rows.len());
         }
         assert!(across > 50, "{across} transactions write several tables");
     }

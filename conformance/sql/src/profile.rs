@@ -1,8 +1,7 @@
-//! Profiles: how a store takes backups and restores them, as data.
+//! Profiles: TOML files with a database's backup and restore commands.
 //!
-//! A profile is a TOML file of shell commands. Each runs with `sh -eu` in the folder of the profile, with what it needs to know in
-//! variables ([`crate::command`]). A command that makes something readable ends with a line of JSON that says where:
-//! `{"url": "postgresql://..."}`, or a list of addresses where the store has several databases.
+//! Each command runs with `sh -eu` in the profile's folder, with the variables listed in [`crate::command`]. `start` and
+//! `restore` end by printing the result's address: `{"url": "postgresql://..."}`, or a list for several databases.
 
 use std::path::{Path, PathBuf};
 
@@ -22,12 +21,12 @@ const SHIPPED: [(&str, &str); 4] = [
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
-    /// The version of the format; without it, 1.
+    /// The version of the format. The default is 1.
     #[serde(default = "one")]
     pub version: u32,
-    /// Which store it is, in words.
+    /// A description of the database and its backup tool.
     pub about: String,
-    /// What is promised: a contract's name, or its file.
+    /// The name or file of the contract to check against.
     pub contract: String,
     /// Programs that the commands call.
     #[serde(default)]
@@ -35,19 +34,19 @@ pub struct Profile {
     /// How to install them.
     #[serde(default)]
     pub install: String,
-    /// Who runs the commands where Lookback is run by root: PostgreSQL's programs refuse to.
+    /// The user that runs the commands if Lookback runs as root, which PostgreSQL's programs reject.
     #[serde(default)]
     pub user: Option<String>,
-    /// How many artefacts are made side by side.
+    /// The maximum number of concurrent restores.
     #[serde(default = "two")]
     pub jobs: u32,
-    /// A server of the run's own, for runs without an address.
+    /// How to start a temporary server, for runs without `--url`.
     #[serde(default)]
     pub server: Option<ServerCommands>,
-    /// What is backed up and restored.
+    /// The commands for each kind of backup.
     #[serde(default, rename = "artefact")]
     pub artefacts: Vec<ArtefactCommands>,
-    /// The folder in which commands run; none: that of the run.
+    /// The commands' working directory. The default is the run's temporary folder.
     #[serde(skip)]
     pub folder: Option<PathBuf>,
 }
@@ -60,50 +59,50 @@ fn two() -> u32 {
     2
 }
 
-/// A server of the run's own.
+/// The commands for a temporary server.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServerCommands {
-    /// Makes and starts it; ends with its address.
+    /// Creates and starts it, and prints its address.
     pub start: String,
     /// Stops it.
     pub stop: String,
 }
 
-/// One kind of artefact.
+/// The commands for one kind of backup.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ArtefactCommands {
     /// Its kind, as the contract names it.
     pub kind: String,
-    /// How many are made in a run.
+    /// The number of restores in a run.
     #[serde(default = "one")]
     pub times: u32,
-    /// Run once under load, before the first one: a base backup, a schedule.
+    /// Runs once under load before the first restore, for example to take a base backup.
     #[serde(default)]
     pub prepare: Option<String>,
-    /// Takes one of the store as it is now. Without it, there is only a restore to a time of the past.
+    /// Takes a backup of the current state. Without it, `restore` targets a past time.
     #[serde(default)]
     pub take: Option<String>,
-    /// Makes it readable; ends with the address.
+    /// Restores the backup and prints the copy's address.
     pub restore: String,
-    /// Removes what the restore has made.
+    /// Removes the restored copy.
     #[serde(default)]
     pub drop: Option<String>,
 }
 
-/// Why a profile cannot be used: one line that says what to do.
+/// Why a profile cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ProfileError {
     /// Neither shipped nor a file.
     #[error("{name}: {why}; give a file, or one of {shipped}", shipped = shipped())]
     Unknown {
-        /// What was given.
+        /// The given name.
         name: String,
-        /// Why it is no file.
+        /// The error of reading it as a file.
         why: std::io::Error,
     },
-    /// Not a profile.
+    /// The file is not a valid profile.
     #[error("{name}: {why}")]
     Form {
         /// The file.
@@ -114,10 +113,10 @@ pub enum ProfileError {
 }
 
 impl Profile {
-    /// A shipped profile, or that of a file.
+    /// Loads a built-in profile or a file.
     ///
     /// # Errors
-    /// There is none of this name, or it is not in this form.
+    /// It does not exist or is invalid.
     pub fn load(name: &str) -> Result<Self, ProfileError> {
         if let Some((_, text)) = SHIPPED.iter().find(|(shipped, _)| *shipped == name) {
             return Self::read(text, name);
@@ -133,10 +132,10 @@ impl Profile {
         Ok(profile)
     }
 
-    /// The profile of a text; `name` stands in errors.
+    /// Parses a profile. `name` is used in error messages.
     ///
     /// # Errors
-    /// It is not in this form.
+    /// The text is not a valid profile.
     pub fn read(text: &str, name: &str) -> Result<Self, ProfileError> {
         let wrong = |why: String| ProfileError::Form {
             name: name.to_owned(),
@@ -160,7 +159,7 @@ impl Profile {
         Ok(profile)
     }
 
-    /// The contract's name or its file; a file stands beside the profile.
+    /// The contract's name or path. A file is first looked up in the profile's folder.
     pub fn contract(&self) -> String {
         let beside = self
             .folder
@@ -188,7 +187,7 @@ impl Profile {
             })
     }
 
-    /// The text of a shipped profile: a beginning for one's own.
+    /// The text of a built-in profile, as a template.
     pub fn shipped(name: &str) -> Option<&'static str> {
         let found = SHIPPED.iter().find(|(shipped, _)| *shipped == name);
         found.map(|(_, text)| *text)
@@ -223,17 +222,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_its_line() {
+    fn an_error_names_its_line() {
         let text =
             "about = 'x'\ncontract = 'snapshot'\n[[artefact]]\nkind = 'export'\nrestor = 'x'\n";
-        let told = Profile::read(text, "ours.toml").unwrap_err().to_string();
-        assert!(told.starts_with("ours.toml: "), "{told}");
-        assert!(told.contains("line 5") && told.contains("restor"), "{told}");
+        let message = Profile::read(text, "ours.toml").unwrap_err().to_string();
+        assert!(message.starts_with("ours.toml: "), "{message}");
+        assert!(
+            message.contains("line 5") && message.contains("restor"),
+            "{message}"
+        );
     }
 
     #[test]
-    fn a_name_that_is_no_file_is_told_with_the_shipped_ones() {
-        let told = Profile::load("no/such.toml").unwrap_err().to_string();
-        assert!(told.contains("postgres"), "{told}");
+    fn an_unknown_name_lists_the_built_in_profiles() {
+        let message = Profile::load("no/such.toml").unwrap_err().to_string();
+        assert!(message.contains("postgres"), "{message}");
     }
 }

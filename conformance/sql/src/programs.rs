@@ -1,4 +1,4 @@
-//! Where the programs are that a profile needs: packages put those of PostgreSQL's server beside the PATH.
+//! Finds the programs that a profile needs. Distributions install PostgreSQL's server programs outside PATH.
 
 use std::env;
 use std::ffi::OsString;
@@ -11,12 +11,12 @@ const VERSIONED: [&str; 3] = [
     "/usr/local/opt",
 ];
 /// Where the packages of Red Hat and its relatives keep them.
-const SIDE_BY_SIDE: &str = "/usr";
+const RED_HAT_ROOT: &str = "/usr";
 
-/// A PATH on which all of these are found; the first one that is nowhere, otherwise.
+/// A PATH that contains all `needed` programs.
 ///
 /// # Errors
-/// A program that is not installed.
+/// The name of the first missing program.
 pub fn path_with(needed: &[String]) -> Result<OsString, String> {
     let mut folders: Vec<PathBuf> = env::var_os("PATH")
         .map(|path| env::split_paths(&path).collect())
@@ -28,7 +28,7 @@ pub fn path_with(needed: &[String]) -> Result<OsString, String> {
             .iter()
             .filter(|it| is_missing(&folders, it))
             .collect();
-        // All from one folder where there is one: programs of two versions do not understand each other.
+        // Prefer one folder that has them all, because different versions are incompatible.
         let all = candidates();
         let whole = all
             .iter()
@@ -45,13 +45,13 @@ pub fn path_with(needed: &[String]) -> Result<OsString, String> {
     env::join_paths(folders).map_err(|error| error.to_string())
 }
 
-/// Folders of programs of PostgreSQL, the newest version first.
+/// PostgreSQL's program folders, newest version first.
 fn candidates() -> Vec<PathBuf> {
     let versioned = VERSIONED
         .iter()
         .flat_map(|root| folders_in(Path::new(root)));
     let mut found: Vec<PathBuf> = versioned
-        .chain(folders_in(Path::new(SIDE_BY_SIDE)))
+        .chain(folders_in(Path::new(RED_HAT_ROOT)))
         .collect();
     found.retain(|folder| {
         let name = folder.to_string_lossy();
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_on_the_path_is_found_and_what_is_nowhere_is_named() {
+    fn programs_on_the_path_are_found_and_a_missing_one_is_named() {
         path_with(&["sh".to_owned()]).unwrap();
         let needed = ["sh".to_owned(), "no-such-program".to_owned()];
         assert_eq!(path_with(&needed).unwrap_err(), "no-such-program");

@@ -1,29 +1,29 @@
-//! A row as an item: `k text primary key, v bigint, w text`, where `w` names the write that made it.
+//! Maps the rows of the test tables to DynamoDB items.
 
 use serde_json::{Value, json};
 
-/// A key and what stands under it.
+/// A row of a test table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
     /// The key.
     pub key: String,
-    /// A number that counters count.
+    /// A counter.
     pub number: i64,
-    /// The write that made it: `c3-17` for the 17th call of client 3.
+    /// Identifies the last write: `c3-17` is call 17 of client 3.
     pub writer: String,
 }
 
-/// How a table is made.
+/// The column definitions of a test table.
 pub const COLUMNS: &str = "k text PRIMARY KEY, v bigint NOT NULL, w text NOT NULL";
 
 impl Row {
-    /// As the item of a history.
+    /// The row as an item.
     pub fn item(&self) -> Value {
         json!({ "k": text(&self.key), "v": number(self.number), "w": text(&self.writer) })
     }
 }
 
-/// The key of a row as that of an item.
+/// A row's key as an item key.
 pub fn key(key: &str) -> Value {
     json!({ "k": { "S": key } })
 }
@@ -38,7 +38,7 @@ pub fn text(text: &str) -> Value {
     json!({ "S": text })
 }
 
-/// The request that makes a table, as a history tells it.
+/// The CreateTable request that represents a test table in the history.
 pub fn table(name: &str) -> Value {
     json!({
         "TableName": name,

@@ -1,4 +1,4 @@
-//! All of it together: a server where none is given, tables, clients, errands, the end, and the clean-up.
+//! Runs a SQL soak: starts a server if needed, creates the tables, runs the load and the restores, and cleans up.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use lookback_checker::Contract;
 use lookback_checker::history::Header;
 use lookback_soak::Recorded;
-use lookback_soak::recorder::{Ended, Recorder};
+use lookback_soak::recorder::{CallOutcome, Recorder};
 use lookback_soak::run::Progress;
 use lookback_soak::time::Time;
 use tempfile::TempDir;
@@ -19,7 +19,7 @@ use crate::artefact::{Driver, unless_stopped};
 use crate::clock::Clock;
 use crate::command::{CommandError, Shell};
 use crate::guard::{CLEANUP, Guard};
-use crate::load::{Calls, Deed, Place};
+use crate::load::{Calls, Operation, RowId};
 use crate::profile::{Profile, ServerCommands};
 use crate::programs::path_with;
 use crate::row::{self, Row};
@@ -27,33 +27,32 @@ use crate::schedule::Schedule;
 use crate::store::{Store, StoreError, connect};
 use crate::{client, connection, isolation, load};
 
-/// How often whoever watches is told.
-const TOLD_EVERY: Duration = Duration::from_millis(200);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// What a run does.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// What load and errands are drawn from.
+    /// The seed of the load and of the restore times.
     pub seed: u64,
-    /// How many clients, each one call at a time.
+    /// The number of concurrent clients.
     pub clients: u32,
-    /// How long they work, in seconds.
+    /// The duration of the load, in seconds.
     pub seconds: f64,
-    /// How long artefacts may still be made after that, in seconds; what has not begun by then is left out.
+    /// How long after the load a restore may still start, in seconds.
     pub wait_s_max: f64,
     /// How the store takes backups and restores them.
     pub profile: Profile,
-    /// What it promises.
+    /// The guarantees that are checked.
     pub contract: Contract,
-    /// Its databases; none: a server of the run's own.
+    /// The database addresses. If empty, the profile starts a temporary server.
     pub urls: Vec<String>,
-    /// What the history says of itself.
+    /// The header of the history.
     pub header: Header,
-    /// Where the history is written while it is made.
+    /// A file to which the history is streamed.
     pub file: Option<PathBuf>,
 }
 
-/// Why a run could not be made: one line that says what to do.
+/// Why a run failed without a verdict.
 #[derive(Debug, thiserror::Error)]
 pub enum SqlError {
     /// The history or a folder cannot be written.
@@ -62,7 +61,7 @@ pub enum SqlError {
     /// The store cannot be used.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A command failed without which there is nothing to do.
+    /// The `start` or `prepare` command failed.
     #[error(transparent)]
     Command(#[from] CommandError),
     /// A program is missing.
@@ -73,14 +72,14 @@ pub enum SqlError {
         /// How to install it.
         install: String,
     },
-    /// A server of its own is not possible.
+    /// There is neither an address nor a command that starts a server.
     #[error(
         "the profile has no [server] of its own; say where yours is: --url postgresql://HOST/EMPTY_DATABASE"
     )]
     NoServer,
     /// The commands cannot be run as this user.
     #[error(
-        "the profile's commands are run by the user {0}, and there is none; install PostgreSQL, or run this as yourself"
+        "the profile runs its commands as the user {0}, who does not exist; install PostgreSQL, or do not run this as root"
     )]
     NoUser(String),
 }
@@ -88,7 +87,7 @@ pub enum SqlError {
 /// Runs a plan until its end, or until `stop` is ready.
 ///
 /// # Errors
-/// The run could not be made at all. What it had made by then is gone again.
+/// The run failed without a verdict. It has cleaned up by then.
 pub async fn soak(
     plan: &Plan,
     progress: &Progress,
@@ -143,7 +142,7 @@ async fn check(plan: &Plan) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// What the commands of this run have in common.
+/// The environment of this run's commands.
 fn shell(plan: &Plan, folder: &TempDir) -> Result<Shell, SqlError> {
     let profile = &plan.profile;
     let path = path_with(&profile.needs).map_err(|name| SqlError::Missing {
@@ -167,10 +166,13 @@ fn shell(plan: &Plan, folder: &TempDir) -> Result<Shell, SqlError> {
     })
 }
 
-/// Who runs the commands: the profile's user where this is root.
+/// The ids of the profile's user, if this process runs as root.
 fn owner(user: Option<&str>) -> Result<Option<(u32, u32)>, SqlError> {
-    let id = |words: &[&str]| -> Option<u32> {
-        let output = std::process::Command::new("id").args(words).output().ok()?;
+    let id = |arguments: &[&str]| -> Option<u32> {
+        let output = std::process::Command::new("id")
+            .args(arguments)
+            .output()
+            .ok()?;
         let text = String::from_utf8(output.stdout).ok()?;
         text.trim().parse().ok()
     };
@@ -191,23 +193,23 @@ async fn on_own_server(
     progress: &Progress,
     stop: impl Future<Output = ()>,
 ) -> Result<Recorded, SqlError> {
-    // The run has a guard of its own, which knows the addresses.
-    let guard = Guard::set(shell, &plan.profile, true)?;
+    // This watchdog covers only the start. The run gets another one, which knows the addresses.
+    let guard = Guard::spawn(shell, &plan.profile, true)?;
     let started = shell
         .run("start of the server", &server.start, folder)
         .await;
-    guard.lift().await;
+    guard.cancel().await;
     let done = match started {
-        Ok(told) => {
-            let urls = told.unwrap_or_default().url.into_vec();
+        Ok(output) => {
+            let urls = output.unwrap_or_default().url.into_vec();
             on_store(plan, urls, shell.clone(), folder, progress, stop).await
         }
         Err(error) => Err(error.into()),
     };
-    // Also after a start that failed half way. Where the run itself went wrong, that is what is told.
-    let guard = Guard::set(shell, &plan.profile, true);
+    // Also stops a partly started server. An error of the run takes precedence over one of `stop`.
+    let guard = Guard::spawn(shell, &plan.profile, true);
     let stopped = shell.run("stop of the server", &server.stop, folder).await;
-    guard?.lift().await;
+    guard?.cancel().await;
     let mut recorded = done?;
     recorded
         .notes
@@ -232,9 +234,9 @@ async fn on_store(
         (name, connection::address::for_libpq(url))
     });
     let shell = shell.with(variables);
-    let guard = Guard::set(&shell, &plan.profile, plan.urls.is_empty())?;
+    let guard = Guard::spawn(&shell, &plan.profile, plan.urls.is_empty())?;
     let done = on_guarded_store(plan, urls, shell, folder, progress, stop).await;
-    guard.lift().await;
+    guard.cancel().await;
     done
 }
 
@@ -294,7 +296,7 @@ async fn on_guarded_store(
     })
 }
 
-/// The part of a run in which something happens.
+/// The main phase of a run: the clients and the restores.
 struct Load<'a> {
     plan: &'a Plan,
     driver: &'a Arc<Driver>,
@@ -302,7 +304,7 @@ struct Load<'a> {
 }
 
 impl Load<'_> {
-    /// Gives whether the run was ended early.
+    /// Returns whether the run was interrupted.
     async fn run(
         &self,
         progress: &Progress,
@@ -314,7 +316,7 @@ impl Load<'_> {
             let made = driver.recorder.call(0, "CreateTable", request.as_bytes());
             driver
                 .recorder
-                .returned(made, Ended::Answered(b"{}".to_vec()));
+                .returned(made, CallOutcome::Answered(b"{}".to_vec()));
         }
         let first = driver.store.url_of(0).to_owned();
         driver
@@ -338,7 +340,7 @@ impl Load<'_> {
             });
         }
         let working = async {
-            // Under load, as every base backup of a store in use is taken.
+            // Runs under load, like a base backup in production.
             let prepared = unless_stopped(time, driver.prepare()).await.transpose();
             if prepared.is_err() {
                 time.stop();
@@ -366,7 +368,7 @@ impl Load<'_> {
             made.map_err(StoreError::from)?;
             loaded.map(drop)
         };
-        let telling = async {
+        let reporting = async {
             loop {
                 let (calls, artefacts) = driver.recorder.counts();
                 progress.calls.store(calls, Ordering::Relaxed);
@@ -375,18 +377,18 @@ impl Load<'_> {
                 progress
                     .passed_s
                     .store(u64::try_from(passed_s).unwrap_or(0), Ordering::Relaxed);
-                tokio::time::sleep(TOLD_EVERY).await;
+                tokio::time::sleep(PROGRESS_INTERVAL).await;
             }
         };
         let stopping = async {
             stop.await;
             time.stop();
-            // The others end by themselves now.
+            // The other tasks notice the stop and finish.
             std::future::pending::<()>().await;
         };
         let done: Result<(), SqlError> = tokio::select! {
             done = working => done,
-            () = telling => Ok(()),
+            () = reporting => Ok(()),
             () = stopping => Ok(()),
         };
         let interrupted = time.is_stopped();
@@ -397,15 +399,15 @@ impl Load<'_> {
         Ok(interrupted)
     }
 
-    /// The last two writes of a run: the first to begin is the last to be committed. So the newest state always holds a case in
-    /// which the order of beginnings is not that of commits.
+    /// Ends the load with two transactions that commit in the opposite order of their starts. This exposes restores that
+    /// take the highest transaction id for the last commit.
     async fn overtake(&self) -> Result<(), SqlError> {
         let (store, recorder) = (&self.driver.store, &self.driver.recorder);
-        let _gate = self.time.pass().await;
+        let _gate = self.time.lock_for_call().await;
         let url = store.url_of(0);
         let (slow, quick) = (connect(url).await?, connect(url).await?);
         let row = |key: &str, writer: &str| {
-            let place = Place {
+            let row_id = RowId {
                 table: 0,
                 key: key.to_owned(),
             };
@@ -414,22 +416,22 @@ impl Load<'_> {
                 number: 1,
                 writer: writer.to_owned(),
             };
-            (place, row)
+            (row_id, row)
         };
         let (first, second) = (row("overtaken", "slow"), row("overtaken-too", "slow"));
-        let how = load::How {
+        let options = load::TransactionOptions {
             held_us: 100_000,
-            ..load::How::default()
+            ..load::TransactionOptions::default()
         };
-        let rows = [first, second].map(|(place, row)| (place, Some(row)));
-        let slow_deed = Deed::Write(rows.to_vec(), how);
+        let rows = [first, second].map(|(row_id, row)| (row_id, Some(row)));
+        let slow_write = Operation::Write(rows.to_vec(), options);
         let overtaking = async {
             tokio::time::sleep(Duration::from_millis(40)).await;
-            let (place, row) = row("overtaking", "quick");
+            let (row_id, row) = row("overtaking", "quick");
             let client = self.plan.clients + 1;
             client::call(
                 client,
-                &Deed::Put(place, row),
+                &Operation::Put(row_id, row),
                 &quick,
                 &store.names,
                 recorder,
@@ -437,7 +439,7 @@ impl Load<'_> {
             .await
         };
         let client = self.plan.clients;
-        let overtaken = client::call(client, &slow_deed, &slow, &store.names, recorder);
+        let overtaken = client::call(client, &slow_write, &slow, &store.names, recorder);
         tokio::join!(overtaken, overtaking);
         Ok(())
     }

@@ -1,8 +1,8 @@
-//! When artefacts are made, and to which times they restore.
+//! Decides when restores run, and which times they target.
 //!
-//! Some artefacts are *barriers*: a healthy store need not restore to a time before their end. A restore in place discards the
-//! interval that it rewinds. YugabyteDB also cannot read at a time before its last DDL, such as the creation of a clone, or rewind
-//! to a time during one. A run with barriers makes one artefact at a time, and postpones later targets and the end of the load.
+//! Some restores are *barriers*: a correct database need not restore to a time before their end. An in-place restore discards
+//! the interval that it rewinds. YugabyteDB also cannot read at a time before its last DDL, such as the creation of a clone, or
+//! rewind to a time during one. A run with barriers restores sequentially, and postpones later targets and the end of the load.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -13,7 +13,7 @@ use lookback_checker::contract::Promise;
 use lookback_soak::time::Time;
 use tokio::sync::{Mutex, watch};
 
-use crate::artefact::{Driver, Errand, FIRST_CLIENT, errands};
+use crate::artefact::{Driver, FIRST_CLIENT, PlannedRestore, plan_restores};
 use crate::client;
 use crate::failure::Failure;
 use crate::run::Plan;
@@ -21,12 +21,12 @@ use crate::store::connect;
 
 /// The number of the client that reads whole tables.
 const SCANNER: u32 = FIRST_CLIENT - 1;
-/// How long after a target its scan begins: surely after it, for all that is known of the clocks.
+/// The delay between a target and its scan, which covers the error of the clock estimate.
 const JUST_AFTER_US: i64 = 2_000;
 /// The distance from a barrier, beyond the contract's skew: the server's clock is only estimated.
 const MARGIN_US: i64 = 100_000;
 
-/// The artefacts of one run.
+/// The restores of one run.
 pub struct Schedule<'a> {
     pub plan: &'a Plan,
     pub driver: &'a Driver,
@@ -48,7 +48,7 @@ fn is_barrier(contract: &Contract, kind: &str) -> bool {
 }
 
 impl Schedule<'_> {
-    /// Makes all artefacts; fails only for a copy that can harm its source.
+    /// Runs all restores. It fails only if a copy can harm its source.
     pub async fn run(&self) -> Result<(), Failure> {
         let Plan {
             seed,
@@ -56,23 +56,23 @@ impl Schedule<'_> {
             contract,
             ..
         } = self.plan;
-        let errands = errands(*seed, profile);
+        let restores = plan_restores(*seed, profile);
         let barriers: Vec<bool> = profile
             .artefacts
             .iter()
             .map(|it| is_barrier(contract, &it.kind))
             .collect();
-        if barriers.contains(&true) && !errands.is_empty() {
-            return self.in_sequence(&errands, &barriers).await;
+        if barriers.contains(&true) && !restores.is_empty() {
+            return self.in_sequence(&restores, &barriers).await;
         }
         self.until_us.store(self.due_us(1.0), Ordering::Relaxed);
-        let targets_us: Vec<i64> = errands
+        let targets_us: Vec<i64> = restores
             .iter()
             .filter(|it| it.at < 1.0)
             .map(|it| self.due_us(it.at))
             .collect();
-        let jobs = (0..profile.jobs.max(1)).take(errands.len());
-        let (queue, isolated) = (Mutex::new(errands.into()), Mutex::default());
+        let jobs = (0..profile.jobs.max(1)).take(restores.len());
+        let (queue, isolated) = (Mutex::new(restores.into()), Mutex::default());
         let workers = join_all(jobs.map(|job| self.work(job, &queue, &isolated)));
         let (done, ()) = tokio::join!(workers, self.scan_after(&targets_us));
         done.into_iter().collect()
@@ -82,59 +82,63 @@ impl Schedule<'_> {
         self.ready_us + (self.plan.seconds * 1e6 * share) as i64
     }
 
-    /// `isolated`: the kinds of which a copy has passed the check of isolation.
+    /// `isolated` holds the kinds for which a copy has passed the isolation check.
     async fn work(
         &self,
         job: u32,
-        queue: &Mutex<VecDeque<Errand>>,
+        queue: &Mutex<VecDeque<PlannedRestore>>,
         isolated: &Mutex<BTreeSet<usize>>,
     ) -> Result<(), Failure> {
         loop {
-            let Some(errand) = queue.lock().await.pop_front() else {
+            let Some(planned) = queue.lock().await.pop_front() else {
                 return Ok(());
             };
-            let at_us = if errand.at < 1.0 {
-                self.due_us(errand.at)
+            let at_us = if planned.at < 1.0 {
+                self.due_us(planned.at)
             } else {
                 self.after_load_us().await
             };
             self.time.sleep_until(at_us).await;
             // Nothing else starts during the first restore of a kind, so a harmful profile starts only one copy.
-            let first = Some(isolated.lock().await).filter(|it| !it.contains(&errand.kind));
-            if self.may_start(&errand)
+            let first = Some(isolated.lock().await).filter(|it| !it.contains(&planned.kind));
+            if self.may_start(&planned)
                 && self
                     .driver
-                    .attempt(FIRST_CLIENT + job, &errand, at_us, self.time)
+                    .attempt(FIRST_CLIENT + job, &planned, at_us, self.time)
                     .await?
                 && let Some(mut isolated) = first
             {
-                isolated.insert(errand.kind);
+                isolated.insert(planned.kind);
             }
         }
     }
 
-    async fn in_sequence(&self, errands: &[Errand], barriers: &[bool]) -> Result<(), Failure> {
+    async fn in_sequence(
+        &self,
+        restores: &[PlannedRestore],
+        barriers: &[bool],
+    ) -> Result<(), Failure> {
         let skew_us = self.plan.contract.skew_us;
         let (mut barrier_us, mut delay_us) = (self.ready_us, 0);
-        for errand in errands {
+        for planned in restores {
             let earliest_us = barrier_us + skew_us + MARGIN_US;
-            let due_us = self.due_us(errand.at);
+            let due_us = self.due_us(planned.at);
             delay_us = delay_us.max(earliest_us - due_us);
             let mut at_us = due_us + delay_us;
-            if errand.at >= 1.0 {
+            if planned.at >= 1.0 {
                 self.until_us.fetch_min(at_us, Ordering::Relaxed);
                 at_us = self.after_load_us().await.max(earliest_us);
             }
-            if !self.may_start(errand) {
+            if !self.may_start(planned) {
                 continue;
             }
             self.scan_after(&[at_us]).await;
-            // After one skew the target is past on every node; after two, the present no longer passes for it.
+            // After one skew the target is past on every node. After two, a restore of the present is detectably wrong.
             self.time.sleep_until(at_us + 2 * skew_us).await;
             self.driver
-                .attempt(FIRST_CLIENT, errand, at_us, self.time)
+                .attempt(FIRST_CLIENT, planned, at_us, self.time)
                 .await?;
-            if barriers.get(errand.kind) == Some(&true) {
+            if barriers.get(planned.kind) == Some(&true) {
                 barrier_us = self.time.now_us();
             }
         }
@@ -147,18 +151,18 @@ impl Schedule<'_> {
         self.time.now_us()
     }
 
-    fn may_start(&self, errand: &Errand) -> bool {
+    fn may_start(&self, planned: &PlannedRestore) -> bool {
         if self.time.is_stopped() {
             return false;
         }
         let is_late = self.time.now_us() > self.due_us(1.0) + (self.plan.wait_s_max * 1e6) as i64;
         if is_late {
-            self.driver.left_out(errand);
+            self.driver.left_out(planned);
         }
         !is_late
     }
 
-    /// Reads all tables just after each target: what readers saw is what people expect a restore to that time to hold.
+    /// Scans all tables just after each target, so that the restore can be compared with what readers saw.
     async fn scan_after(&self, targets_us: &[i64]) {
         let store = &self.driver.store;
         let clients = join_all(store.urls.iter().map(|url| connect(url))).await;

@@ -1,4 +1,4 @@
-//! The tables of a run: made, read and dropped. Nothing else of a database is touched, and one that holds other tables is refused.
+//! Creates, reads and drops the test tables. A database that contains other tables is rejected.
 
 use std::time::Duration;
 
@@ -10,17 +10,20 @@ use crate::failure::Failure;
 use crate::isolation;
 use crate::row::{COLUMNS, Row};
 
-/// What the comment of our tables says: by it they are known again.
-const MARK: &str = "made by lookback soak";
-/// Any number: who holds this lock of a database works on it.
+#[allow(deprecated)]
+pub use crate::compat::words;
+
+/// The table comment that identifies Lookback's tables.
+const TABLE_COMMENT: &str = "made by lookback soak";
+/// The id of the advisory lock that keeps two runs out of one database.
 const LOCK: i64 = 0x6c6f_6f6b_6261_636b;
 /// How many tables each database gets.
 const TABLES: usize = 2;
-/// How long a restored server may go on replaying its log before it is given up.
-const REPLAYS_MAX: Duration = Duration::from_secs(300);
+/// The time limit for a restored server to replay its log.
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Tables that are not ours. Those of extensions belong to their extension.
-const FOREIGN: &str = "\
+/// Lists each table and whether Lookback created it. Tables of extensions are ignored.
+const LIST_TABLES: &str = "\
 SELECT quote_ident(n.nspname) || '.' || quote_ident(c.relname), obj_description(c.oid, 'pg_class') IS NOT DISTINCT FROM $1
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p', 'f', 'm')
@@ -28,30 +31,30 @@ AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE
 AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e')
 ORDER BY 1";
 
-/// Why a store cannot be used: one line that says what to do.
+/// Why a database cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// Nobody answers.
+    /// The connection failed.
     #[error("cannot connect to {url}: {why}")]
     Connect {
         /// The address, without its password.
         url: String,
-        /// Why.
+        /// The cause.
         why: String,
-        /// Whether it says that it will answer later.
+        /// Whether the server is still starting.
         is_starting: bool,
     },
-    /// It is somebody's.
+    /// The database contains other tables.
     #[error(
         "{url} holds tables that Lookback did not make: {tables}; give it an empty database, made by createdb"
     )]
     Foreign {
         /// The address, without its password.
         url: String,
-        /// The first of them.
+        /// The first such table, and the number of others.
         tables: String,
     },
-    /// Another run is there.
+    /// Another run is using the database.
     #[error("another run of Lookback works on {0}; give each run a database of its own")]
     Busy(String),
     /// A statement failed.
@@ -59,8 +62,8 @@ pub enum StoreError {
     Statement(String),
 }
 
-/// What a server says about an error; the library's own words are "db error".
-pub fn words(error: &tokio_postgres::Error) -> String {
+/// The server's message and SQLSTATE. The library itself displays only "db error".
+pub fn error_message(error: &tokio_postgres::Error) -> String {
     match error.as_db_error() {
         Some(error) => format!("{} ({})", error.message(), error.code().code()),
         None => lookback_command::chain(error),
@@ -69,7 +72,7 @@ pub fn words(error: &tokio_postgres::Error) -> String {
 
 impl From<tokio_postgres::Error> for StoreError {
     fn from(error: tokio_postgres::Error) -> Self {
-        Self::Statement(words(&error))
+        Self::Statement(error_message(&error))
     }
 }
 
@@ -87,7 +90,7 @@ pub struct Store {
 /// Connects; the connection lives as long as its client.
 ///
 /// # Errors
-/// Nobody answers, or the address is none.
+/// The address is invalid, or the connection fails.
 pub async fn connect(url: &str) -> Result<Client, StoreError> {
     Ok(connection::open(url).await?)
 }
@@ -98,17 +101,17 @@ pub fn without_password(url: &str) -> String {
 }
 
 impl Store {
-    /// Makes the tables in databases that hold nothing else.
+    /// Creates the test tables in empty databases.
     ///
     /// # Errors
-    /// A database cannot be reached, or is not ours alone.
+    /// A database is unreachable, in use by another run, or not empty.
     pub async fn open(urls: Vec<String>) -> Result<Self, StoreError> {
         let mut store = Self {
             urls,
             names: Vec::new(),
             locks: Vec::new(),
         };
-        // All are looked at before the first is changed.
+        // Check every database before changing any.
         for url in &store.urls {
             let client = connect(url).await?;
             lock(&client, url).await?;
@@ -116,12 +119,13 @@ impl Store {
             store.locks.push(client);
         }
         for client in &store.locks {
-            drop_ours(client).await?;
+            drop_test_tables(client).await?;
             for _ in 0..TABLES {
                 let letter = char::from(b'a' + u8::try_from(store.names.len() % 26).unwrap_or(0));
                 let name = format!("lookback_{letter}");
-                let made =
-                    format!("CREATE TABLE {name} ({COLUMNS}); COMMENT ON TABLE {name} IS '{MARK}'");
+                let made = format!(
+                    "CREATE TABLE {name} ({COLUMNS}); COMMENT ON TABLE {name} IS '{TABLE_COMMENT}'"
+                );
                 client.batch_execute(&made).await?;
                 store.names.push(name);
             }
@@ -142,16 +146,15 @@ impl Store {
         self.urls.get(table / TABLES).map_or("", String::as_str)
     }
 
-    /// Reads all tables as a restore left them, those of each database at one instant. A table that is not there holds
-    /// nothing.
+    /// Reads all restored tables, from one snapshot per database. A missing table counts as empty.
     ///
     /// # Errors
-    /// It cannot be reached, or does not answer.
+    /// A connection or a query fails.
     pub async fn read(&self, urls: &[String]) -> Result<Vec<Vec<Row>>, StoreError> {
         Ok(self.read_restored(urls, false).await?)
     }
 
-    /// The same; `is_copy`: whether its isolation from the source is checked.
+    /// Like [`Self::read`]. With `is_copy`, it also checks the copy's isolation from the source.
     pub(crate) async fn read_restored(
         &self,
         urls: &[String],
@@ -179,18 +182,18 @@ impl Store {
         Ok(contents)
     }
 
-    /// Drops what the run has made.
+    /// Drops the test tables.
     ///
     /// # Errors
     /// A database cannot be reached any more.
     pub async fn close(self) -> Result<(), StoreError> {
         for (url, lock) in self.urls.iter().zip(&self.locks) {
-            // The server may have been started again since.
+            // The server may have been restarted.
             let fresh = match lock.is_closed() {
                 true => Some(connect_replayed(url, None).await?),
                 false => None,
             };
-            drop_ours(fresh.as_ref().unwrap_or(lock)).await?;
+            drop_test_tables(fresh.as_ref().unwrap_or(lock)).await?;
         }
         Ok(())
     }
@@ -210,7 +213,7 @@ async fn lock(client: &Client, url: &str) -> Result<(), StoreError> {
 }
 
 async fn foreign(client: &Client, url: &str) -> Result<(), StoreError> {
-    let rows = client.query(FOREIGN, &[&MARK]).await?;
+    let rows = client.query(LIST_TABLES, &[&TABLE_COMMENT]).await?;
     let foreign: Vec<String> = rows
         .iter()
         .filter(|row| !row.get::<_, bool>(1))
@@ -228,8 +231,8 @@ async fn foreign(client: &Client, url: &str) -> Result<(), StoreError> {
     }
 }
 
-async fn drop_ours(client: &Client) -> Result<(), StoreError> {
-    for row in client.query(FOREIGN, &[&MARK]).await? {
+async fn drop_test_tables(client: &Client) -> Result<(), StoreError> {
+    for row in client.query(LIST_TABLES, &[&TABLE_COMMENT]).await? {
         if row.get::<_, bool>(1) {
             let name: String = row.get(0);
             client.batch_execute(&format!("DROP TABLE {name}")).await?;
@@ -238,8 +241,8 @@ async fn drop_ours(client: &Client) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Connects to a restored server once it has replayed its log, or has paused where it was told to: before that it refuses
-/// connections, or shows what it has come to so far. Meanwhile its isolation from `source` is checked.
+/// Connects to a restored server and waits until it has finished or paused log replay. Before that, it rejects connections
+/// or shows an intermediate state. Meanwhile, its isolation from `source` is checked.
 async fn connect_replayed(url: &str, source: Option<&str>) -> Result<Client, Failure> {
     let replays =
         "SELECT CASE WHEN pg_is_in_recovery() THEN NOT pg_is_wal_replay_paused() ELSE false END";
@@ -262,24 +265,24 @@ async fn connect_replayed(url: &str, source: Option<&str>) -> Result<Client, Fai
             pause().await;
         }
     };
-    match tokio::time::timeout(REPLAYS_MAX, connecting).await {
+    match tokio::time::timeout(REPLAY_TIMEOUT, connecting).await {
         Ok(connected) => connected,
         Err(_) => Err(Failure::Unjudged(format!(
             "the restored server still replays its log after {} s",
-            REPLAYS_MAX.as_secs()
+            REPLAY_TIMEOUT.as_secs()
         ))),
     }
 }
 
-/// All rows of a table; none where there is no such table.
+/// All rows of a table. A missing table counts as empty.
 ///
 /// # Errors
 /// The server does not answer.
 pub async fn rows(client: &Client, table: &str) -> Result<Vec<Row>, StoreError> {
-    let there = client
+    let exists = client
         .query_one("SELECT to_regclass($1) IS NOT NULL", &[&table])
         .await?;
-    if !there.get::<_, bool>(0) {
+    if !exists.get::<_, bool>(0) {
         return Ok(Vec::new());
     }
     let rows = client
@@ -301,24 +304,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_is_never_told() {
-        let told = |url| without_password(url);
+    fn a_password_is_never_printed() {
+        let printed = |url| without_password(url);
         assert_eq!(
-            told("postgresql://me:secret@host:5432/db"),
+            printed("postgresql://me:secret@host:5432/db"),
             "postgresql://me@host:5432/db"
         );
         assert_eq!(
-            told("postgresql://me:s@cr@host/db?x=a@b"),
+            printed("postgresql://me:s@cr@host/db?x=a@b"),
             "postgresql://me@host/db?x=a@b"
         );
         assert_eq!(
-            told("postgresql:///db?host=/tmp"),
+            printed("postgresql:///db?host=/tmp"),
             "postgresql:///db?host=/tmp"
         );
         assert_eq!(
-            told("postgresql://h/db?password=a&b=c"),
+            printed("postgresql://h/db?password=a&b=c"),
             "postgresql://h/db?&b=c"
         );
-        assert_eq!(told("host=h password=a user=b"), "host=h  user=b");
+        assert_eq!(printed("host=h password=a user=b"), "host=h  user=b");
     }
 }

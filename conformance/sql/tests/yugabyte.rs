@@ -1,5 +1,5 @@
-//! The profile for YugabyteDB with stand-ins for its programs, which answer as its documentation shows: what is called, and that
-//! the answers are understood. It says nothing about YugabyteDB itself.
+//! Runs the YugabyteDB profile against stub programs that print the documented output. It checks the arguments and the
+//! parsing, and says nothing about YugabyteDB itself.
 #![allow(clippy::unwrap_used, missing_docs)]
 #![cfg(unix)]
 
@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use lookback_sql::Profile;
-use lookback_sql::command::{Shell, Told};
+use lookback_sql::command::{CommandOutput, Shell};
 use lookback_sql::dry::commands;
 
 const ADMIN: &str = r#"
@@ -52,8 +52,12 @@ async fn every_command_calls_what_the_documentation_shows() {
     };
     let mut urls = Vec::new();
     for (what, script) in commands(&Profile::load("yugabyte").unwrap()) {
-        let told = shell.run(&what, script, dir).await.unwrap();
-        urls.extend(told.into_iter().flat_map(|Told { url, .. }| url.into_vec()));
+        let output = shell.run(&what, script, dir).await.unwrap();
+        urls.extend(
+            output
+                .into_iter()
+                .flat_map(|CommandOutput { url, .. }| url.into_vec()),
+        );
     }
     assert_eq!(
         urls,

@@ -1,57 +1,50 @@
-//! `lookback soak`: load, faults and artefacts on a target, and a verdict on what came back.
+//! `lookback soak`: builds a plan from the options, runs it, and prints the report.
 
 pub mod args;
 mod command;
-mod page;
 mod report;
 mod saved;
 mod sql;
 mod target;
 
-use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::atomic::Ordering;
-use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use lookback_checker::Contract;
-use lookback_checker::history::{Header, History, Stats, VERSION};
-use lookback_checker::judge::{Options, judge};
+use lookback_checker::conclusion::VIOLATION;
+use lookback_checker::history::{Header, VERSION};
 use lookback_command::print_diagnostic;
 use lookback_traffic::Profile;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::history::check::{Judged, contract};
+use super::history::check::contract;
 use super::{NotMade, listen, print};
 use crate::aws::clean::clean;
 use crate::aws::names::{Wanted, now_ms};
 use crate::serve::ChoiceMode;
 use crate::signals::Signals;
-use crate::soak::artefact::Notes;
 use crate::soak::run::Progress;
-use crate::soak::{Plan, Recorded, soak};
+use crate::soak::{MissingCapabilities, Options, Plan, Recorded, Report, soak_with};
 use args::SoakArgs;
-use lookback_checker::conclusion::VIOLATION;
-use report::Report;
-use saved::Saved;
+use saved::SavedRun;
 use target::Loaded;
 
-/// The contract that a service is judged by where nothing names another.
-const USUAL: &str = "dynamodb";
-/// How long a clean-up waits for what cannot be deleted yet.
-const CLEAN_WITHIN: Duration = Duration::from_secs(600);
+const DEFAULT_CONTRACT: &str = "dynamodb";
+/// How long the clean-up waits for resources that cannot be deleted yet.
+const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Runs the command; gives the exit status.
+/// Runs the command and returns its exit status.
 ///
 /// # Errors
-/// Why the run could not be made.
+/// An option is invalid, or the run cannot start.
 pub async fn run(args: &SoakArgs) -> Result<u8, NotMade> {
     if let Some(profile) = &args.sql {
         return sql::run(args, profile).await;
     }
     let given = args.contract.as_deref();
-    let contract = contract(Some(given.unwrap_or(USUAL)), &Header::default())?;
+    let contract = contract(Some(given.unwrap_or(DEFAULT_CONTRACT)), &Header::default())?;
     let seed = args.seed.unwrap_or_else(|| now_ms() % 1_000_000);
     let first = Load {
         seed,
@@ -70,18 +63,18 @@ pub async fn run(args: &SoakArgs) -> Result<u8, NotMade> {
     for (path, run) in known {
         let load = Load::of(&run, &path, args.choices);
         print_diagnostic(&format!("{}: {}", path.display(), run.found));
-        let broken = match (given, Contract::builtin(&run.contract)) {
-            (None, Some(broken)) => broken,
+        let saved_contract = match (given, Contract::builtin(&run.contract)) {
+            (None, Some(saved_contract)) => saved_contract,
             (None, None) => {
                 eprintln!(
-                    "it broke the contract {:?}, which is not built in: {USUAL} counts unless --contract gives its file",
+                    "it broke the contract {:?}, which is not built in: {DEFAULT_CONTRACT} counts unless --contract gives its file",
                     run.contract
                 );
                 contract.clone()
             }
             (Some(_), _) => contract.clone(),
         };
-        let found = load.run(args, &broken, Some(&path)).await?;
+        let found = load.run(args, &saved_contract, Some(&path)).await?;
         worst = worse(worst, found.status);
         if found.interrupted {
             return Ok(worst);
@@ -99,7 +92,7 @@ fn worse(one: u8, other: u8) -> u8 {
     }
 }
 
-/// What one run is drawn from.
+/// The settings of one run, from the options or from a saved regression.
 #[derive(Clone, Debug)]
 struct Load {
     seed: u64,
@@ -108,11 +101,11 @@ struct Load {
     faults: bool,
     choices: ChoiceMode,
     profile: Profile,
-    /// How the command names the profile.
+    /// The value of `--profile` that repeats the run.
     profile_name: String,
 }
 
-/// The profile of this name, or of a file: of its own, or of a run that was saved.
+/// Resolves `--profile`: a built-in name, a profile's file, or a saved regression.
 fn profile(name: &str, seed: u64) -> Result<Profile, NotMade> {
     match name {
         "drawn" => return Ok(Profile::drawn(seed)),
@@ -125,20 +118,20 @@ fn profile(name: &str, seed: u64) -> Result<Profile, NotMade> {
         ))
     };
     let text = lookback_command::read(Path::new(name)).map_err(|error| wrong(error.to_string()))?;
-    if let Ok(saved) = lookback_files::read::<Saved>(&text, 1) {
+    if let Ok(saved) = lookback_files::read::<SavedRun>(&text, 1) {
         return Ok(saved.profile);
     }
     lookback_files::read(&text, 1).map_err(|error| wrong(error.to_string()))
 }
 
 /// How one run ended.
-struct Found {
+struct RunOutcome {
     status: u8,
     interrupted: bool,
 }
 
 impl Load {
-    fn of(saved: &Saved, path: &Path, choices: ChoiceMode) -> Self {
+    fn of(saved: &SavedRun, path: &Path, choices: ChoiceMode) -> Self {
         Self {
             seed: saved.seed,
             clients: saved.clients,
@@ -150,13 +143,17 @@ impl Load {
         }
     }
 
-    /// Runs, judges, reports and cleans up. `again`: the file that this run was saved in.
+    /// Runs, cleans up and reports. `regression_file` is set when a saved run is repeated.
     async fn run(
         &self,
         args: &SoakArgs,
         contract: &Contract,
-        again: Option<&Path>,
-    ) -> Result<Found, NotMade> {
+        regression_file: Option<&Path>,
+    ) -> Result<RunOutcome, NotMade> {
+        let mut options = Options::default();
+        options.lacks = MissingCapabilities::declare(&args.lacks)
+            .map_err(|error| NotMade(format!("--lacks: {error}")))?;
+        options.contract = Some(contract.clone());
         let mut signals = listen()?;
         let loaded = Loaded::start(args, self).await?;
         let command = command::of(args, self, contract);
@@ -182,36 +179,26 @@ impl Load {
             eprintln!("every name of this run starts with {}", plan.prefix);
         }
         let started = Instant::now();
-        let soaked = load(&plan, &loaded, &mut signals).await;
+        let recorded = run_plan(&plan, &options, &loaded, &mut signals).await;
         let took_s = started.elapsed().as_secs_f64();
         if !loaded.is_own {
             clean_up(&loaded, &plan.prefix, &mut signals).await;
         }
-        let mut recorded = soaked?;
-        excuse_unpromised(&mut recorded.notes, contract);
-        let judged = judged(&recorded, contract, args.search_steps);
-        let report = Report {
-            stats: &Stats::of(&recorded.history),
-            notes: &recorded.notes,
-            judged: &judged,
-            took_s,
-            command: &command,
-            about: &self.about(&loaded, &plan.profile),
-            lost: &recorded.lost,
-            interrupted: recorded.interrupted,
-            profile: json!(plan.profile),
-        };
-        let status = tell(args, &report, &recorded.history)?;
-        if let Some(violation) = judged.verdict.violations.first()
-            && let (Some(folder), None) = (&args.regressions, again)
+        let mut report = Report::judge(recorded?, contract, args.search_steps);
+        report.about = self.about(&loaded, &plan.profile);
+        report.command = command;
+        report.took_s = took_s;
+        let status = write_reports(args, &report, &json!(plan.profile))?;
+        if let Some(violation) = report.verdict.violations.first()
+            && let (Some(folder), None) = (&args.regressions, regression_file)
         {
             let saved = self.saved(&loaded, &plan.profile, contract, &violation.witness.summary);
             let path = saved::save(folder, &saved, violation)?;
             eprintln!("saved as {}", path.display());
         }
-        Ok(Found {
+        Ok(RunOutcome {
             status,
-            interrupted: recorded.interrupted,
+            interrupted: report.recorded.interrupted,
         })
     }
 
@@ -227,8 +214,14 @@ impl Load {
         )
     }
 
-    fn saved(&self, loaded: &Loaded, profile: &Profile, contract: &Contract, found: &str) -> Saved {
-        Saved {
+    fn saved(
+        &self,
+        loaded: &Loaded,
+        profile: &Profile,
+        contract: &Contract,
+        found: &str,
+    ) -> SavedRun {
+        SavedRun {
             seed: self.seed,
             clients: self.clients,
             seconds: self.seconds,
@@ -242,57 +235,53 @@ impl Load {
     }
 }
 
-/// Prints the report, and writes it wherever it is wanted; gives the exit status.
-fn tell(args: &SoakArgs, report: &Report<'_>, history: &History) -> Result<u8, NotMade> {
+/// Prints the report, writes `--json` and `--html`, and returns the exit status.
+fn write_reports(args: &SoakArgs, report: &Report, profile: &Value) -> Result<u8, NotMade> {
     print(&report::text(report));
     if let Some(path) = &args.json {
-        lookback_command::write(path, &report::json(report))?;
+        lookback_command::write(path, &report::json(report, profile))?;
     }
     if let Some(path) = &args.html {
-        let kept = args.history.as_ref().map(|path| path.display().to_string());
-        let text = page::text(report, history, kept.as_deref());
+        let history_file = args.history.as_ref().map(|path| path.display().to_string());
+        let text = report.html(history_file.as_deref());
         lookback_command::write(path, &text)?;
         print(&format!("wrote {}\n", path.display()));
     }
     Ok(report.conclusion().status())
 }
 
-/// Exports and SYSTEM backups break only a contract that promises them.
-fn excuse_unpromised(notes: &mut Notes, contract: &Contract) {
-    for (words, kinds) in [
-        ("an export", &["export", "export-at"][..]),
-        ("SYSTEM backup", &["system-backup"]),
-    ] {
-        if kinds.iter().all(|kind| contract.promise(kind).is_none()) {
-            notes.skipped.extend(
-                notes
-                    .contradictions
-                    .extract_if(.., |why, _| why.contains(words)),
-            );
-        }
-    }
-}
-
 /// Runs the plan; the first signal ends it early.
-async fn load(plan: &Plan, loaded: &Loaded, signals: &mut Signals) -> Result<Recorded, NotMade> {
+async fn run_plan(
+    plan: &Plan,
+    options: &Options,
+    loaded: &Loaded,
+    signals: &mut Signals,
+) -> Result<Recorded, NotMade> {
     let progress = Progress::default();
     let faulty = loaded
         .faulty
         .as_ref()
         .map(|(target, proxy)| (target.clone(), proxy));
     let stop = until_interrupted(signals);
-    let done = soak(plan, loaded.target.clone(), faulty, &progress, stop);
-    watched(plan.seconds, &progress, done).await
+    let done = soak_with(
+        plan,
+        options,
+        loaded.target.clone(),
+        faulty,
+        &progress,
+        stop,
+    );
+    with_progress_bar(plan.seconds, &progress, done).await
 }
 
-/// Ready at the first signal.
+/// Completes at the first signal.
 async fn until_interrupted(signals: &mut Signals) {
     signals.next().await;
     eprintln!("interrupted: cleaning up; a second Ctrl-C stops at once");
 }
 
-/// Shows how far a run has come until it is done.
-async fn watched<E: std::fmt::Display>(
+/// Shows a progress bar until the run completes.
+async fn with_progress_bar<E: std::fmt::Display>(
     seconds: f64,
     progress: &Progress,
     done: impl Future<Output = Result<Recorded, E>>,
@@ -318,11 +307,11 @@ async fn watched<E: std::fmt::Display>(
     done.map_err(|error| NotMade(error.to_string()))
 }
 
-/// Deletes whatever the run has made.
+/// Deletes everything that the run created.
 async fn clean_up(loaded: &Loaded, prefix: &str, signals: &mut Signals) {
     let wanted = Wanted::of_run(prefix);
     let cleaned = tokio::select! {
-        cleaned = clean(loaded.target.as_ref(), &wanted, CLEAN_WITHIN, |_| {}) => cleaned,
+        cleaned = clean(loaded.target.as_ref(), &wanted, CLEAN_UP_TIMEOUT, |_| {}) => cleaned,
         () = signals.next() => Err("stopped before everything was cleaned up".to_owned()),
     };
     let left = match cleaned {
@@ -336,23 +325,4 @@ async fn clean_up(loaded: &Loaded, prefix: &str, signals: &mut Signals) {
         .for_each(|left| print_diagnostic(&format!("left: {left}")));
     let url = loaded.url.as_deref().unwrap_or_default();
     eprintln!("to delete it: lookback sweep --endpoint {url} --prefix {prefix}- --older-than 0s");
-}
-
-fn judged(recorded: &Recorded, contract: &Contract, steps_max: u64) -> Judged {
-    let options = Options {
-        threads: available_parallelism().map_or(1, NonZeroUsize::get),
-        steps_max,
-        ..Options::default()
-    };
-    // The command is printed once, at the very end.
-    let header = Header {
-        command: None,
-        ..recorded.history.header.clone()
-    };
-    Judged {
-        header,
-        contract: contract.clone(),
-        verdict: judge(&recorded.history, contract, &options),
-        truncated: None,
-    }
 }

@@ -7,7 +7,7 @@ use crate::server::{ITSELF, Server, profile, wait_until};
 
 const PASSWORD: &str = "open/sesame?x y";
 
-/// Restarts the server with TLS on a loopback port, which it gives.
+/// Restarts the server with TLS on a loopback port, and returns the port.
 fn listen(server: &Server) -> u16 {
     for name in ["server", "client"] {
         let key = rcgen::KeyPair::generate().unwrap();

@@ -4,7 +4,7 @@ use lookback_checker::history::Header;
 use lookback_soak::recorder::Recorder;
 use lookback_soak::time::Time;
 use lookback_sql::client::call;
-use lookback_sql::load::{Deed, How, Place};
+use lookback_sql::load::{Operation, RowId, TransactionOptions};
 use lookback_sql::store::{Store, connect, rows};
 
 use crate::server::Server;
@@ -17,13 +17,13 @@ async fn a_delete_of_an_absent_row_waits_for_an_insert_of_its_key() {
     let store = Store::open(vec![url.clone()]).await.unwrap();
     let recorder = Recorder::begin(Time::new(false).into(), Header::default(), None).unwrap();
     let (inserter, deleter) = (connect(&url).await.unwrap(), connect(&url).await.unwrap());
-    let place = Place {
+    let row_id = RowId {
         table: 0,
         key: "k".to_owned(),
     };
     for delete in [
-        Deed::Delete(place.clone()),
-        Deed::Write(vec![(place, None)], How::default()),
+        Operation::Delete(row_id.clone()),
+        Operation::Write(vec![(row_id, None)], TransactionOptions::default()),
     ] {
         inserter
             .batch_execute("BEGIN; INSERT INTO lookback_a VALUES ('k', 1, 'w')")

@@ -103,7 +103,7 @@ impl Server {
         command
     }
 
-    /// Checks that the status, the terminal, JSON and HTML agree; gives all that the run wrote.
+    /// Checks that the status, the terminal, JSON and HTML agree. Returns all of the run's output.
     #[track_caller]
     pub fn ended(&self, output: &Output, status: i32) -> String {
         let terminal = [&output.stdout, &output.stderr]

@@ -1,4 +1,4 @@
-//! The command as a person uses it: killed, interrupted, run again.
+//! The `soak` command when it is killed, interrupted, repeated or misused.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -11,9 +11,9 @@ use lookback_conformance::target::Request;
 use lookback_reference::Choices;
 use serde_json::json;
 
+use crate::defective::Defect;
 use crate::guarded::Guarded;
-use crate::liar::Lie;
-use crate::{endpoint, lying, serve, service};
+use crate::{endpoint, serve, service, with_defect};
 
 pub fn folder(name: &str) -> PathBuf {
     let path = std::env::temp_dir().join(format!("lookback-soak-{name}-{}", std::process::id()));
@@ -22,15 +22,15 @@ pub fn folder(name: &str) -> PathBuf {
     path
 }
 
-fn lookback(words: &[&str]) -> Command {
+fn lookback(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
-    command.arg("soak").args(words).stdin(Stdio::null());
+    command.arg("soak").args(args).stdin(Stdio::null());
     command
 }
 
-/// Starts a soak that would take long, and waits until it has written some of its history.
-fn begun(words: &[&str], history: &Path) -> Guarded {
-    let mut command = lookback(words);
+/// Starts a long soak and waits until it has written part of its history.
+fn start_long_soak(args: &[&str], history: &Path) -> Guarded {
+    let mut command = lookback(args);
     command
         .args(["--seconds", "100000", "--seed", "1", "--history"])
         .arg(history);
@@ -53,7 +53,7 @@ fn begun(words: &[&str], history: &Path) -> Guarded {
 fn a_killed_run_leaves_a_history_that_can_be_read() {
     let folder = folder("killed");
     let history = folder.join("history.jsonl");
-    drop(begun(&[], &history));
+    drop(start_long_soak(&[], &history));
     let read = read(&std::fs::read(&history).unwrap()).unwrap();
     assert!(read.entries.len() > 50);
     std::fs::remove_dir_all(&folder).unwrap();
@@ -67,12 +67,12 @@ async fn an_interrupted_run_deletes_what_it_has_made() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let url = running.url();
     let status = tokio::task::spawn_blocking(move || {
-        let mut process = begun(&["--endpoint", &url], &history);
+        let mut process = start_long_soak(&["--endpoint", &url], &history);
         process.interrupt();
         process.output().status
     });
     let status = status.await.unwrap();
-    // What came after the signal is unknown.
+    // An interrupted run has the outcome unknown.
     assert_eq!(status.code(), Some(3));
     let target = endpoint(&running.url(), None).await;
     for (operation, member) in [
@@ -92,11 +92,11 @@ async fn an_interrupted_run_deletes_what_it_has_made() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_violation_is_saved_and_found_again() {
     let folder = folder("regressions");
-    let lying = Box::new(lying(Lie::ValueInvented));
-    let running = serve(ClockKind::Real, lying).await;
+    let backend = Box::new(with_defect(Defect::ValueInvented));
+    let running = serve(ClockKind::Real, backend).await;
     let (url, saved) = (running.url(), folder.join("saved"));
     let page = folder.join("run.html");
-    let words = move |seed: &str| {
+    let run = move |seed: &str| {
         let mut command = lookback(&["--profile", "steady", "--seconds", "60", "--clients", "2"]);
         command
             .args(["--endpoint", &url, "--seed", seed, "--regressions"])
@@ -105,7 +105,7 @@ async fn a_violation_is_saved_and_found_again() {
             .arg(&page);
         command.output().unwrap()
     };
-    let (first, second) = tokio::task::spawn_blocking(move || (words("1"), words("2")))
+    let (first, second) = tokio::task::spawn_blocking(move || (run("1"), run("2")))
         .await
         .unwrap();
     let text = String::from_utf8_lossy(&first.stdout);
@@ -117,7 +117,10 @@ async fn a_violation_is_saved_and_found_again() {
     );
     assert!(folder.join("saved/1-item-order.json").exists());
     let page = std::fs::read_to_string(folder.join("run.html")).unwrap();
-    assert!(page.contains("class=\"cut\""), "no artefact is drawn");
+    assert!(
+        page.contains("<title>on-demand-backup "),
+        "no backup is drawn"
+    );
     assert!(page.contains("The broken rule is item-order"), "{page}");
     let text = String::from_utf8_lossy(&second.stdout);
     assert_eq!(text.matches("soak      http").count(), 2, "{text}");
@@ -126,23 +129,27 @@ async fn a_violation_is_saved_and_found_again() {
 }
 
 #[test]
-fn wrong_options_are_told_in_one_line() {
-    for (words, told) in [
+fn invalid_options_give_a_one_line_error() {
+    for (args, message) in [
         (&["--contract", "none/such"][..], "--contract none/such"),
         (&["--profile", "none/such"], "--profile none/such"),
         (&["--seconds", "0"], "0.1 or more"),
+        (
+            &["--lacks", "pitr,nothing"],
+            "\"nothing\" is not a capability",
+        ),
         (
             &["--endpoint", "http://127.0.0.1:1"],
             "start the service or correct --endpoint",
         ),
         (&["--restart-cmd", "true"], "--endpoint"),
     ] {
-        let output = lookback(words).output().unwrap();
+        let output = lookback(args).output().unwrap();
         let text = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(2), "{words:?}: {text}");
+        assert_eq!(output.status.code(), Some(2), "{args:?}: {text}");
         assert!(
-            text.contains(told) && text.lines().count() == 1,
-            "{words:?}: {text}"
+            text.contains(message) && text.lines().count() == 1,
+            "{args:?}: {text}"
         );
     }
 }

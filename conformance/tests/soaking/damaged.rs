@@ -1,4 +1,4 @@
-//! A target whose S3 gives back the data files of exports with one byte changed.
+//! A target whose S3 returns the data files of exports with one byte changed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +7,6 @@ use futures::future::BoxFuture;
 use lookback_conformance::target::buckets::{Buckets, Fetched, Listed, Trouble};
 use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
 
-/// Such a target.
 pub struct Damaged(pub Arc<dyn Target>);
 
 impl Damaged {
@@ -66,7 +65,7 @@ impl Buckets for Damaged {
             if key.ends_with(".gz")
                 && let Some(byte) = fetched.bytes.get_mut(9)
             {
-                // The name of the system in the header of gzip: the lines stay what they are.
+                // The OS field of the gzip header: the checksum changes, the records do not.
                 *byte ^= 1;
             }
             Ok(fetched)

@@ -6,13 +6,13 @@ use lookback_conformance::server::clock::ClockKind;
 use serde_json::Value;
 
 use crate::command::folder;
-use crate::liar::Lie;
-use crate::{lying, serve};
+use crate::defective::Defect;
+use crate::{serve, with_defect};
 
 /// Runs the program, and checks that its output is plain text.
-fn lookback(words: &[&str]) -> (i32, String) {
+fn lookback(args: &[&str]) -> (i32, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_lookback"))
-        .args(words)
+        .args(args)
         .output()
         .unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
@@ -23,31 +23,41 @@ fn lookback(words: &[&str]) -> (i32, String) {
     (output.status.code().unwrap(), text)
 }
 
-/// A short default soak, of the embedded server or of one that lies; gives the history.
-async fn soak_ends(lie: Option<Lie>, (status, word): (i32, &str), reason: &str) -> String {
-    let folder = folder(&format!("{lie:?}"));
+/// Runs a short soak of the embedded or a defective server, checks its outcome, and returns its history.
+async fn soak_ends(defect: Option<Defect>, outcome: (i32, &str), reason: &str) -> String {
+    soak_ends_with(&[], defect, outcome, reason).await
+}
+
+async fn soak_ends_with(
+    options: &[&str],
+    defect: Option<Defect>,
+    (status, word): (i32, &str),
+    reason: &str,
+) -> String {
+    let folder = folder(&format!("{defect:?}{}", options.concat()));
     let [json, html, history] =
         ["json", "html", "jsonl"].map(|name| folder.join(name).display().to_string());
-    let mut words = vec![
+    let mut args = vec![
         "soak",
         "--profile=steady",
         "--seed=1",
         "--clients=1",
         "--seconds=30",
     ];
-    words.extend(["--json", &json, "--html", &html, "--history", &history]);
-    let running = match lie {
-        Some(lie) => Some(serve(ClockKind::Real, Box::new(lying(lie))).await),
+    args.extend(["--json", &json, "--html", &html, "--history", &history]);
+    let running = match defect {
+        Some(defect) => Some(serve(ClockKind::Real, Box::new(with_defect(defect))).await),
         None => None,
     };
     let endpoint = running
         .as_ref()
         .map(|running| format!("--endpoint={}", running.url()));
-    words.extend(endpoint.as_deref());
-    let (found, text) = lookback(&words);
+    args.extend(endpoint.as_deref());
+    args.extend(options);
+    let (found, text) = lookback(&args);
     assert!(
         found == status && text.contains(reason),
-        "{lie:?}: {found}\n{text}"
+        "{defect:?}: {found}\n{text}"
     );
     lookback(&["history", "show", &history]);
     let [json, html, history] =
@@ -57,16 +67,31 @@ async fn soak_ends(lie: Option<Lie>, (status, word): (i32, &str), reason: &str) 
     assert!(
         text.contains(&format!("verdict   {word}: ")) && html.contains(&format!("<p>{word}: "))
     );
+    let wrong = json["wrong_items"].get(0);
+    assert_eq!(wrong.is_some(), text.contains("\nitems "), "{text}");
+    if let Some(wrong) = wrong {
+        let counts = format!(
+            "{} missing, {} extra, {} changed",
+            wrong["missing"], wrong["extra"], wrong["changed"]
+        );
+        assert!(status == 1 && text.contains(&counts) && html.contains(&counts));
+    }
     std::fs::remove_dir_all(folder).unwrap();
     history
 }
 
+const PASS: (i32, &str) = (0, "pass");
 const VIOLATION: (i32, &str) = (1, "violation");
+const UNKNOWN: (i32, &str) = (3, "unknown");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_default_run_has_hard_data_an_incremental_export_and_a_system_backup() {
-    let history = soak_ends(None, (0, "pass"), "system-backup").await;
-    assert!(history.contains("INCREMENTAL_EXPORT"));
+    let history = soak_ends(None, PASS, "system-backup").await;
+    let incremental = history
+        .lines()
+        .filter(|line| line.contains("INCREMENTAL_EXPORT"));
+    let is_ion: Vec<bool> = incremental.map(|line| line.contains("\"ION\"")).collect();
+    assert!(is_ion.contains(&true) && is_ion.contains(&false));
     assert!(
         history
             .lines()
@@ -75,10 +100,67 @@ async fn a_default_run_has_hard_data_an_incremental_export_and_a_system_backup()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_restore_that_alters_unusual_keys_is_a_violation() {
+    soak_ends(Some(Defect::KeysSanitised), VIOLATION, " missing, ").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_wrong_ion_export_is_a_violation() {
+    soak_ends(Some(Defect::IonTooLate), VIOLATION, "(ION)").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_service_without_ion_passes_only_if_that_is_reported_or_declared() {
+    soak_ends(Some(Defect::IonIgnored), UNKNOWN, "add --lacks ion").await;
+    soak_ends_with(
+        &["--lacks=ion"],
+        Some(Defect::IonIgnored),
+        PASS,
+        "export-at",
+    )
+    .await;
+    soak_ends(Some(Defect::IonUnsupported), PASS, "lacking   ion").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn declared_capabilities_are_not_used() {
+    soak_ends(Some(Defect::PitrDeclined), UNKNOWN, "add --lacks pitr").await;
+    let lacks = ["--lacks", "pitr,transactions,global-indexes,Query"];
+    let history = soak_ends_with(&lacks, Some(Defect::PitrDeclined), PASS, lacks[1]).await;
+    for unused in [
+        "ContinuousBackups",
+        "TransactItems",
+        "GlobalSecondary",
+        "KeyCondition",
+    ] {
+        assert!(!history.contains(unused), "{unused}");
+    }
+    assert!(history.contains("LocalSecondaryIndexes"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_declaration_hides_no_other_defect_and_gives_no_empty_pass() {
+    soak_ends_with(
+        &["--lacks=pitr"],
+        Some(Defect::ValueInvented),
+        VIOLATION,
+        "0 missing, 0 extra, 1 changed",
+    )
+    .await;
+    soak_ends_with(
+        &["--lacks=backups,pitr"],
+        None,
+        UNKNOWN,
+        "no backup, restore or export was read",
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_backup_that_cannot_be_restored_is_a_violation() {
-    soak_ends(Some(Lie::BackupsVanish), VIOLATION, "cannot be restored").await;
+    soak_ends(Some(Defect::BackupsVanish), VIOLATION, "cannot be restored").await;
     soak_ends(
-        Some(Lie::SystemBackupsHidden),
+        Some(Defect::SystemBackupsHidden),
         VIOLATION,
         "no SYSTEM backup",
     )
@@ -87,13 +169,13 @@ async fn a_backup_that_cannot_be_restored_is_a_violation() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_restore_that_succeeds_on_retry_passes() {
-    soak_ends(Some(Lie::RestoresFlaky), (0, "pass"), "system-backup").await;
+    soak_ends(Some(Defect::RestoresFlaky), PASS, "system-backup").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_repeated_cursor_ends_the_scan() {
     soak_ends(
-        Some(Lie::CursorRepeated),
+        Some(Defect::CursorRepeated),
         VIOLATION,
         "Scan repeats a cursor",
     )
@@ -102,7 +184,7 @@ async fn a_repeated_cursor_ends_the_scan() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_rejected_backup_is_unknown_and_its_error_stays_text() {
-    soak_ends(Some(Lie::OddError), (3, "unknown"), "CreateBackup: Odd").await;
+    soak_ends(Some(Defect::OddError), UNKNOWN, "CreateBackup: Odd").await;
 }
 
 #[test]

@@ -1,6 +1,6 @@
-//! Artefacts under load: taken, restored under another name, read, and exported, whoever the service is.
+//! The call sequences of backups, restores and exports, shared by `soak` and the simulation.
 //!
-//! What is done is here, once. [`Admin`] is whoever does it: a client of the service, with its clock and its history.
+//! The caller implements [`Admin`], which supplies the transport, the clock and the history.
 
 use std::sync::Arc;
 
@@ -17,50 +17,58 @@ use lookback_protocol::wire::restore::{
 use lookback_protocol::wire::{Request, Timestamp, write_item};
 use serde_json::value::RawValue;
 
-/// How often a restore that came to nothing is asked for under another name, where that may help.
-const TRIES: u32 = 5;
+#[allow(deprecated)]
+pub use crate::compat::{Told, changed, look_back};
 
-/// What an answer tells of a backup, a restore or an export. What it does not tell is not there.
+/// The maximum number of attempts at one restore, each with a new table name.
+const ATTEMPTS_MAX: u32 = 5;
+
+/// The fields of a response that describe a backup, a restore or an export. Absent fields are `None`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Told {
+pub struct AdminResponse {
     /// The number of the call in the history.
     pub call: Option<u64>,
     /// The ARN.
     pub arn: Option<String>,
     /// The status.
     pub status: Option<String>,
-    /// The time that it is of, in microseconds since the Unix epoch.
+    /// The time of its data, in microseconds since the Unix epoch.
     pub at_us: Option<i64>,
-    /// The object that lists the files of an export.
+    /// The S3 key of an export's summary manifest.
     pub manifest: Option<String>,
-    /// Why an export has failed.
+    /// The FailureCode of an export.
     pub failure: Option<String>,
 }
 
-/// A client that does something to tables as a whole.
+/// A client for table, backup and export operations.
 pub trait Admin {
-    /// Why something comes to nothing: in words where an answer lacks something.
+    /// The error type. It is built from a message when a response is incomplete.
     type Stop: From<String>;
 
-    /// A call that is written down, and succeeds.
-    fn done(&self, request: Request) -> impl Future<Output = Result<Told, Self::Stop>>;
+    /// Sends a request and records it in the history. A rejection is an error.
+    fn done(&self, request: Request) -> impl Future<Output = Result<AdminResponse, Self::Stop>>;
 
-    /// Asks again and again until the answer is as wanted.
+    /// Polls until `wanted` accepts the response.
     fn until(
         &self,
         request: Request,
-        wanted: fn(&Told) -> bool,
-    ) -> impl Future<Output = Result<Told, Self::Stop>>;
+        wanted: fn(&AdminResponse) -> bool,
+    ) -> impl Future<Output = Result<AdminResponse, Self::Stop>>;
 
-    /// Whether a restore that came to nothing is asked for once more, under another name.
+    /// The error for an export that ended with this FailureCode.
+    fn export_failed(&self, code: &str) -> Self::Stop {
+        format!("an export has failed: {code}").into()
+    }
+
+    /// Whether a restore that failed with this error is retried with a new table name.
     fn tries_again(&self, _stop: &Self::Stop) -> bool {
         false
     }
 
-    /// A name that nothing had before; `word` says what for.
-    fn fresh_name(&self, word: &str) -> String;
+    /// A new, unique name that mentions its purpose.
+    fn fresh_name(&self, purpose: &str) -> String;
 
-    /// Reads a restored table when it is there, shows what it holds, and deletes it.
+    /// Waits for a restored table, records its items as `artefact`, and deletes it.
     fn read(
         &self,
         restored: &str,
@@ -70,17 +78,18 @@ pub trait Admin {
     /// Deletes a backup.
     fn forget(&self, request: DeleteBackupInput) -> impl Future<Output = Result<(), Self::Stop>>;
 
-    /// The records of an export, from the object that lists its files.
+    /// Reads the records of the export with this summary manifest.
     fn records(
         &self,
         table: &str,
         manifest: &str,
     ) -> impl Future<Output = Result<Vec<ExportRecord>, Self::Stop>>;
 
-    /// Writes an artefact into the history.
+    /// Records the items of an export in the history.
     fn show(&self, artefact: Artefact);
 
-    /// What was there before a period as the old images of its export tell it, where that is compared and is another thing.
+    /// The table at the start of an incremental export according to its old images, if that differs from `before`.
+    /// By default, old images are not compared.
     fn doubted(
         &self,
         _table: &str,
@@ -91,61 +100,61 @@ pub trait Admin {
     }
 }
 
-/// Takes a backup, restores it so many times, reads what came back, and deletes it.
+/// Creates a backup, restores and reads it `times` times, and deletes it.
 ///
 /// # Errors
-/// Something came to nothing.
-pub async fn back_up<A: Admin>(by: &A, table: &str, times: u32) -> Result<(), A::Stop> {
+/// A call fails or times out.
+pub async fn back_up<A: Admin>(admin: &A, table: &str, times: u32) -> Result<(), A::Stop> {
     let request = CreateBackupInput {
         table_name: table.to_owned(),
-        backup_name: by.fresh_name("backup"),
+        backup_name: admin.fresh_name("backup"),
     };
-    let told = by.done(request.into()).await?;
-    let (Some(arn), Some(_)) = (&told.arn, told.at_us) else {
+    let response = admin.done(request.into()).await?;
+    let (Some(arn), Some(_)) = (&response.arn, response.at_us) else {
         return Err(A::Stop::from(
             "CreateBackup: no ARN or no creation time".to_owned(),
         ));
     };
-    until_available(by, arn).await?;
+    until_available(admin, arn).await?;
     for _ in 0..times {
-        restore(by, "on-demand-backup", table, &told).await?;
+        restore(admin, "on-demand-backup", table, &response).await?;
     }
     let backup_arn = arn.clone();
-    by.forget(DeleteBackupInput { backup_arn }).await
+    admin.forget(DeleteBackupInput { backup_arn }).await
 }
 
 /// Waits until a backup can be restored.
 ///
 /// # Errors
-/// It cannot in time.
-pub async fn until_available<A: Admin>(by: &A, arn: &str) -> Result<(), A::Stop> {
+/// It does not become AVAILABLE in time.
+pub async fn until_available<A: Admin>(admin: &A, arn: &str) -> Result<(), A::Stop> {
     let request = DescribeBackupInput {
         backup_arn: arn.to_owned(),
     };
-    let is_there = |told: &Told| told.status.as_deref() == Some("AVAILABLE");
-    by.until(request.into(), is_there).await.map(drop)
+    let is_available = |response: &AdminResponse| response.status.as_deref() == Some("AVAILABLE");
+    admin.until(request.into(), is_available).await.map(drop)
 }
 
-/// Restores a backup under a name of its own, and reads what came back.
+/// Restores a backup to a new table and reads that.
 ///
 /// # Errors
-/// Something came to nothing.
+/// A call fails or times out.
 pub async fn restore<A: Admin>(
-    by: &A,
+    admin: &A,
     kind: &str,
     table: &str,
-    backup: &Told,
+    backup: &AdminResponse,
 ) -> Result<(), A::Stop> {
-    for _ in 0..TRIES {
-        let target = by.fresh_name("restored");
+    for _ in 0..ATTEMPTS_MAX {
+        let target = admin.fresh_name("restored");
         let request = RestoreTableFromBackupInput {
             target_table_name: target.clone(),
             backup_arn: backup.arn.clone().unwrap_or_default(),
             ..RestoreTableFromBackupInput::default()
         };
-        match by.done(request.into()).await {
-            Ok(_) => return by.read(&target, artefact(kind, table, backup)).await,
-            Err(stop) if by.tries_again(&stop) => {}
+        match admin.done(request.into()).await {
+            Ok(_) => return admin.read(&target, artefact(kind, table, backup)).await,
+            Err(stop) if admin.tries_again(&stop) => {}
             Err(stop) => return Err(stop),
         }
     }
@@ -154,12 +163,16 @@ pub async fn restore<A: Admin>(
     ))
 }
 
-/// Restores a table to a time in its window, or to the latest, and reads what came back.
+/// Restores a table to `at_us`, or else to the latest restorable time, and reads the result.
 ///
 /// # Errors
-/// Something came to nothing.
-pub async fn look_back<A: Admin>(by: &A, table: &str, at_us: Option<i64>) -> Result<(), A::Stop> {
-    let target = by.fresh_name("past");
+/// A call fails or times out.
+pub async fn restore_to_point_in_time<A: Admin>(
+    admin: &A,
+    table: &str,
+    at_us: Option<i64>,
+) -> Result<(), A::Stop> {
+    let target = admin.fresh_name("past");
     let request = RestoreTableToPointInTimeInput {
         source_table_name: Some(table.to_owned()),
         target_table_name: target.clone(),
@@ -167,46 +180,45 @@ pub async fn look_back<A: Admin>(by: &A, table: &str, at_us: Option<i64>) -> Res
         restore_date_time: at_us.map(Timestamp),
         ..RestoreTableToPointInTimeInput::default()
     };
-    let mut told = by.done(request.into()).await?;
-    told.arn = Some(target.clone());
-    told.at_us = told.at_us.or(at_us);
-    let artefact = artefact("point-in-time-restore", table, &told);
-    by.read(&target, artefact).await
+    let mut response = admin.done(request.into()).await?;
+    response.arn = Some(target.clone());
+    response.at_us = response.at_us.or(at_us);
+    let artefact = artefact("point-in-time-restore", table, &response);
+    admin.read(&target, artefact).await
 }
 
-/// Exports a table as it is, as of a time, or that and what was written from then until a later time; `request` names the
-/// table and the bucket.
+/// Takes a full export at `from_us` (default: now). With `to_us`, an incremental export of that period follows.
+/// `request` names the table, the bucket and the format.
 ///
-/// The judge knows what a table held at a time. So an incremental export is judged as it is used: on top of the full one of
-/// its beginning it gives the items at its end.
+/// The checker judges whole tables, so the incremental export is applied to the full one and the result is recorded.
 ///
 /// # Errors
-/// Something came to nothing.
+/// A call or the export fails or times out.
 pub async fn export<A: Admin>(
-    by: &A,
+    admin: &A,
     table: &str,
     request: ExportTableToPointInTimeInput,
     (from_us, to_us): (Option<i64>, Option<i64>),
 ) -> Result<(), A::Stop> {
-    let show = |kind, told: &Told, anchor_us, items: &[Arc<Item>]| {
-        by.show(Artefact {
+    let show = |kind, response: &AdminResponse, anchor_us, items: &[Arc<Item>]| {
+        admin.show(Artefact {
             anchor_us,
             items: raw(items),
-            ..artefact(kind, table, told)
+            ..artefact(kind, table, response)
         });
     };
     let full = ExportTableToPointInTimeInput {
         export_time: from_us.map(Timestamp),
         ..request.clone()
     };
-    let (told, records) = exported(by, table, full).await?;
+    let (response, records) = run_export(admin, table, full).await?;
     let item = |record| match record {
         ExportRecord::Item(item) => Some(item),
         ExportRecord::Change(_) => None,
     };
     let before: Vec<Arc<Item>> = records.into_iter().filter_map(item).collect();
     let kind = from_us.map_or("export", |_| "export-at");
-    show(kind, &told, told.at_us.or(from_us), &before);
+    show(kind, &response, response.at_us.or(from_us), &before);
     let (Some(from_us), Some(to_us)) = (from_us, to_us) else {
         return Ok(());
     };
@@ -220,61 +232,63 @@ pub async fn export<A: Admin>(
         incremental_export_specification: Some(period),
         ..request
     };
-    let (told, records) = exported(by, table, incremental).await?;
+    let (response, records) = run_export(admin, table, incremental).await?;
     let change = |record| match record {
         ExportRecord::Item(_) => None,
         ExportRecord::Change(change) => Some(change),
     };
     let changes: Vec<Change> = records.into_iter().filter_map(change).collect();
-    if let Some(old) = by.doubted(table, &before, &changes) {
-        // Something was written at this very instant, or the old images are wrong: the judge knows which.
-        show("export-at", &told, Some(from_us - 1), &old);
+    if let Some(old) = admin.doubted(table, &before, &changes) {
+        // Either a write happened at exactly `from_us` or the old images are wrong. The checker decides.
+        show("export-at", &response, Some(from_us - 1), &old);
     }
     // The end is not part of the period (EXPORT-INCR-003).
-    let after = changed(before, changes);
-    show("export-at", &told, Some(to_us - 1), &after);
+    let after = apply_changes(before, changes);
+    show("export-at", &response, Some(to_us - 1), &after);
     Ok(())
 }
 
-/// Asks for an export, and waits for its records.
-async fn exported<A: Admin>(
-    by: &A,
+/// Starts an export, waits for it, and reads its records.
+async fn run_export<A: Admin>(
+    admin: &A,
     table: &str,
     request: ExportTableToPointInTimeInput,
-) -> Result<(Told, Vec<ExportRecord>), A::Stop> {
-    let told = by.done(request.into()).await?;
-    let Some(export_arn) = told.arn.clone() else {
+) -> Result<(AdminResponse, Vec<ExportRecord>), A::Stop> {
+    let response = admin.done(request.into()).await?;
+    let Some(export_arn) = response.arn.clone() else {
         return Err(A::Stop::from("ExportTableToPointInTime: no ARN".to_owned()));
     };
-    let has_ended = |told: &Told| match told.status.as_deref() {
+    let has_ended = |response: &AdminResponse| match response.status.as_deref() {
         None | Some("IN_PROGRESS") => false,
-        Some("COMPLETED") => told.manifest.is_some(),
+        Some("COMPLETED") => response.manifest.is_some(),
         Some(_) => true,
     };
     let request = DescribeExportInput { export_arn };
-    let ended = by.until(request.into(), has_ended).await?;
+    let ended = admin.until(request.into(), has_ended).await?;
     match (ended.status.as_deref(), ended.manifest) {
-        (Some("COMPLETED"), Some(manifest)) => Ok((told, by.records(table, &manifest).await?)),
+        (Some("COMPLETED"), Some(manifest)) => {
+            Ok((response, admin.records(table, &manifest).await?))
+        }
         _ => {
             let code = ended.failure.unwrap_or_default();
-            Err(A::Stop::from(format!("an export has failed: {code}")))
+            Err(admin.export_failed(&code))
         }
     }
 }
 
-/// An artefact whose items are not known yet.
-fn artefact(kind: &str, table: &str, told: &Told) -> Artefact {
+/// The history entry of a backup, restore or export, without its items.
+fn artefact(kind: &str, table: &str, response: &AdminResponse) -> Artefact {
     Artefact {
         kind: kind.to_owned(),
-        name: told.arn.clone(),
+        name: response.arn.clone(),
         table: table.to_owned(),
-        call: told.call,
-        anchor_us: told.at_us,
+        call: response.call,
+        anchor_us: response.at_us,
         ..Artefact::default()
     }
 }
 
-/// Items as a history has them.
+/// Serialises items for a history.
 pub fn raw(items: &[Arc<Item>]) -> Vec<Box<RawValue>> {
     let text = |item: &Arc<Item>| {
         let mut text = Vec::new();
@@ -284,8 +298,8 @@ pub fn raw(items: &[Arc<Item>]) -> Vec<Box<RawValue>> {
     items.iter().filter_map(text).collect()
 }
 
-/// The items after the changes of an incremental export: those that it does not name come first, as they were.
-pub fn changed(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
+/// Applies an incremental export to a full one. Unchanged items come first, in their original order.
+pub fn apply_changes(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
     let Some(first) = changes.first() else {
         return before;
     };
@@ -319,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_replace_add_and_take_away() {
+    fn changes_replace_add_and_delete_items() {
         let change = |keys: &str, new: Option<&str>| Change {
             write_timestamp_us: 7,
             keys: Arc::unwrap_or_clone(item(keys)),
@@ -341,7 +355,7 @@ mod tests {
             change(r#"{"pk":{"S":"b"}}"#, Some(after[1])),
             change(r#"{"pk":{"S":"c"}}"#, Some(after[2])),
         ];
-        let found = changed(before.map(item).to_vec(), changes);
+        let found = apply_changes(before.map(item).to_vec(), changes);
         assert_eq!(found, after.map(item));
     }
 }

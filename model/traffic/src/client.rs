@@ -1,17 +1,19 @@
-//! What one client does.
+//! The generator of one client's requests and pauses.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use lookback_protocol::wire::Request;
+use lookback_protocol::wire::{Request, WireItem};
 
 use crate::draws::Draws;
+use crate::key_values::KeyValues;
 use crate::mix::Family;
 use crate::op;
 use crate::profile::Profile;
 use crate::step::{Call, Pause, Step};
 use crate::table::TableShape;
 
-/// How long before an edge a burst begins, in microseconds: at most.
+/// How long before a boundary in time a burst begins, at most.
 const BEFORE_EDGE_US_MAX: u64 = 30_000;
 
 /// The endless stream of one client: calls and pauses.
@@ -21,6 +23,8 @@ pub struct Client {
     /// A stream of its own, so that a seed gives the same calls with and without hard values.
     pub(crate) hard_draws: Option<Draws>,
     pub(crate) profile: Profile,
+    /// The key values of each table.
+    pub(crate) key_values: Arc<[KeyValues]>,
     names: Vec<String>,
     number: u32,
     /// The calls so far.
@@ -28,21 +32,29 @@ pub struct Client {
     /// The calls that follow without a pause.
     burst: u64,
     paused: bool,
-    /// What this client wrote last under each key, as far as it named its write.
+    /// The last value that this client wrote, by table and key.
     written: BTreeMap<(usize, u32), String>,
-    /// A transaction to be sent once more.
-    again: Option<Request>,
+    /// A transaction to repeat with the same token.
+    pending_repeat: Option<Request>,
 }
 
-/// A table as a call sees it.
+/// The table that a request goes to.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct At<'a> {
-    /// Its place in the profile.
-    pub place: usize,
+pub(crate) struct TableRef<'a> {
+    /// Its index in the profile.
+    pub index: usize,
     /// Its name.
     pub name: &'a str,
     /// Its shape.
     pub shape: &'a TableShape,
+    pub key_values: &'a KeyValues,
+}
+
+impl TableRef<'_> {
+    /// The primary key of the item with this number.
+    pub fn key(self, number: u32) -> WireItem {
+        self.key_values.primary_key(self.shape, number)
+    }
 }
 
 impl Client {
@@ -50,6 +62,7 @@ impl Client {
         Self {
             draws: Draws::new(seed, u64::from(number)),
             hard_draws: None,
+            key_values: Arc::default(),
             profile: profile.clone(),
             names: names.to_vec(),
             number,
@@ -57,11 +70,11 @@ impl Client {
             burst: 0,
             paused: false,
             written: BTreeMap::new(),
-            again: None,
+            pending_repeat: None,
         }
     }
 
-    /// The name of the write of the present call: its place tells the parts of a batch apart.
+    /// A unique value for the current write. `part` distinguishes the writes of a batch.
     pub(crate) fn write_name(&self, part: Option<usize>) -> String {
         let (number, call) = (self.number, self.calls);
         part.map_or_else(
@@ -70,7 +83,7 @@ impl Client {
         )
     }
 
-    /// What this client wrote last under a key.
+    /// The last value that this client wrote to an item.
     pub(crate) fn last_written(&self, table: usize, key: u32) -> Option<&String> {
         self.written.get(&(table, key))
     }
@@ -79,36 +92,51 @@ impl Client {
         self.written.insert((table, key), value.to_owned());
     }
 
-    /// Does something with a table that is drawn.
-    pub(crate) fn with_table<T>(&mut self, work: impl FnOnce(&mut Self, At<'_>) -> T) -> Option<T> {
-        let place = self.draws.below(self.names.len() as u64) as usize;
-        // Taken out for the while: what is done draws, too.
+    /// Picks a random table and passes it to `work`.
+    pub(crate) fn with_table<T>(
+        &mut self,
+        work: impl FnOnce(&mut Self, TableRef<'_>) -> T,
+    ) -> Option<T> {
+        let index = self.draws.below(self.names.len() as u64) as usize;
+        // Moved out temporarily, because `work` borrows the client mutably.
         let names = std::mem::take(&mut self.names);
         let tables = std::mem::take(&mut self.profile.tables);
+        let (all_keys, plain) = (self.key_values.clone(), KeyValues::default());
+        let key_values = all_keys.get(index).unwrap_or(&plain);
         let done = names
-            .get(place)
-            .zip(tables.get(place))
-            .map(|(name, shape)| work(self, At { place, name, shape }));
+            .get(index)
+            .zip(tables.get(index))
+            .map(|(name, shape)| {
+                work(
+                    self,
+                    TableRef {
+                        index,
+                        name,
+                        shape,
+                        key_values,
+                    },
+                )
+            });
         self.names = names;
         self.profile.tables = tables;
         done
     }
 
-    /// Whether the next write of one item has parameters from before expressions.
-    pub(crate) fn speaks_as_before(&mut self) -> bool {
+    /// Whether the next single-item write uses AttributeUpdates and Expected instead of expressions.
+    pub(crate) fn uses_legacy_parameters(&mut self) -> bool {
         let per_mille = self.profile.values.legacy_per_mille;
-        // Where nobody does, nothing is drawn for it.
+        // No draw at 0, so that profiles without legacy parameters keep their streams.
         per_mille > 0 && self.draws.chance(per_mille)
     }
 
-    /// A key of a table.
+    /// Draws the number of a key.
     pub(crate) fn key(&mut self, shape: &TableShape) -> u32 {
         self.profile.popularity.draw(&mut self.draws, shape.keys)
     }
 
     fn call(&mut self) -> Option<Step> {
         let call = |family, request| Some(Step::Call(Box::new(Call { family, request })));
-        if let Some(request) = self.again.take() {
+        if let Some(request) = self.pending_repeat.take() {
             return call(Family::TransactWrite, request);
         }
         self.calls += 1;
@@ -116,7 +144,7 @@ impl Client {
         let request = op::request(self, family)?;
         let repeats = self.profile.values.same_token_per_mille;
         if family == Family::TransactWrite && self.draws.chance(repeats) {
-            self.again = Some(request.clone());
+            self.pending_repeat = Some(request.clone());
         }
         call(family, request)
     }

@@ -1,8 +1,8 @@
-//! Draws from a seed.
+//! Seeded random numbers.
 
 use oorandom::Rand64;
 
-/// A sequence of draws. Sequences of one seed and different streams have nothing in common.
+/// A random number generator. Different streams of one seed are independent.
 #[derive(Clone, Debug)]
 pub(crate) struct Draws(Rand64);
 
@@ -14,7 +14,7 @@ impl Draws {
         ))
     }
 
-    /// A number below `bound`; 0 where there is none.
+    /// A number in `0..bound`, or 0 if that is empty.
     pub fn below(&mut self, bound: u64) -> u64 {
         if bound == 0 {
             0
@@ -23,17 +23,17 @@ impl Draws {
         }
     }
 
-    /// A number of `low..=high`; `low` where that is empty.
+    /// A number in `low..=high`, or `low` if that is empty.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low).saturating_add(1))
     }
 
-    /// True so often in a thousand times.
+    /// True with a probability of `per_mille` / 1000.
     pub fn chance(&mut self, per_mille: u32) -> bool {
         self.below(1_000) < u64::from(per_mille)
     }
 
-    /// One of these.
+    /// A uniform choice among `first` and `others`.
     pub fn pick<T: Copy>(&mut self, first: T, others: &[T]) -> T {
         match self.below(others.len() as u64 + 1) {
             0 => first,
@@ -41,7 +41,7 @@ impl Draws {
         }
     }
 
-    /// The place of a weight, each as often as it weighs; none where nothing weighs anything.
+    /// An index, chosen in proportion to its weight. `None` if all weights are 0.
     pub fn weighted(&mut self, weights: impl Iterator<Item = u64> + Clone) -> Option<usize> {
         let mut drawn = self.below(weights.clone().sum());
         for (place, weight) in weights.enumerate() {
@@ -58,8 +58,7 @@ impl Draws {
 mod tests {
     use super::*;
 
-    /// The stream must be the same on every machine and with every later version: these numbers are part of what a
-    /// saved seed means.
+    /// Saved seeds rely on the same numbers on every machine and in every later version.
     #[test]
     fn the_stream_of_a_seed_never_changes() {
         let mut draws = Draws::new(7, 3);

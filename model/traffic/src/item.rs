@@ -1,30 +1,31 @@
-//! What items hold.
+//! The attributes of generated items.
 
 use lookback_protocol::wire::{WireItem, WireValue};
 
+use crate::client::TableRef;
 use crate::dataset::hard_attributes;
 use crate::draws::Draws;
 use crate::profile::{Sizes, Values};
 
-/// The attribute whose value names the write that it comes from.
+/// The attribute whose value identifies the write that set it.
 pub const VALUE: &str = "v";
-/// The attribute that is counted up.
+/// The attribute that is incremented.
 pub const COUNTER: &str = "n";
-/// The attribute that the global index is over: some items lack it.
+/// The partition key of the global index. Some items lack it.
 pub const GROUP: &str = "g";
-/// The attribute that the local index is over: some items lack it.
+/// The sort key of the local index. Some items lack it.
 pub const ORDER: &str = "l";
-/// What makes items large.
+/// The attribute that pads an item to its size.
 const PAD: &str = "pad";
 
 /// How many items in a thousand carry hard attributes.
 const HARD_PER_MILLE: u32 = 400;
-/// How many groups there are.
+/// The number of distinct values of [`GROUP`].
 const GROUPS: u64 = 4;
-/// How many values are written again and again.
+/// The number of values that several writes share.
 const REPEATED: u64 = 3;
 
-/// The value of a write: its own name, or one of a few that are written again and again.
+/// The value of a write: its unique `name`, or sometimes a shared value.
 pub(crate) fn value(draws: &mut Draws, values: Values, name: &str) -> String {
     if draws.chance(values.repeated_per_mille) {
         format!("again-{}", draws.below(REPEATED))
@@ -33,37 +34,44 @@ pub(crate) fn value(draws: &mut Draws, values: Values, name: &str) -> String {
     }
 }
 
-/// A group that the global index knows.
-pub(crate) fn group(draws: &mut Draws) -> WireValue {
-    WireValue::S(format!("g{}", draws.below(GROUPS)))
+/// A random value of [`GROUP`].
+pub(crate) fn group(draws: &mut Draws, table: TableRef<'_>) -> WireValue {
+    table.key_values.group(draws.below(GROUPS) as u32)
 }
 
-/// A place in the order of the local index.
-pub(crate) fn order(draws: &mut Draws) -> WireValue {
-    WireValue::N(draws.below(100).to_string())
+/// A random value of [`ORDER`].
+pub(crate) fn order(draws: &mut Draws, table: TableRef<'_>) -> WireValue {
+    table.key_values.order(draws.below(100) as u32)
 }
 
 /// A whole item with this key and value.
-pub(crate) fn item(draws: &mut Draws, sizes: Sizes, mut key: WireItem, value: String) -> WireItem {
-    key.insert(VALUE.to_owned(), WireValue::S(value));
+pub(crate) fn item(
+    draws: &mut Draws,
+    sizes: Sizes,
+    table: TableRef<'_>,
+    key: u32,
+    value: String,
+) -> WireItem {
+    let mut item = table.key(key);
+    item.insert(VALUE.to_owned(), WireValue::S(value));
     if draws.chance(300) {
         let from = draws.below(1_000);
-        key.insert(COUNTER.to_owned(), WireValue::N(from.to_string()));
+        item.insert(COUNTER.to_owned(), WireValue::N(from.to_string()));
     }
     if draws.chance(700) {
-        key.insert(GROUP.to_owned(), group(draws));
+        item.insert(GROUP.to_owned(), group(draws, table));
     }
     if draws.chance(700) {
-        key.insert(ORDER.to_owned(), order(draws));
+        item.insert(ORDER.to_owned(), order(draws, table));
     }
     let pad = draws.between(u64::from(sizes.bytes_min), u64::from(sizes.bytes_max));
     if pad > 0 {
-        key.insert(PAD.to_owned(), WireValue::S("x".repeat(pad as usize)));
+        item.insert(PAD.to_owned(), WireValue::S("x".repeat(pad as usize)));
     }
-    key
+    item
 }
 
-/// Now and then adds attributes that careless storage changes.
+/// Adds, to some items, attributes that faulty storage tends to alter.
 pub(crate) fn add_hard_attributes(draws: &mut Draws, item: &mut WireItem) {
     if draws.chance(HARD_PER_MILLE) {
         let hard = serde_json::Value::Object(hard_attributes(draws.below(u64::MAX)));

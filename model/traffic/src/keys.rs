@@ -1,4 +1,4 @@
-//! Which key it is this time.
+//! The distribution of requests over keys.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,9 +8,9 @@ use crate::draws::Draws;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Popularity {
-    /// All the same.
+    /// All keys are equally likely.
     Uniform,
-    /// The n-th is asked for 1/n times as often as the first.
+    /// The n-th key is used 1/n times as often as the first.
     Zipf,
     /// One key takes this share, the others share the rest.
     Hot {
@@ -25,7 +25,7 @@ impl Popularity {
         let any = |draws: &mut Draws| draws.below(u64::from(keys)) as u32;
         match self {
             Self::Uniform => any(draws),
-            // Whole numbers only: a rounding that differs between machines would end the sameness of streams.
+            // Integers only: floating-point rounding could make streams differ between machines.
             Self::Zipf => {
                 let weights = (1..=u64::from(keys)).map(|rank| 1_000_000 / rank);
                 draws.weighted(weights).unwrap_or(0) as u32
@@ -36,9 +36,9 @@ impl Popularity {
     }
 
     /// Up to `wanted` different keys.
-    pub(crate) fn several(self, draws: &mut Draws, keys: u32, wanted: u64) -> Vec<u32> {
+    pub(crate) fn distinct_keys(self, draws: &mut Draws, keys: u32, wanted: u64) -> Vec<u32> {
         let mut chosen: Vec<u32> = Vec::new();
-        // A hot key is drawn again and again: the number of draws has a bound.
+        // Bounded, because a hot key may be drawn many times.
         for _ in 0..wanted.saturating_mul(4) {
             let key = self.draw(draws, keys);
             if !chosen.contains(&key) {
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn uniform_keys_are_all_the_same() {
+    fn uniform_keys_are_equally_frequent() {
         let times = drawn(Popularity::Uniform);
         assert!(
             times.iter().all(|times| (850..1_150).contains(times)),
@@ -92,7 +92,7 @@ mod tests {
     fn several_keys_differ() {
         let mut draws = Draws::new(5, 5);
         for _ in 0..100 {
-            let mut keys = Popularity::Hot { per_mille: 900 }.several(&mut draws, 10, 5);
+            let mut keys = Popularity::Hot { per_mille: 900 }.distinct_keys(&mut draws, 10, 5);
             let drawn = keys.len();
             keys.sort_unstable();
             keys.dedup();

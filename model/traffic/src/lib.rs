@@ -1,35 +1,26 @@
-//! Draws load and programs from a seed: the same stream on every machine.
+//! Generates test traffic from a seed, identically on every machine.
 //!
-//! ```text
-//! seed ── Profile ── Traffic ──┬── tables      the CreateTable requests
-//!                              ├── client(n)   calls and pauses of one client
-//!                              └── deeds       backups, restores, deletions, one after the other
-//! ```
+//! - [`Traffic`] generates concurrent load from a [`Profile`]: tables, each client's requests, and admin operations.
+//! - [`artefact`] has the call sequences of backups, restores and exports.
+//! - [`dataset`] generates data that storage layers and serialisers tend to get wrong ("hard" data).
+//! - [`program`] generates sequential programs, for comparing two services step by step.
 //!
-//! A [`Profile`] says what is done how often; [`Profile::drawn`] draws one like a swarm: for each seed whole families
-//! of operations are off and others heavy, since the combinations that nobody thought of find what the balanced mix
-//! hides. A stream never depends on answers: whoever runs it (a soak over HTTP, a simulation, an exploration) gets the
-//! same requests from the same seed.
+//! [`Profile::drawn`] implements swarm testing: each seed disables some families of operations and boosts others, which
+//! finds defects that a balanced mix hides. Requests never depend on responses.
 //!
-//! Each value that is written names its write, `c3-17` for the 17th call of client 3, so that a judge can tell where
-//! what it reads comes from; counters, repeated values and deletions are drawn where the profile wants the harder
-//! cases.
+//! Most written values identify their write (`c3-17` is call 17 of client 3), so the checker can trace what it reads.
+//! A profile can add the harder cases: counters, repeated values and deletions.
 //!
-//! [`artefact`] does the deeds that look back, for whoever can call the service: a soak over HTTP and a simulation take,
-//! restore and export in the same way.
-//!
-//! [`program`] is the other half: sequential programs over the whole item surface, well-formed and wild, for comparing
-//! two services step by step.
-//!
-//! Pure: no clock, no I/O, no threads. The numbers are PCG's, from a crate whose algorithm never changes.
+//! The crate uses no clock, I/O or threads. Its generator is PCG, from a crate whose algorithm never changes.
 
+mod admin;
 pub mod artefact;
 mod client;
 mod compat;
 pub mod dataset;
-mod deed;
 mod draws;
 mod item;
+mod key_values;
 mod keys;
 mod mix;
 mod op;
@@ -41,8 +32,8 @@ mod step;
 mod swarm;
 mod table;
 
+pub use admin::{AdminOperation, AdminOperationKind, AdminOperations};
 pub use client::Client;
-pub use deed::{Deed, DeedKind, Deeds};
 pub use item::{COUNTER, GROUP, ORDER, VALUE};
 pub use keys::Popularity;
 pub use mix::{Family, Mix};
@@ -51,15 +42,22 @@ pub use profile::{Pace, Profile, Sizes, Values};
 pub use step::{Call, Pause, Step};
 pub use table::{GLOBAL_INDEX, KeyType, LOCAL_INDEX, Projected, TableShape};
 
+use std::sync::Arc;
+
+use key_values::KeyValues;
 use lookback_protocol::wire::Request;
 
-/// Load: what the clients do, and what is done to the tables beside them.
+#[allow(deprecated)]
+pub use crate::compat::{Deed, DeedKind, Deeds};
+
+/// The load of one run: tables, client requests and admin operations.
 #[derive(Clone, Debug)]
 pub struct Traffic {
     seed: u64,
     profile: Profile,
     names: Vec<String>,
     hard_values: bool,
+    key_values: Arc<[KeyValues]>,
 }
 
 impl Traffic {
@@ -69,13 +67,14 @@ impl Traffic {
             .tables
             .iter()
             .enumerate()
-            .map(|(number, shape)| format!("{prefix}-{number}-{}", shape.word()))
+            .map(|(number, shape)| format!("{prefix}-{number}-{}", shape.name_suffix()))
             .collect();
         Self {
             seed,
             profile: profile.clone(),
             names,
             hard_values: false,
+            key_values: Arc::default(),
         }
     }
 
@@ -88,7 +87,20 @@ impl Traffic {
         }
     }
 
-    /// What is done how often.
+    /// The same load with table and index keys from the [`dataset`]. Only the values of the keys change.
+    #[must_use]
+    pub fn with_hard_keys(self) -> Self {
+        let mut draws = draws::Draws::new(!self.seed, u64::MAX - 1);
+        let tables = self.profile.tables.iter();
+        Self {
+            key_values: tables
+                .map(|shape| KeyValues::hard(&mut draws, shape))
+                .collect(),
+            ..self
+        }
+    }
+
+    /// The profile of the load.
     pub fn profile(&self) -> &Profile {
         &self.profile
     }
@@ -104,17 +116,18 @@ impl Traffic {
         shapes.map(|(shape, name)| shape.create(name)).collect()
     }
 
-    /// What one client does: endless. Clients of different numbers have nothing in common but the keys.
+    /// The endless stream of one client. Clients are independent, but use the same keys.
     pub fn client(&self, number: u32) -> Client {
         let mut client = Client::new(self.seed, &self.profile, &self.names, number);
         client.hard_draws = self
             .hard_values
             .then(|| draws::Draws::new(!self.seed, u64::from(number)));
+        client.key_values = self.key_values.clone();
         client
     }
 
-    /// What is done to the tables: endless, a pause before each deed; nothing where the profile has no deeds.
-    pub fn deeds(&self) -> Deeds {
-        Deeds::new(self.seed, &self.profile)
+    /// The endless stream of admin operations. It ends at once if the profile has none.
+    pub fn admin_operations(&self) -> AdminOperations {
+        AdminOperations::new(self.seed, &self.profile)
     }
 }

@@ -1,4 +1,4 @@
-//! What is done how often.
+//! The relative frequencies of item operations.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::draws::Draws;
 pub enum Family {
     /// PutItem.
     Put,
-    /// UpdateItem that counts up, also from nothing.
+    /// UpdateItem that increments a counter, creating it if needed.
     Count,
     /// UpdateItem that sets a value.
     Set,
@@ -20,7 +20,7 @@ pub enum Family {
     Delete,
     /// PutItem under a condition.
     PutIf,
-    /// UpdateItem under a condition: compare and swap with what the client wrote last, for one.
+    /// UpdateItem under a condition, such as a compare-and-swap against the client's last write.
     UpdateIf,
     /// DeleteItem under a condition.
     DeleteIf,
@@ -43,7 +43,7 @@ pub enum Family {
 }
 
 impl Family {
-    /// Every family there is.
+    /// All families.
     pub const ALL: [Self; 15] = [
         Self::Put,
         Self::Count,
@@ -62,7 +62,7 @@ impl Family {
         Self::TransactGet,
     ];
 
-    /// Whether it can leave a value behind that names its write.
+    /// Whether it unconditionally writes values that identify their write.
     pub fn writes_values(self) -> bool {
         matches!(
             self,
@@ -79,13 +79,13 @@ impl Family {
     }
 }
 
-/// How often each family is drawn: weights; what is not there is off.
+/// The weight of each family. A family that is not listed is never used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Mix(pub BTreeMap<Family, u32>);
 
 impl Mix {
-    /// Mostly single writes and strong reads, everything else now and then.
+    /// Mostly single writes and strong reads, with some of every other family.
     pub fn balanced() -> Self {
         let weight = |family| match family {
             Family::Put | Family::Set => 12,
@@ -110,7 +110,7 @@ impl Mix {
     }
 
     pub(crate) fn draw(&self, draws: &mut Draws) -> Option<Family> {
-        let place = draws.weighted(self.0.values().map(|weight| u64::from(*weight)))?;
-        self.0.keys().nth(place).copied()
+        let index = draws.weighted(self.0.values().map(|weight| u64::from(*weight)))?;
+        self.0.keys().nth(index).copied()
     }
 }

@@ -3,7 +3,7 @@
 mod batch;
 mod conditional;
 mod legacy;
-mod many;
+mod query;
 mod read;
 mod transaction;
 mod write;
@@ -15,24 +15,24 @@ use lookback_protocol::wire::Request;
 use crate::client::Client;
 use crate::mix::Family;
 
-/// A request of this family; none where there is no table.
+/// Generates a request of this family. `None` if the profile has no table.
 pub(crate) fn request(client: &mut Client, family: Family) -> Option<Request> {
-    client.with_table(|client, at| match family {
-        Family::Put => write::put(client, at),
-        Family::Count => write::count(client, at),
-        Family::Set => write::set(client, at),
-        Family::Delete => write::delete(client, at),
-        Family::PutIf => conditional::put(client, at),
-        Family::UpdateIf => conditional::update(client, at),
-        Family::DeleteIf => conditional::delete(client, at),
-        Family::GetStrong => read::get(client, at, true),
-        Family::GetEventual => read::get(client, at, false),
-        Family::Query => many::query(client, at),
-        Family::Scan => many::scan(client, at),
-        Family::BatchWrite => batch::write(client, at),
-        Family::BatchGet => batch::get(client, at),
-        Family::TransactWrite => transaction::write(client, at),
-        Family::TransactGet => transaction::get(client, at),
+    client.with_table(|client, table| match family {
+        Family::Put => write::put(client, table),
+        Family::Count => write::count(client, table),
+        Family::Set => write::set(client, table),
+        Family::Delete => write::delete(client, table),
+        Family::PutIf => conditional::put(client, table),
+        Family::UpdateIf => conditional::update(client, table),
+        Family::DeleteIf => conditional::delete(client, table),
+        Family::GetStrong => read::get(client, table, true),
+        Family::GetEventual => read::get(client, table, false),
+        Family::Query => query::query(client, table),
+        Family::Scan => query::scan(client, table),
+        Family::BatchWrite => batch::write(client, table),
+        Family::BatchGet => batch::get(client, table),
+        Family::TransactWrite => transaction::write(client, table),
+        Family::TransactGet => transaction::get(client, table),
     })
 }
 

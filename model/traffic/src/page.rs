@@ -1,4 +1,4 @@
-//! The next page of a Query or a Scan.
+//! Pagination.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 use lookback_protocol::wire::{Request, WireItem};
 use serde_json::Value;
 
-/// The request of the page after this one, from the LastEvaluatedKey of its answer; none for other operations.
+/// The request for the next page of a Query or Scan. `None` for other operations.
 pub fn next_page(request: &Request, last_evaluated_key: WireItem) -> Option<Request> {
     let start = Some(last_evaluated_key);
     match request {
@@ -24,14 +24,14 @@ pub fn next_page(request: &Request, last_evaluated_key: WireItem) -> Option<Requ
     }
 }
 
-/// The cursors of one paged read, which has to come to an end.
+/// Tracks the cursors of one paginated read, to detect one that never ends.
 #[derive(Clone, Debug)]
 pub struct Cursors {
     seen: BTreeSet<String>,
     pages_max: usize,
 }
 
-/// Why a paged read is given up.
+/// Why a paginated read is considered endless.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Endless {
@@ -51,7 +51,7 @@ impl fmt::Display for Endless {
 }
 
 impl Cursors {
-    /// For a read of at most so many pages.
+    /// Allows at most `pages_max` pages.
     pub fn new(pages_max: usize) -> Self {
         Self {
             seen: BTreeSet::new(),
@@ -59,7 +59,7 @@ impl Cursors {
         }
     }
 
-    /// Takes the cursor of a page and gives it back; none after the last page.
+    /// Checks a page's cursor and returns it. `None` after the last page.
     ///
     /// # Errors
     /// The read does not end.

@@ -1,13 +1,13 @@
-//! What is done how often, to what.
+//! The parameters of a load.
 
 use serde::{Deserialize, Serialize};
 
-use crate::deed::DeedKind;
+use crate::admin::AdminOperationKind;
 use crate::keys::Popularity;
 use crate::mix::Mix;
 use crate::table::{KeyType, Projected, TableShape};
 
-/// What is done how often, to what. Read and written as JSON.
+/// The parameters of a load, as stored in JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
@@ -17,62 +17,60 @@ pub struct Profile {
     pub popularity: Popularity,
     /// How large items are.
     pub sizes: Sizes,
-    /// Which families of operations, how often.
+    /// The frequencies of item operations.
     pub mix: Mix,
-    /// What is written.
+    /// The frequencies of special writes.
     pub values: Values,
-    /// When.
+    /// The timing of each client's calls.
     pub pace: Pace,
-    /// What is done to the tables as a whole, how often: weights.
-    pub deeds: Vec<(DeedKind, u32)>,
-    /// From one deed to the next, in microseconds: least and most.
+    /// The admin operations and their weights.
+    pub deeds: Vec<(AdminOperationKind, u32)>,
+    /// The minimum and maximum pause between admin operations, in microseconds.
     pub deed_pause_us: (u64, u64),
 }
 
-/// How large items are, beside their other attributes.
+/// The size of the padding that is added to each item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Sizes {
-    /// The least, in bytes.
+    /// The minimum, in bytes.
     pub bytes_min: u32,
-    /// The most, in bytes.
+    /// The maximum, in bytes.
     pub bytes_max: u32,
 }
 
-/// What is written.
+/// The frequencies of special writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Values {
-    /// How many writes in a thousand write one of a few values that are written again and again, instead of one that
-    /// names the write.
+    /// How many writes in a thousand use one of a few shared values instead of a unique one.
     pub repeated_per_mille: u32,
-    /// How many transactions in a thousand are sent a second time under their token: the second time must do nothing.
+    /// How many transactions in a thousand are repeated with the same token. The repetition must have no effect.
     #[serde(default)]
     pub same_token_per_mille: u32,
-    /// How many writes of one item in a thousand have AttributeUpdates and Expected in the place of expressions, where
-    /// they have any.
+    /// How many single-item writes in a thousand use AttributeUpdates and Expected instead of expressions.
     #[serde(default)]
     pub legacy_per_mille: u32,
 }
 
-/// When clients call.
+/// The timing of each client's calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Pace {
-    /// Between two calls of a client, in microseconds: least and most.
+    /// The minimum and maximum pause between two calls, in microseconds.
     pub pause_us: (u64, u64),
     /// How many pauses in a thousand end in a burst.
     pub burst_per_mille: u32,
-    /// How many calls a burst has, without pauses: at most.
+    /// The maximum number of calls in a burst.
     pub burst_calls_max: u32,
-    /// How many pauses in a thousand are quiet times.
+    /// How many pauses in a thousand are long.
     pub quiet_per_mille: u32,
-    /// How long a quiet time is at most, in microseconds.
+    /// The maximum length of a long pause, in microseconds.
     pub quiet_us_max: u64,
 }
 
 impl Profile {
-    /// The balanced mix on three tables of different shapes; every kind of artefact.
+    /// The balanced mix and every admin operation, on three tables with different schemas.
     pub fn steady() -> Self {
         let ranged = TableShape {
             range: Some(KeyType::N),
@@ -106,7 +104,7 @@ impl Profile {
                 quiet_per_mille: 5,
                 quiet_us_max: 3_000_000,
             },
-            deeds: DeedKind::ALL
+            deeds: AdminOperationKind::ALL
                 .into_iter()
                 .map(|kind| (kind, kind.usual_weight()))
                 .collect(),

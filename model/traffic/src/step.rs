@@ -2,47 +2,47 @@
 
 use lookback_protocol::wire::Request;
 
-use crate::deed::Deed;
+use crate::admin::AdminOperation;
 use crate::mix::Family;
 
 /// One step of a stream.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
-    /// A request goes out; the next step follows its answer.
+    /// Send a request and wait for its response.
     Call(Box<Call>),
-    /// Nothing is done for a while.
+    /// Wait.
     Pause(Pause),
-    /// Something is done to a table as a whole.
-    Deed(Deed),
+    /// Run an admin operation.
+    Deed(AdminOperation),
 }
 
-/// A request, and what it was drawn as.
+/// A generated request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Call {
-    /// The family whose turn it was.
+    /// Its family.
     pub family: Family,
     /// The request.
     pub request: Request,
 }
 
-/// How long nothing is done.
+/// How long to wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pause {
-    /// So many microseconds.
+    /// A fixed duration.
     For {
-        /// How long.
+        /// The duration in microseconds.
         us: u64,
     },
-    /// Until so many microseconds before the next whole second of the service's clock: where a point in time is asked
-    /// for in seconds, what is written around the edge shows which side it is on.
+    /// Until just before the next whole second of the service's clock. Writes around that boundary test restores to a
+    /// whole second.
     SecondEdge {
-        /// How long before.
+        /// The lead time in microseconds.
         before_us: u64,
     },
-    /// Until so many microseconds before the next instant at which the band of an artefact ends, or until a whole
-    /// second where no band is open.
+    /// Until just before the end of a backup's band: the interval in which it may read items. Without a recent backup,
+    /// like `SecondEdge`.
     BandEdge {
-        /// How long before.
+        /// The lead time in microseconds.
         before_us: u64,
     },
 }

@@ -1,19 +1,19 @@
-//! Profiles drawn from a seed: whole families off, others heavy.
+//! Swarm testing: random profiles that disable some families of operations and boost others.
 
-use crate::deed::DeedKind;
+use crate::admin::AdminOperationKind;
 use crate::draws::Draws;
 use crate::keys::Popularity;
 use crate::mix::{Family, Mix};
 use crate::profile::{Pace, Profile, Sizes, Values};
 use crate::table::{KeyType, Projected, TableShape};
 
-/// The stream that profiles are drawn from; clients have the small numbers.
+/// The random stream of profiles. Clients use the small numbers.
 const STREAM: u64 = u64::MAX - 2;
 /// How many families in a thousand are off.
 const OFF_PER_MILLE: u32 = 300;
-/// How many of the others in a thousand are heavy.
+/// How many of the remaining families in a thousand are boosted.
 const HEAVY_PER_MILLE: u32 = 200;
-/// By how much a heavy family weighs more.
+/// The factor on a boosted family's weight.
 const HEAVY: u32 = 6;
 
 impl Profile {
@@ -70,7 +70,7 @@ fn table(draws: &mut Draws) -> TableShape {
     }
 }
 
-/// Something is always written under its own name, and something is always read.
+/// Every mix includes a write of unique values and a strong read.
 fn mix(draws: &mut Draws) -> Mix {
     let balanced = Mix::balanced();
     let mut mix = Mix::default();
@@ -105,11 +105,11 @@ fn pace(draws: &mut Draws) -> Pace {
     }
 }
 
-/// Backups are always taken: without an artefact nothing looks back.
-fn deeds(draws: &mut Draws) -> Vec<(DeedKind, u32)> {
-    let mut deeds: Vec<(DeedKind, u32)> = Vec::new();
-    for kind in DeedKind::ALL {
-        if kind == DeedKind::Backup || !draws.chance(OFF_PER_MILLE) {
+/// Always includes backups, so that every run checks restored data.
+fn deeds(draws: &mut Draws) -> Vec<(AdminOperationKind, u32)> {
+    let mut deeds: Vec<(AdminOperationKind, u32)> = Vec::new();
+    for kind in AdminOperationKind::ALL {
+        if kind == AdminOperationKind::Backup || !draws.chance(OFF_PER_MILLE) {
             let times = if draws.chance(HEAVY_PER_MILLE) {
                 HEAVY
             } else {

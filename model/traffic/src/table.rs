@@ -1,8 +1,8 @@
-//! What tables look like.
+//! The schemas of the tables under load.
 
+use lookback_protocol::wire::Request;
 use lookback_protocol::wire::index::{GlobalSecondaryIndex, LocalSecondaryIndex, Projection};
 use lookback_protocol::wire::table::{AttributeDefinition, CreateTableInput, KeySchemaElement};
-use lookback_protocol::wire::{Request, WireItem, WireValue};
 use serde::{Deserialize, Serialize};
 
 use crate::item::{COUNTER, GROUP, ORDER};
@@ -36,17 +36,9 @@ impl KeyType {
             Self::B => "B",
         }
     }
-
-    fn value(self, number: u32) -> WireValue {
-        match self {
-            Self::S => WireValue::S(format!("k{number}")),
-            Self::N => WireValue::N(number.to_string()),
-            Self::B => WireValue::B(number.to_be_bytes().to_vec()),
-        }
-    }
 }
 
-/// What an index holds of each item.
+/// The projection of an index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Projected {
@@ -72,7 +64,7 @@ impl Projected {
     }
 }
 
-/// What one table looks like.
+/// The schema and size of one table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TableShape {
@@ -80,16 +72,16 @@ pub struct TableShape {
     pub keys: u32,
     /// The type of the hash key `pk`.
     pub hash: KeyType,
-    /// The type of the range key `sk`; none: hash only.
+    /// The type of the range key `sk`, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub range: Option<KeyType>,
     /// How many items share a hash key, where there is a range key. At least 1.
     #[serde(default = "one")]
     pub per_hash: u32,
-    /// What the local index over the order attribute holds; only beside a range key.
+    /// The projection of the local index, if there is one. Ignored without a range key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub local_index: Option<Projected>,
-    /// What the global index over the group attribute holds.
+    /// The projection of the global index, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub global_index: Option<Projected>,
 }
@@ -99,7 +91,7 @@ fn one() -> u32 {
 }
 
 impl TableShape {
-    /// A table of so many items with a hash key alone and no index.
+    /// A table with `keys` distinct keys, no range key and no index.
     pub fn hash_only(keys: u32) -> Self {
         Self {
             keys,
@@ -111,27 +103,17 @@ impl TableShape {
         }
     }
 
-    /// What the local index holds, where there can be one.
+    /// The projection of the local index, if the table has one.
     pub fn local_index(&self) -> Option<Projected> {
         self.local_index.filter(|_| self.range.is_some())
     }
 
-    pub(crate) fn word(&self) -> &'static str {
+    pub(crate) fn name_suffix(&self) -> &'static str {
         match (self.range, self.local_index(), self.global_index) {
             (None, _, None) => "plain",
             (Some(_), None, None) => "ranged",
             _ => "indexed",
         }
-    }
-
-    /// The primary key of an item.
-    pub(crate) fn key(&self, number: u32) -> WireItem {
-        let per_hash = self.range.map_or(1, |_| self.per_hash.max(1));
-        let mut key = WireItem::from([(HASH.to_owned(), self.hash.value(number / per_hash))]);
-        if let Some(range) = self.range {
-            key.insert(RANGE.to_owned(), range.value(number % per_hash));
-        }
-        key
     }
 
     /// The CreateTable request of a table of this shape.
@@ -189,23 +171,6 @@ fn element(name: &str, kind: &str) -> KeySchemaElement {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn every_number_is_another_key() {
-        for range in [None, Some(KeyType::B)] {
-            let shape = TableShape {
-                range,
-                per_hash: 3,
-                ..TableShape::hash_only(20)
-            };
-            let mut keys: Vec<String> = (0..20)
-                .map(|number| format!("{:?}", shape.key(number)))
-                .collect();
-            keys.sort();
-            keys.dedup();
-            assert_eq!(keys.len(), 20, "{range:?}");
-        }
-    }
 
     #[test]
     fn a_local_index_needs_a_range_key() {

@@ -1,71 +1,66 @@
-//! After the load: a last read of each table, and the paths that a short run would draw only by chance.
+//! After the load: a final scan of each table, and the exports and SYSTEM backup that a short run might not draw.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use lookback_formats::Format;
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::query::ScanInput;
 use lookback_traffic::Step;
-use lookback_traffic::artefact::export;
 
 use super::export::PERIOD_US_MIN;
-use super::{Driver, Errand, Stop};
-use crate::client::follow;
+use super::{AdminClient, AdminError, Driver};
+use crate::client::call_all_pages;
+use crate::lacks::ION;
 
-/// More than the band of an export (CONSISTENCY-005): a write so far from its time is surely on one side.
-const BEYOND_THE_BAND: Duration = Duration::from_secs(120);
+/// More than the tolerance of an export's time (CONSISTENCY-005), so a write this far away is clearly inside or outside.
+const MARGIN: Duration = Duration::from_secs(120);
 /// How many calls fall into the period of the incremental export.
 const PERIOD_CALLS: usize = 120;
 
 impl Driver {
-    /// Reads every table once more, strongly: what was acknowledged must be there, or have been overwritten. Gives the
-    /// tables that are gone although the run did not delete them.
-    pub(crate) async fn last_look(&self) -> Vec<String> {
-        let _part = self.caller.time.take_part();
-        let errand = Errand {
-            driver: self,
-            client: 0,
-        };
+    /// Records a strongly consistent Scan of every table. Returns the tables that are gone although the run did not delete them.
+    pub(crate) async fn final_scans(&self) -> Vec<String> {
+        let _task = self.caller.time.register_task();
+        let admin = AdminClient::new(self, 0);
         let mut lost = Vec::new();
         for (name, source) in self.traffic.names().iter().zip(&self.tables) {
             let deleted = source.deleted.load(Ordering::SeqCst);
-            match errand.scan_recorded(name).await {
-                Err(Stop::Odd(why)) if why.ends_with("ResourceNotFoundException") && !deleted => {
+            match admin.scan_recorded(name).await {
+                Err(error) if error.is_rejection("ResourceNotFoundException") && !deleted => {
                     lost.push(name.clone())
                 }
-                Err(Stop::Lacking(_) | Stop::Skipped(_)) => {
-                    self.note(Err(Stop::Odd("the last Scan of a table failed".to_owned())))
-                }
+                Err(AdminError::Unsupported(_) | AdminError::Skipped(_)) => self.note(Err(
+                    AdminError::Unjudged("the last Scan of a table failed".to_owned()),
+                )),
                 done => self.note(done),
             }
         }
         lost
     }
 
-    /// An incremental export where the clock moves, then a SYSTEM backup, both of the first table.
-    pub(crate) async fn closing_artefacts(&self) {
-        let _part = self.caller.time.take_part();
+    /// Checks full and incremental exports of the first table if the clock is movable, then its SYSTEM backup.
+    pub(crate) async fn run_final_operations(&self) {
+        let _task = self.caller.time.register_task();
         let Some(table) = self.traffic.names().first() else {
             return;
         };
-        let client = self.lanes().first().copied().unwrap_or_default();
-        let errand = Errand {
-            driver: self,
-            client,
-        };
-        if let Err(stop) = errand.recovery(table, true).await {
-            return self.note(Err(stop));
+        let client = self.free_client_ids().first().copied().unwrap_or_default();
+        let admin = AdminClient::new(self, client);
+        if let Err(failure) = admin.set_recovery(table, true).await {
+            return self.note(Err(failure));
         }
         if self.caller.time.is_movable() && self.caller.target.buckets().is_some() {
-            self.note(errand.export_a_period(table).await);
+            self.note(admin.export_a_period(table).await);
         }
         if !self.caller.time.is_stopped() {
-            self.note(errand.delete(0, table).await);
+            self.note(admin.delete(0, table).await);
         }
     }
 }
 
-impl Errand<'_> {
-    async fn scan_recorded(&self, table: &str) -> Result<(), Stop> {
+impl AdminClient<'_> {
+    async fn scan_recorded(&self, table: &str) -> Result<(), AdminError> {
         let mut input = ScanInput {
             table_name: table.to_owned(),
             consistent_read: Some(true),
@@ -75,7 +70,7 @@ impl Errand<'_> {
         while !self.caller.time.is_stopped() {
             let (_, answer) = self.with_retries(&input.clone().into()).await?;
             let next = cursors.follow(answer.at("/LastEvaluatedKey"));
-            let Some(key) = next.map_err(|why| Stop::endless("Scan", why))? else {
+            let Some(key) = next.map_err(|why| AdminError::endless("Scan", why))? else {
                 break;
             };
             let key = serde_json::from_value(key);
@@ -85,13 +80,14 @@ impl Errand<'_> {
         Ok(())
     }
 
-    async fn export_a_period(&self, table: &str) -> Result<(), Stop> {
+    /// Writes some more, then exports that period in each format.
+    async fn export_a_period(&self, table: &str) -> Result<(), AdminError> {
         let request = self.export_request(table).await?;
-        self.caller.time.sleep(BEYOND_THE_BAND).await;
+        self.caller.time.sleep(MARGIN).await;
         let now_s = self.caller.target.now().await;
         let now_s = now_s.map_err(|error| format!("the target's clock: {error}"))?;
-        let from_us = now_s as i64 * 1_000_000;
-        self.caller.time.sleep(BEYOND_THE_BAND).await;
+        let from_us = now_s as i64 * SECOND_US;
+        self.caller.time.sleep(MARGIN).await;
         let calls = self
             .traffic
             .client(self.client)
@@ -99,12 +95,19 @@ impl Errand<'_> {
                 Step::Call(call) => Some(call),
                 _ => None,
             });
-        for call in calls.take(PERIOD_CALLS) {
-            self.in_time("an incremental export")?;
-            follow(&self.caller, self.client, *call).await;
+        let calls = calls.take(PERIOD_CALLS);
+        for call in calls.filter(|call| self.options.lacks.allows(&call.request)) {
+            self.check_deadline("an incremental export")?;
+            call_all_pages(&self.caller, self.client, *call).await;
         }
         let to_us = from_us + PERIOD_US_MIN;
         self.until_restorable(table, to_us).await?;
-        export(self, table, request, (Some(from_us), Some(to_us))).await
+        let period = (Some(from_us), Some(to_us));
+        self.note(
+            self.export_as(Format::DynamoDbJson, table, request.clone(), period)
+                .await,
+        );
+        self.require(ION)?;
+        self.export_as(Format::Ion, table, request, period).await
     }
 }

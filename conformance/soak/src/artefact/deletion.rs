@@ -1,4 +1,4 @@
-//! Deletes a table, restores its SYSTEM backup where one is due, and makes a table of the same name.
+//! Deletes and re-creates a table, and restores its SYSTEM backup.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -6,28 +6,29 @@ use std::time::Duration;
 
 use lookback_protocol::wire::table::DeleteTableInput;
 use lookback_traffic::Cursors;
-use lookback_traffic::artefact::{Told, restore, until_available};
+use lookback_traffic::artefact::{AdminResponse, restore, until_available};
 use serde_json::{Value, json};
 
-use super::{Errand, Stop, create};
+use super::{AdminClient, AdminError, create};
 use crate::caller::{micros, set};
+use crate::lacks::{BACKUPS, SYSTEM_BACKUPS};
 
-/// The most pages of the SYSTEM backups of one table.
+/// The page limit for listing one table's SYSTEM backups.
 const PAGES_MAX: usize = 1_000;
 
-impl Errand<'_> {
-    /// Deletes a table and makes another of its name; what its SYSTEM backup holds is read.
-    pub(super) async fn delete(&self, place: usize, table: &str) -> Result<(), Stop> {
+impl AdminClient<'_> {
+    /// Deletes and re-creates a table. If it had point-in-time recovery, restores and reads its SYSTEM backup.
+    pub(super) async fn delete(&self, index: usize, table: &str) -> Result<(), AdminError> {
         let (Some(source), Some(request)) = (
-            self.tables.get(place),
-            self.traffic.tables().into_iter().nth(place),
+            self.tables.get(index),
+            self.traffic.tables().into_iter().nth(index),
         ) else {
             return Ok(());
         };
         let mut earlier = source.system_backups.lock().await;
-        let alone = source.lock.write().await;
+        let exclusive = source.lock.write().await;
         let is_due = match self.has_recovery(table).await {
-            Err(Stop::Lacking(_)) => false,
+            Err(AdminError::Unsupported(_)) => false,
             known => known?,
         };
         let reset = source.reset();
@@ -38,22 +39,24 @@ impl Errand<'_> {
         let deleted = match deleted {
             Ok(deleted) => Ok(deleted),
             // An attempt without an answer has deleted it, at an unknown time.
-            Err(stop @ Stop::Skipped(_)) => Err(stop),
+            Err(failure @ AdminError::Skipped(_)) => Err(failure),
             // One of this run's restores still reads it.
-            Err(Stop::Odd(why)) if why.ends_with("InUseException") => {
-                return Err(Stop::Skipped(why));
+            Err(error) if error.is_rejection("InUseException") => {
+                return Err(AdminError::Skipped(error.to_string()));
             }
-            Err(stop) => return Err(stop),
+            Err(failure) => return Err(failure),
         };
         source.deleted.store(true, Ordering::SeqCst);
-        self.gone(table).await?;
+        self.wait_until_deleted(table).await?;
         let made = create(&self.caller, self.client, &request, table).await;
-        made.map_err(|_| Stop::Odd("CreateTable after DeleteTable".to_owned()))?;
+        made.map_err(|_| AdminError::Unjudged("CreateTable after DeleteTable".to_owned()))?;
         source.deleted.store(false, Ordering::SeqCst);
-        drop((reset, alone));
+        drop((reset, exclusive));
         if !is_due {
             return Ok(());
         }
+        self.require(BACKUPS)?;
+        self.require(SYSTEM_BACKUPS)?;
         let answer = deleted.as_ref().ok().map(|(_, answer)| answer);
         let id = answer.and_then(|answer| answer.at("/TableDescription/TableId"));
         let backup = self.system_backup(table, id, &earlier).await?;
@@ -61,7 +64,13 @@ impl Errand<'_> {
         drop(earlier);
         let call = Some(deleted?.0);
         until_available(self, backup.arn.as_deref().unwrap_or_default()).await?;
-        restore(self, "system-backup", table, &Told { call, ..backup }).await
+        restore(
+            self,
+            "system-backup",
+            table,
+            &AdminResponse { call, ..backup },
+        )
+        .await
     }
 
     /// Waits for the SYSTEM backup of this incarnation of a table.
@@ -70,7 +79,7 @@ impl Errand<'_> {
         table: &str,
         id: Option<&Value>,
         earlier: &BTreeSet<String>,
-    ) -> Result<Told, Stop> {
+    ) -> Result<AdminResponse, AdminError> {
         let own = |backup: &Value| {
             let arn = backup.get("BackupArn")?.as_str()?;
             let is_own = backup.get("BackupType").is_none_or(|kind| kind == "SYSTEM")
@@ -79,10 +88,10 @@ impl Errand<'_> {
                     .is_none_or(|(id, of)| id == of)
                 && !earlier.contains(arn);
             let created = backup.get("BackupCreationDateTime").and_then(Value::as_f64);
-            is_own.then(|| Told {
+            is_own.then(|| AdminResponse {
                 arn: Some(arn.to_owned()),
                 at_us: created.map(micros),
-                ..Told::default()
+                ..AdminResponse::default()
             })
         };
         let time = &self.caller.time;
@@ -94,24 +103,22 @@ impl Errand<'_> {
                 return Ok(backup);
             }
             if is_overdue {
-                return Err(Stop::Contradiction(
-                    "a table with point-in-time recovery was deleted, and no SYSTEM backup is listed (SYSTEM-BACKUP-001)".to_owned(),
-                ));
+                return Err(AdminError::NoSystemBackup);
             }
-            self.in_time("ListBackups")?;
+            self.check_deadline("ListBackups")?;
             time.sleep(pause).await;
         }
     }
 
-    async fn system_backups(&self, table: &str) -> Result<Vec<Value>, Stop> {
+    async fn system_backups(&self, table: &str) -> Result<Vec<Value>, AdminError> {
         let mut body = json!({ "TableName": table, "BackupType": "SYSTEM" });
         let (mut all, mut cursors) = (Vec::new(), Cursors::new(PAGES_MAX));
         loop {
-            let answer = self.asked("ListBackups", &body).await?;
+            let answer = self.request_unrecorded("ListBackups", &body).await?;
             let listed = answer.at("/BackupSummaries").and_then(Value::as_array);
             all.extend(listed.into_iter().flatten().cloned());
             let next = cursors.follow(answer.at("/LastEvaluatedBackupArn"));
-            match next.map_err(|why| Stop::endless("ListBackups", why))? {
+            match next.map_err(|why| AdminError::endless("ListBackups", why))? {
                 Some(arn) => set(&mut body, "ExclusiveStartBackupArn", arn),
                 None => return Ok(all),
             }

@@ -1,34 +1,37 @@
-//! Exports: asked for, waited for, read from the target's S3 file by file.
+//! Requests exports in DynamoDB JSON and Ion, and reads their files from the target's S3.
 
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::{Format, Md5, RecordReader};
 use lookback_protocol::export::ExportRecord;
+use lookback_protocol::time::{MINUTE_US, SECOND_US};
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
-use lookback_traffic::Deed;
+use lookback_traffic::AdminOperation;
 use lookback_traffic::artefact::export;
 use serde_json::Value;
 
-use super::{Driver, Errand, Stop};
+use super::{AdminClient, AdminError, Driver};
 use crate::caller::micros;
+use crate::lacks::{EXPORTS, ION};
 use lookback_runner::target::buckets::{Buckets, Trouble};
 
 /// The shortest period of an incremental export, in microseconds (EXPORT-INCR-006).
-pub(super) const PERIOD_US_MIN: i64 = 900_000_000;
+pub(super) const PERIOD_US_MIN: i64 = 15 * MINUTE_US;
 
 const OPERATION: &str = "ExportTableToPointInTime";
 
-impl Errand<'_> {
-    /// The request for an export of a table, once the table and the bucket are ready for it.
+impl AdminClient<'_> {
+    /// Prepares the table and the bucket, and returns a request for a full export.
     pub(super) async fn export_request(
         &self,
         table: &str,
-    ) -> Result<ExportTableToPointInTimeInput, Stop> {
+    ) -> Result<ExportTableToPointInTimeInput, AdminError> {
         let buckets = self.caller.target.buckets();
-        let buckets = buckets.ok_or_else(|| Stop::Lacking(OPERATION.to_owned()))?;
-        self.has(OPERATION)?;
-        self.recovery(table, true).await?;
+        let buckets = buckets.ok_or_else(|| AdminError::Unsupported(OPERATION.to_owned()))?;
+        self.require(OPERATION)?;
+        self.require(EXPORTS)?;
+        self.set_recovery(table, true).await?;
         let s3_bucket = self.bucket(buckets).await?;
-        let described = self.active(table).await?;
+        let described = self.wait_until_active(table).await?;
         let arn = described.get("TableArn").and_then(Value::as_str);
         Ok(ExportTableToPointInTimeInput {
             table_arn: arn.unwrap_or_default().to_owned(),
@@ -39,100 +42,138 @@ impl Errand<'_> {
         })
     }
 
-    /// Exports a table as it is, as of a time in its window, or that and what was written until later.
-    pub(super) async fn export(&self, deed: Deed, table: &str) -> Result<(), Stop> {
+    /// Takes a random export: of the present, of a past time, or of a past time plus an incremental one.
+    pub(super) async fn export(
+        &self,
+        operation: AdminOperation,
+        table: &str,
+    ) -> Result<(), AdminError> {
         let request = self.export_request(table).await?;
         let (mut from_us, mut to_us) = (None, None);
-        if !deed.draw.is_multiple_of(3) {
-            let begin_us = self.time_to_restore(deed, table).await?;
+        if !operation.draw.is_multiple_of(3) {
+            let begin_us = self.time_to_restore(operation, table).await?;
             from_us = Some(begin_us);
-            // Where a quarter of an hour passes in no time.
-            let length_us = PERIOD_US_MIN + micros((deed.draw % 600) as f64);
-            let is_long = self.caller.time.is_movable() && deed.draw % 3 == 2;
+            // Only a movable clock makes the shortest period affordable.
+            let length_us = PERIOD_US_MIN + micros((operation.draw % 600) as f64);
+            let is_long = self.caller.time.is_movable() && operation.draw % 3 == 2;
             to_us = is_long.then_some(begin_us + length_us);
         }
-        export(self, table, request, (from_us, to_us)).await
+        // The low bits have already chosen the kind and the time.
+        let is_ion = (operation.draw >> 32) % 2 == 1 && self.require(ION).is_ok();
+        let format = if is_ion {
+            Format::Ion
+        } else {
+            Format::DynamoDbJson
+        };
+        self.export_as(format, table, request, (from_us, to_us))
+            .await
     }
 
-    /// The bucket of this run, made when it is first asked for.
-    async fn bucket(&self, buckets: &dyn Buckets) -> Result<String, Stop> {
+    pub(super) async fn export_as(
+        &self,
+        format: Format,
+        table: &str,
+        mut request: ExportTableToPointInTimeInput,
+        period_us: (Option<i64>, Option<i64>),
+    ) -> Result<(), AdminError> {
+        // JSON is the default, and works on a service that does not know the parameter.
+        request.export_format = (format != Format::DynamoDbJson).then(|| format.name().to_owned());
+        export(&AdminClient { format, ..*self }, table, request, period_us).await
+    }
+
+    /// The name of this run's bucket, which is created on first use.
+    async fn bucket(&self, buckets: &dyn Buckets) -> Result<String, AdminError> {
         let name = self.bucket_name();
-        let made = self.bucket_made.get_or_try_init(|| async {
+        let made = self.bucket_created.get_or_try_init(|| async {
             let made = buckets.create(&name).await;
-            made.map_err(|trouble| Stop::Odd(format!("a bucket for exports: {trouble}")))
+            made.map_err(|error| AdminError::Unjudged(format!("a bucket for exports: {error}")))
         });
         made.await?;
         Ok(name)
     }
 
-    /// The records of an export that is over.
-    pub(super) async fn exported(&self, manifest: &str) -> Result<Vec<ExportRecord>, Stop> {
+    /// Reads a completed export and checks its files against their manifest.
+    pub(super) async fn read_export(
+        &self,
+        manifest: &str,
+    ) -> Result<Vec<ExportRecord>, AdminError> {
         let buckets = self.caller.target.buckets();
-        let buckets = buckets.ok_or_else(|| Stop::Lacking(OPERATION.to_owned()))?;
+        let buckets = buckets.ok_or_else(|| AdminError::Unsupported(OPERATION.to_owned()))?;
         let bucket = &self.bucket_name();
         let summary = fetch(buckets, bucket, manifest).await?;
-        let summary = Summary::read(&summary).map_err(|error| contradiction(&error))?;
+        let summary = Summary::read(&summary).map_err(|error| corrupt_export(&error))?;
         let format = Format::from_name(&summary.output_format);
-        let format = format.ok_or_else(|| contradiction(&"outputFormat is not known"))?;
+        let format = format.ok_or_else(|| corrupt_export(&"outputFormat is not known"))?;
+        if format != self.format {
+            // Its items are still judged, but they prove nothing about the requested format.
+            self.note(Err(AdminError::Unjudged(format!(
+                "an export in {} was written in {}; if the service has no Ion, add --lacks ion",
+                self.format.name(),
+                format.name()
+            ))));
+        }
         let list = fetch(buckets, bucket, &summary.manifest_files_s3_key).await?;
-        let list = FileEntry::read_all(&list).map_err(|error| contradiction(&error))?;
+        let list = FileEntry::read_all(&list).map_err(|error| corrupt_export(&error))?;
         let mut records = Vec::new();
         for file in list {
             let bytes = fetch(buckets, bucket, &file.data_file_s3_key).await?;
             let begun = records.len();
             for record in RecordReader::new(&*bytes, format) {
-                records.push(record.map_err(|error| contradiction(&error))?);
+                records.push(record.map_err(|error| corrupt_export(&error))?);
             }
             let md5 = Md5::of(&bytes).to_base64();
             if md5 != file.md5_checksum || (records.len() - begun) as u64 != file.item_count {
-                return Err(contradiction(&"a data file is not as it is listed"));
+                return Err(corrupt_export(
+                    &"a data file's checksum or item count differs from the manifest",
+                ));
             }
         }
         let changes = |record: &ExportRecord| matches!(record, ExportRecord::Change(_));
         if records.first().is_some_and(changes) && !records.iter().all(changes) {
-            return Err(contradiction(&"an item in an incremental export"));
+            return Err(corrupt_export(
+                &"an incremental export contains a record of a full one",
+            ));
         }
         Ok(records)
     }
 
-    /// Waits until the target's clock shows a time.
-    pub(super) async fn until_target_shows(&self, at_us: i64) {
+    /// Waits until the target's clock has passed `at_us`.
+    pub(super) async fn wait_for_target_time(&self, at_us: i64) {
         let time = &self.caller.time;
         let left_us = at_us - self.caller.target_now_us().unwrap_or(at_us);
-        // What is known of the target's clock is not exact.
-        time.sleep_until(time.now_us() + left_us.max(0) + 1_000_000)
+        // The extra second covers the error of the clock estimate.
+        time.sleep_until(time.now_us() + left_us.max(0) + SECOND_US)
             .await;
     }
 }
 
 impl Driver {
     fn bucket_name(&self) -> String {
-        // Numbered like every name of a run: that is how a sweep knows it.
+        // `lookback sweep` recognises a run's names by the number after the prefix.
         format!("{}-0-exports", self.prefix).to_lowercase()
     }
 
-    /// Takes away what exports have written.
+    /// Deletes the export bucket and its contents.
     pub(crate) async fn remove_bucket(&self) {
-        if let (Some(()), Some(buckets)) = (self.bucket_made.get(), self.caller.target.buckets())
-            && let Err(trouble) = buckets.remove(&self.bucket_name()).await
+        if let (Some(()), Some(buckets)) = (self.bucket_created.get(), self.caller.target.buckets())
+            && let Err(error) = buckets.remove(&self.bucket_name()).await
         {
-            let why = format!("the bucket of exports is left behind: {trouble}");
-            self.note(Err(Stop::Skipped(why)));
+            let why = format!("the bucket of exports is left behind: {error}");
+            self.note(Err(AdminError::Skipped(why)));
         }
     }
 }
 
-async fn fetch(buckets: &dyn Buckets, bucket: &str, key: &str) -> Result<Vec<u8>, Stop> {
+async fn fetch(buckets: &dyn Buckets, bucket: &str, key: &str) -> Result<Vec<u8>, AdminError> {
     match buckets.get(bucket, key).await {
         Ok(fetched) => Ok(fetched.bytes),
-        Err(Trouble::Missing(_)) => Err(contradiction(&"a file that is named is not there")),
-        Err(trouble) => Err(Stop::Odd(format!("a file of an export: {trouble}"))),
+        Err(Trouble::Missing(_)) => Err(corrupt_export(&"a listed file does not exist")),
+        Err(error) => Err(AdminError::Unjudged(format!(
+            "a file of an export: {error}"
+        ))),
     }
 }
 
-/// Files of an export that contradict each other (EXPORT-FORMAT-017).
-fn contradiction(what: &dyn std::fmt::Display) -> Stop {
-    Stop::Contradiction(format!(
-        "the files of an export contradict each other: {what}"
-    ))
+fn corrupt_export(what: &dyn std::fmt::Display) -> AdminError {
+    AdminError::CorruptExport(what.to_string())
 }

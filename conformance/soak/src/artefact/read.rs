@@ -1,4 +1,4 @@
-//! Reads what a restored table holds: its items, and its indexes.
+//! Reads the items and indexes of a restored table.
 
 use std::time::Duration;
 
@@ -8,15 +8,15 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::{Driver, Stop};
+use super::{AdminError, Driver};
 use crate::caller::set;
 
 /// How many pages a Scan may have beyond one for each item.
 const EMPTY_PAGES_MAX: usize = 200;
-/// How often a global index is looked at until it does not change any more.
-const LOOKS_MAX: u32 = 8;
+/// The maximum number of repeated scans while waiting for a global index to stop changing.
+const RESCANS_MAX: u32 = 8;
 
-/// A page, its items as they came.
+/// A page of a Scan, with its items unparsed.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Page {
@@ -26,9 +26,9 @@ struct Page {
 }
 
 impl Driver {
-    /// Reads a restored table into an artefact and writes it down; then the table is deleted.
-    pub(super) async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), Stop> {
-        let description = self.active(restored).await?;
+    /// Records the contents of a restored table as `artefact`, then deletes the table.
+    pub(super) async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), AdminError> {
+        let description = self.wait_until_active(restored).await?;
         let items = self.scan(restored, None, true).await?;
         let mut indexes = Vec::new();
         for (member, global) in [
@@ -48,14 +48,14 @@ impl Driver {
         self.drop_table(restored).await
     }
 
-    /// What an index holds; none where its description is incomplete, which is noted.
+    /// Reads an index. An incomplete description is noted and gives `None`.
     async fn index(
         &self,
         table: &str,
         description: &Value,
         index: &Value,
         global: bool,
-    ) -> Result<Option<IndexContents>, Stop> {
+    ) -> Result<Option<IndexContents>, AdminError> {
         let raw = |value: Option<&Value>| {
             value.and_then(|value| serde_json::value::to_raw_value(value).ok())
         };
@@ -65,13 +65,13 @@ impl Driver {
             raw(index.get("Projection")),
             raw(description.get("AttributeDefinitions")),
         ) else {
-            self.note(Err(Stop::Odd(
+            self.note(Err(AdminError::Unjudged(
                 "DescribeTable: a restored index is described incompletely".to_owned(),
             )));
             return Ok(None);
         };
         let (items, settled) = if global {
-            self.settled(table, name).await?
+            self.scan_until_stable(table, name).await?
         } else {
             (self.scan(table, Some(name), true).await?, true)
         };
@@ -86,10 +86,14 @@ impl Driver {
         }))
     }
 
-    /// A global index is read until two readings in a row are the same.
-    async fn settled(&self, table: &str, index: &str) -> Result<(Vec<Box<RawValue>>, bool), Stop> {
+    /// Scans a global index until two consecutive scans agree. Returns the items, and whether they did.
+    async fn scan_until_stable(
+        &self,
+        table: &str,
+        index: &str,
+    ) -> Result<(Vec<Box<RawValue>>, bool), AdminError> {
         let mut items = self.scan(table, Some(index), false).await?;
-        for _ in 0..LOOKS_MAX {
+        for _ in 0..RESCANS_MAX {
             self.caller.time.sleep(Duration::from_secs(1)).await;
             let again = self.scan(table, Some(index), false).await?;
             let same = texts(&items) == texts(&again);
@@ -111,7 +115,7 @@ impl Driver {
         table: &str,
         index: Option<&str>,
         strong: bool,
-    ) -> Result<Vec<Box<RawValue>>, Stop> {
+    ) -> Result<Vec<Box<RawValue>>, AdminError> {
         let mut items = Vec::new();
         let mut body = json!({ "TableName": table, "ConsistentRead": strong });
         if let Some(index) = index {
@@ -119,17 +123,17 @@ impl Driver {
         }
         let mut cursors = self.scan_cursors();
         while !self.caller.time.is_stopped() {
-            let answer = self.asked("Scan", &body).await?;
+            let answer = self.request_unrecorded("Scan", &body).await?;
             let page: Page = serde_json::from_slice(&answer.raw.body)
-                .map_err(|_| Stop::Odd("Scan: the answer is not a page".to_owned()))?;
+                .map_err(|_| AdminError::Unjudged("Scan: the answer is not a page".to_owned()))?;
             items.extend(page.items);
             let next = cursors.follow(page.last_evaluated_key.as_ref());
-            match next.map_err(|why| Stop::endless("Scan", why))? {
+            match next.map_err(|why| AdminError::endless("Scan", why))? {
                 Some(key) => set(&mut body, "ExclusiveStartKey", key),
                 None => return Ok(items),
             }
         }
-        Err(Stop::Odd("Scan: interrupted".to_owned()))
+        Err(AdminError::Unjudged("Scan: interrupted".to_owned()))
     }
 }
 

@@ -5,19 +5,20 @@ use std::time::Duration;
 use lookback_protocol::wire::Request;
 use lookback_runner::run::Answer;
 
-use super::errand::body;
-use super::{Errand, Stop, judged};
+use super::{AdminClient, AdminError, require_success};
+use crate::caller::request_body;
+use crate::lacks::{INCREMENTAL_EXPORTS, ION};
 
-const TRIES: u32 = 10;
+const ATTEMPTS_MAX: u32 = 10;
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Errors that pass by themselves: a new table takes a few seconds (BACKUP-CREATE-011), and restores have quotas.
+/// Temporary errors: a new table takes a few seconds (BACKUP-CREATE-011), and restores have quotas.
 const TRANSIENT: [&str; 3] = [
     "ContinuousBackupsUnavailableException",
     "LimitExceededException",
     "BackupInUseException",
 ];
-/// Errors that say that an earlier attempt has taken effect.
+/// Errors that, on a retry, indicate that an earlier attempt took effect.
 const REPEATED: [&str; 4] = [
     "TableAlreadyExistsException",
     "TableInUseException",
@@ -27,44 +28,53 @@ const REPEATED: [&str; 4] = [
 /// Parts of the names of errors that concern the caller's credentials.
 const UNAUTHORISED: [&str; 4] = ["AccessDenied", "Token", "Signature", "UnrecognizedClient"];
 
-impl Errand<'_> {
-    /// A recorded call that succeeds: its id and its answer.
-    pub(super) async fn with_retries(&self, request: &Request) -> Result<(u64, Answer), Stop> {
+impl AdminClient<'_> {
+    /// Sends and records a request until it succeeds. Returns the call's id and the response.
+    pub(super) async fn with_retries(
+        &self,
+        request: &Request,
+    ) -> Result<(u64, Answer), AdminError> {
         let operation = request.operation().name();
-        let failed = |why: String| match request {
+        if let Some(name) = self.options.lacks.needed_by(request) {
+            return Err(AdminError::Unsupported(name.to_owned()));
+        }
+        let failed = |why: AdminError| match request {
             Request::RestoreTableFromBackup(_) => {
-                Stop::Contradiction(format!("an AVAILABLE backup cannot be restored: {why}"))
+                AdminError::Violation(format!("an AVAILABLE backup cannot be restored: {why}"))
             }
-            _ => Stop::Odd(why),
+            _ => why,
         };
         let (mut server_errors, mut in_doubt) = (0, false);
-        let mut last = format!("{operation}: no answer");
-        for attempt in 0..TRIES {
+        let mut last = AdminError::Unjudged(format!("{operation}: no answer"));
+        for attempt in 0..ATTEMPTS_MAX {
             if attempt > 0 {
-                self.in_time(operation)?;
+                self.check_deadline(operation)?;
                 self.caller.time.sleep(PAUSE).await;
             }
-            self.has(operation)?;
-            self.caller.until_back().await;
+            self.require(operation)?;
+            self.caller.wait_for_restart().await;
             let (id, answer) = self
                 .caller
-                .call(self.client, operation, body(request))
+                .call(self.client, operation, request_body(request))
                 .await;
             let Some(answer) = answer else {
                 in_doubt = true;
                 continue;
             };
             let (status, throttled) = (answer.raw.status, answer.is_throttle());
-            last = match judged(operation, answer) {
-                Err(Stop::Odd(why)) => why,
-                done => return done.map(|answer| (id, answer)),
+            last = match require_success(operation, answer) {
+                Ok(answer) => return Ok((id, answer)),
+                Err(AdminError::Unsupported(_)) => {
+                    return Err(AdminError::Unsupported(capability(request).to_owned()));
+                }
+                Err(error) => error,
             };
-            let is_one_of = |names: &[&str]| names.iter().any(|name| last.contains(name));
+            let is_one_of = |names: &[&str]| names.iter().any(|name| last.is_rejection(name));
             if status >= 500 || throttled || is_one_of(&TRANSIENT) {
                 in_doubt |= status >= 500;
                 server_errors += u32::from(status == 500);
             } else if in_doubt && is_one_of(&REPEATED) {
-                return Err(Stop::Skipped(format!(
+                return Err(AdminError::Skipped(format!(
                     "{operation}: the answer of the attempt that took effect was lost"
                 )));
             } else if is_one_of(&UNAUTHORISED) {
@@ -73,10 +83,23 @@ impl Errand<'_> {
                 return Err(failed(last));
             }
         }
-        Err(if server_errors == TRIES {
+        Err(if server_errors == ATTEMPTS_MAX {
             failed(last)
         } else {
-            Stop::Odd(last)
+            last
         })
+    }
+}
+
+/// What a target lacks if it does not implement this request. A missing kind of export must not disable the other kinds.
+fn capability(request: &Request) -> &'static str {
+    match request {
+        Request::ExportTableToPointInTime(input)
+            if input.incremental_export_specification.is_some() =>
+        {
+            INCREMENTAL_EXPORTS
+        }
+        Request::ExportTableToPointInTime(input) if input.export_format.is_some() => ION,
+        _ => request.operation().name(),
     }
 }

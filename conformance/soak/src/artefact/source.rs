@@ -1,37 +1,35 @@
-//! What the run itself does to a table under load, so that the service is not blamed for the consequences.
+//! Tracks when the run deletes a table or disables its recovery, so that the service is not blamed for the consequences.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use tokio::sync::{Mutex, RwLock};
 
-use super::Stop;
+use super::AdminError;
 
-/// How a restore or an export ends when its table or its recovery window is taken away.
-const AFTER_A_RESET: [&str; 7] = [
+/// The errors of a restore or export whose table or recovery window has disappeared.
+const RESET_ERRORS: [&str; 5] = [
     "TableNotFoundException",
     "TableInUseException",
     "PointInTimeRecoveryUnavailableException",
     "InvalidRestoreTimeException",
     "InvalidExportTimeException",
-    "recovery is off",
-    "an export has failed",
 ];
 
 /// A table under load.
 #[derive(Debug, Default)]
 pub(super) struct Source {
-    /// Held for writing while the table is deleted and made again.
+    /// Held for writing while the table is deleted and re-created.
     pub lock: RwLock<()>,
-    /// Whether the run has deleted it and not made it again.
+    /// Whether the run has deleted it and not yet re-created it.
     pub deleted: AtomicBool,
-    /// The ARNs of earlier deletions. Held until the next one is listed, which is then the only new one.
+    /// The ARNs of earlier SYSTEM backups. Locked until the next one is listed, which is then the only new one.
     pub system_backups: Mutex<BTreeSet<String>>,
     resets_begun: AtomicU64,
     resets_ended: AtomicU64,
 }
 
-/// A deletion of the table, or of its recovery window, that is under way.
+/// Held while the table is being deleted or its recovery is being disabled.
 pub(super) struct Reset<'a>(&'a Source);
 
 impl Drop for Reset<'_> {
@@ -46,18 +44,21 @@ impl Source {
         Reset(self)
     }
 
-    /// Does work that needs the recovery window. It is skipped where a reset overlaps it and explains its failure.
+    /// Runs `work`, which needs the recovery window. A failure that an overlapping reset explains counts as skipped.
     pub async fn unless_reset(
         &self,
-        work: impl Future<Output = Result<(), Stop>>,
-    ) -> Result<(), Stop> {
+        work: impl Future<Output = Result<(), AdminError>>,
+    ) -> Result<(), AdminError> {
         let ended = self.resets_ended.load(Ordering::SeqCst);
         match work.await {
-            Err(Stop::Odd(why))
+            Err(error)
                 if self.resets_begun.load(Ordering::SeqCst) > ended
-                    && AFTER_A_RESET.iter().any(|known| why.contains(known)) =>
+                    && (matches!(
+                        error,
+                        AdminError::RecoveryDisabled | AdminError::ExportFailed(_)
+                    ) || RESET_ERRORS.iter().any(|name| error.is_rejection(name))) =>
             {
-                Err(Stop::Skipped(
+                Err(AdminError::Skipped(
                     "the run reset a recovery window that a restore or export needed".to_owned(),
                 ))
             }

@@ -3,12 +3,13 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use lookback_protocol::time::SECOND_US;
 use serde_json::{Value, json};
 
-use super::{Driver, Stop};
+use super::{AdminError, Driver};
 use lookback_runner::run::Answer;
 
-/// The first pause between two looks, and the longest, in seconds: on a movable clock they cost nothing.
+/// The first and the longest polling interval, in seconds.
 const PAUSES_S_REAL: (f64, f64) = (0.25, 5.0);
 const PAUSES_S_MOVABLE: (f64, f64) = (0.25, 20.0);
 /// How long a backup may stay invisible, in seconds. The service takes up to 10 (SYSTEM-BACKUP-001).
@@ -17,10 +18,10 @@ const VISIBLE_S_MOVABLE: i64 = 600;
 
 impl Driver {
     /// Fails once the deadline has passed or the run is over.
-    pub(super) fn in_time(&self, what: &str) -> Result<(), Stop> {
+    pub(super) fn check_deadline(&self, what: &str) -> Result<(), AdminError> {
         let time = &self.caller.time;
         if time.is_stopped() || time.now_us() >= self.deadline_us.load(Ordering::Relaxed) {
-            return Err(Stop::Odd(format!("{what}: not done in time")));
+            return Err(AdminError::Unjudged(format!("{what}: not done in time")));
         }
         Ok(())
     }
@@ -33,16 +34,16 @@ impl Driver {
         } else {
             VISIBLE_S_REAL
         };
-        time.now_us() + within_s * 1_000_000
+        time.now_us() + within_s * SECOND_US
     }
 
-    /// Looks again and again until `done` says something, the deadline has passed or the run is over.
+    /// Polls until `done` returns a value, the deadline passes or the run stops.
     pub(super) async fn poll<T>(
         &self,
         operation: &str,
         body: &Value,
-        mut done: impl FnMut(Result<&Answer, &Stop>) -> Option<T>,
-    ) -> Result<T, Stop> {
+        mut done: impl FnMut(Result<&Answer, &AdminError>) -> Option<T>,
+    ) -> Result<T, AdminError> {
         let time = &self.caller.time;
         let (mut pause_s, pause_s_max) = if time.is_movable() {
             PAUSES_S_MOVABLE
@@ -50,21 +51,21 @@ impl Driver {
             PAUSES_S_REAL
         };
         loop {
-            let answer = self.asked(operation, body).await;
+            let answer = self.request_unrecorded(operation, body).await;
             if let Some(found) = done(answer.as_ref()) {
                 return Ok(found);
             }
-            if let Err(stop @ Stop::Lacking(_)) = answer {
-                return Err(stop);
+            if let Err(failure @ AdminError::Unsupported(_)) = answer {
+                return Err(failure);
             }
-            self.in_time(operation)?;
+            self.check_deadline(operation)?;
             time.sleep(Duration::from_secs_f64(pause_s)).await;
             pause_s = (pause_s * 1.5).min(pause_s_max);
         }
     }
 
-    /// Waits until a table is ACTIVE; its description.
-    pub(super) async fn active(&self, table: &str) -> Result<Value, Stop> {
+    /// Waits until a table and its global indexes are ACTIVE, and returns its description.
+    pub(super) async fn wait_until_active(&self, table: &str) -> Result<Value, AdminError> {
         let body = json!({ "TableName": table });
         self.poll("DescribeTable", &body, |answer| {
             let table = answer.ok()?.at("/Table")?;
@@ -83,10 +84,10 @@ impl Driver {
     }
 
     /// Waits until a table is gone.
-    pub(super) async fn gone(&self, table: &str) -> Result<(), Stop> {
+    pub(super) async fn wait_until_deleted(&self, table: &str) -> Result<(), AdminError> {
         let body = json!({ "TableName": table });
         self.poll("DescribeTable", &body, |answer| match answer {
-            Err(Stop::Odd(why)) if why.ends_with("ResourceNotFoundException") => Some(()),
+            Err(error) if error.is_rejection("ResourceNotFoundException") => Some(()),
             _ => None,
         })
         .await

@@ -1,55 +1,57 @@
-//! Which fault befalls which call.
+//! Chooses the fault for each call, from the seed and the call's id.
 //!
-//! Drawn from the seed and the call's id alone. Faults come in spells: for some hundred calls nothing goes wrong, then
-//! much, as on a real network.
+//! As on a real network, the fault rate varies in phases.
 
 use std::time::Duration;
 
 use oorandom::Rand64;
 
-/// How many calls a spell has.
-const SPELL_CALLS: u64 = 150;
+#[allow(deprecated)]
+pub use crate::compat::{Fate, fate};
+
+/// The number of calls in a phase.
+const PHASE_CALLS: u64 = 150;
 /// The longest delay, in milliseconds.
 const DELAY_MS_MAX: u64 = 150;
 
-/// What befalls one call.
+/// The fault that is injected into one call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
-    /// Nothing.
+pub enum NetworkFault {
+    /// No fault.
     Spared,
     /// The request never reaches the target; the connection breaks.
     Reset,
     /// The request is carried out; the connection breaks before the answer.
     AnswerDropped,
-    /// The request waits before it goes on.
+    /// The request is delayed.
     Delayed(Duration),
-    /// The answer waits before it goes on.
+    /// The response is delayed.
     AnswerDelayed(Duration),
-    /// The request goes out twice, the second time so much later; the first answer counts.
+    /// The request is sent again after this delay. The client gets the first response.
     Duplicated(Duration),
 }
 
-/// The fate of a call; `writes`: whether it can change anything.
-pub fn fate(seed: u64, call: u64, writes: bool) -> Fate {
-    let spell = draws(seed, u64::MAX - call / SPELL_CALLS).rand_range(0..4);
+/// Chooses the fault for a call. Only a call that `writes` can be duplicated.
+pub fn choose_fault(seed: u64, call: u64, writes: bool) -> NetworkFault {
+    let phase = draws(seed, u64::MAX - call / PHASE_CALLS).rand_range(0..4);
     let mut draws = draws(seed, call);
-    // One spell in four is calm, one is bad.
-    let per_mille = match spell {
+    // A quarter of the phases have no faults, and a quarter have many.
+    let per_mille = match phase {
         0 => 0,
         1 => 250,
         _ => 40,
     };
     if draws.rand_range(0..1_000) >= per_mille {
-        return Fate::Spared;
+        return NetworkFault::Spared;
     }
     let delay = Duration::from_millis(draws.rand_range(1..DELAY_MS_MAX + 1));
     match draws.rand_range(0..10) {
-        0 | 1 => Fate::Reset,
-        2..=4 => Fate::AnswerDropped,
-        5 | 6 => Fate::Delayed(delay),
-        7 => Fate::AnswerDelayed(delay),
-        _ if writes => Fate::Duplicated(delay),
-        _ => Fate::Spared,
+        0 | 1 => NetworkFault::Reset,
+        2..=4 => NetworkFault::AnswerDropped,
+        5 | 6 => NetworkFault::Delayed(delay),
+        7 => NetworkFault::AnswerDelayed(delay),
+        _ if writes => NetworkFault::Duplicated(delay),
+        _ => NetworkFault::Spared,
     }
 }
 
@@ -62,35 +64,42 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_seed_gives_one_fate() {
-        let fates = |seed| {
+    fn faults_are_determined_by_the_seed() {
+        let faults = |seed| {
             (0..2_000)
-                .map(|call| fate(seed, call, true))
+                .map(|call| choose_fault(seed, call, true))
                 .collect::<Vec<_>>()
         };
-        assert_eq!(fates(7), fates(7));
-        assert_ne!(fates(7), fates(8));
+        assert_eq!(faults(7), faults(7));
+        assert_ne!(faults(7), faults(8));
     }
 
     #[test]
-    fn every_fault_comes_and_most_calls_are_spared() {
-        let fates: Vec<Fate> = (0..20_000).map(|call| fate(7, call, true)).collect();
-        let share = |is: fn(&Fate) -> bool| fates.iter().filter(|fate| is(fate)).count();
-        assert!(share(|fate| matches!(fate, Fate::Reset)) > 100);
-        assert!(share(|fate| matches!(fate, Fate::AnswerDropped)) > 100);
-        assert!(share(|fate| matches!(fate, Fate::Delayed(_))) > 100);
-        assert!(share(|fate| matches!(fate, Fate::AnswerDelayed(_))) > 50);
-        assert!(share(|fate| matches!(fate, Fate::Duplicated(_))) > 100);
-        assert!(share(|fate| *fate == Fate::Spared) > 15_000);
+    fn every_fault_occurs_and_most_calls_have_none() {
+        let faults: Vec<NetworkFault> = (0..20_000)
+            .map(|call| choose_fault(7, call, true))
+            .collect();
+        let share = |is: fn(&NetworkFault) -> bool| {
+            faults
+                .iter()
+                .filter(|choose_fault| is(choose_fault))
+                .count()
+        };
+        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::Reset)) > 100);
+        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::AnswerDropped)) > 100);
+        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::Delayed(_))) > 100);
+        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::AnswerDelayed(_))) > 50);
+        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::Duplicated(_))) > 100);
+        assert!(share(|choose_fault| *choose_fault == NetworkFault::Spared) > 15_000);
     }
 
     #[test]
     fn reads_are_never_duplicated() {
-        let fates = (0..20_000).map(|call| fate(7, call, false));
+        let faults = (0..20_000).map(|call| choose_fault(7, call, false));
         assert!(
-            !fates
+            !faults
                 .into_iter()
-                .any(|fate| matches!(fate, Fate::Duplicated(_)))
+                .any(|choose_fault| matches!(choose_fault, NetworkFault::Duplicated(_)))
         );
     }
 }

@@ -1,7 +1,6 @@
-//! A proxy on loopback between the clients and the target: answers are lost, requests wait, come twice or never.
+//! A loopback proxy that drops, delays and duplicates the clients' requests and responses.
 //!
-//! It knows a call by the header that the caller puts on it; what has none passes. What it does it writes into the
-//! history before it does it.
+//! Requests without [`CALL_HEADER`] pass unchanged. Each fault is recorded in the history before it is injected.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,20 +16,20 @@ use lookback_client::transport::Transport;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-use super::draw::{Fate, fate};
+use super::draw::{NetworkFault, choose_fault};
 use crate::caller::CALL_HEADER;
 use crate::recorder::Recorder;
 
-/// How long the end of a run waits for requests that are still on their way.
-const SETTLE_WITHIN: Duration = Duration::from_secs(10);
-/// The largest body that passes, in bytes: what the service takes.
+/// How long the end of a run waits for requests in flight.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// The maximum size of a request or response body.
 const BODY_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// A proxy at work. Dropping it stops it.
+/// A running proxy. Dropping it stops it.
 #[derive(Debug)]
 pub struct Proxy {
     addr: SocketAddr,
-    way: Arc<Way>,
+    state: Arc<ProxyState>,
     task: JoinHandle<()>,
 }
 
@@ -40,9 +39,9 @@ impl Drop for Proxy {
     }
 }
 
-/// What the connections of one proxy share.
+/// The state that all connections share.
 #[derive(Debug)]
-struct Way {
+struct ProxyState {
     upstream: String,
     seed: u64,
     client: Transport,
@@ -51,11 +50,11 @@ struct Way {
     pending: AtomicU64,
 }
 
-/// Why a connection is broken: on purpose, or because the target does not answer.
+/// Why the proxy closes a connection without a response.
 #[derive(Debug, thiserror::Error)]
-enum Broken {
-    #[error("broken on purpose")]
-    OnPurpose,
+enum Disconnect {
+    #[error("an injected fault")]
+    Injected,
     #[error("the target: {0}")]
     Upstream(String),
 }
@@ -68,53 +67,53 @@ impl Proxy {
     pub async fn start(upstream: &str, seed: u64) -> std::io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let addr = listener.local_addr()?;
-        let way = Arc::new(Way {
+        let state = Arc::new(ProxyState {
             upstream: upstream.trim_end_matches('/').to_owned(),
             seed,
             client: Transport::default(),
             recorder: Mutex::default(),
             pending: AtomicU64::new(0),
         });
-        let task = tokio::spawn(serve(listener, way.clone()));
-        Ok(Self { addr, way, task })
+        let task = tokio::spawn(serve(listener, state.clone()));
+        Ok(Self { addr, state, task })
     }
 
-    /// Where it listens.
+    /// The proxy's URL.
     pub fn url(&self) -> String {
         format!("http://{}", self.addr)
     }
 
-    /// Where faults are written down from now on. Before, every request passes.
-    pub fn tell(&self, recorder: Arc<Recorder>) {
-        *self.way.recorder() = Some(recorder);
+    /// Starts injecting faults, and records them here.
+    pub fn record_to(&self, recorder: Arc<Recorder>) {
+        *self.state.recorder() = Some(recorder);
     }
 
-    /// Waits until nothing is on its way any more.
+    /// Waits until no request is in flight.
     pub async fn settled(&self) {
         let quiet = async {
-            while self.way.pending.load(Ordering::SeqCst) > 0 {
+            while self.state.pending.load(Ordering::SeqCst) > 0 {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
-        // What takes longer stays an open call: nothing rests on its answer.
-        let _ = tokio::time::timeout(SETTLE_WITHIN, quiet).await;
+        // A slower request is recorded as uncertain, so the verdict does not depend on it.
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, quiet).await;
     }
 }
 
-async fn serve(listener: TcpListener, way: Arc<Way>) {
+async fn serve(listener: TcpListener, state: Arc<ProxyState>) {
     loop {
         let Ok((stream, _)) = listener.accept().await else {
             tokio::time::sleep(Duration::from_millis(10)).await;
             continue;
         };
         let _ = stream.set_nodelay(true);
-        let way = way.clone();
+        let state = state.clone();
         tokio::spawn(async move {
             let service = service_fn(move |request| {
-                let way = way.clone();
-                async move { way.pass(request).await }
+                let state = state.clone();
+                async move { state.handle(request).await }
             });
-            // An error of the service ends the connection without an answer, which is what a broken one looks like.
+            // On an error, hyper closes the connection without a response, like a broken network.
             let _ = hyper::server::conn::http1::Builder::new()
                 .serve_connection(TokioIo::new(stream), service)
                 .await;
@@ -122,16 +121,16 @@ async fn serve(listener: TcpListener, way: Arc<Way>) {
     }
 }
 
-impl Way {
+impl ProxyState {
     fn recorder(&self) -> std::sync::MutexGuard<'_, Option<Arc<Recorder>>> {
         self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes one request to the target, as its fate will have it.
-    async fn pass(
+    /// Forwards a request, injecting its fault.
+    async fn handle(
         self: Arc<Self>,
         request: Request<Incoming>,
-    ) -> Result<Response<Full<Bytes>>, Broken> {
+    ) -> Result<Response<Full<Bytes>>, Disconnect> {
         let header = |name: &str| request.headers().get(name)?.to_str().ok();
         let call: Option<u64> = header(CALL_HEADER).and_then(|id| id.parse().ok());
         let writes = header("x-amz-target").is_some_and(writes);
@@ -141,54 +140,55 @@ impl Way {
             .collect()
             .await;
         let body = body
-            .map_err(|error| Broken::Upstream(error.to_string()))?
+            .map_err(|error| Disconnect::Upstream(error.to_string()))?
             .to_bytes();
         let request = (head, body);
         let (Some(call), Some(recorder)) = (call, recorder) else {
             return self.forward(&request).await;
         };
-        let fate = fate(self.seed, call, writes);
-        if let Some((kind, note)) = told(fate) {
+        let fault = choose_fault(self.seed, call, writes);
+        if let Some((kind, note)) = describe(fault) {
             recorder.fault(kind, Some(call), note);
         }
-        match fate {
-            Fate::Spared => self.forward(&request).await,
-            Fate::Reset => Err(Broken::OnPurpose),
-            Fate::AnswerDropped => {
+        match fault {
+            NetworkFault::Spared => self.forward(&request).await,
+            NetworkFault::Reset => Err(Disconnect::Injected),
+            NetworkFault::AnswerDropped => {
                 self.forward(&request).await?;
-                Err(Broken::OnPurpose)
+                Err(Disconnect::Injected)
             }
-            Fate::Delayed(delay) => {
-                // The client may go away meanwhile: the request goes on all the same.
-                let way = self.clone();
-                let going = tokio::spawn(async move { way.later(&request, delay).await });
-                going
+            NetworkFault::Delayed(delay) => {
+                // Spawned, so that the request is delivered even if the client disconnects.
+                let state = self.clone();
+                let delivery =
+                    tokio::spawn(async move { state.forward_after(&request, delay).await });
+                delivery
                     .await
-                    .map_err(|error| Broken::Upstream(error.to_string()))?
+                    .map_err(|error| Disconnect::Upstream(error.to_string()))?
             }
-            Fate::AnswerDelayed(delay) => {
+            NetworkFault::AnswerDelayed(delay) => {
                 let answer = self.forward(&request).await?;
                 tokio::time::sleep(delay).await;
                 Ok(answer)
             }
-            Fate::Duplicated(delay) => {
-                let way = self.clone();
+            NetworkFault::Duplicated(delay) => {
+                let state = self.clone();
                 let again = request.clone();
                 self.pending.fetch_add(1, Ordering::SeqCst);
                 tokio::spawn(async move {
-                    let _ = way.later(&again, delay).await;
-                    way.pending.fetch_sub(1, Ordering::SeqCst);
+                    let _ = state.forward_after(&again, delay).await;
+                    state.pending.fetch_sub(1, Ordering::SeqCst);
                 });
                 self.forward(&request).await
             }
         }
     }
 
-    async fn later(
+    async fn forward_after(
         &self,
         request: &(hyper::http::request::Parts, Bytes),
         delay: Duration,
-    ) -> Result<Response<Full<Bytes>>, Broken> {
+    ) -> Result<Response<Full<Bytes>>, Disconnect> {
         tokio::time::sleep(delay).await;
         self.forward(request).await
     }
@@ -196,11 +196,11 @@ impl Way {
     async fn forward(
         &self,
         (head, body): &(hyper::http::request::Parts, Bytes),
-    ) -> Result<Response<Full<Bytes>>, Broken> {
+    ) -> Result<Response<Full<Bytes>>, Disconnect> {
         self.pending.fetch_add(1, Ordering::SeqCst);
         let answer = self.exchange(head, body.clone()).await;
         self.pending.fetch_sub(1, Ordering::SeqCst);
-        answer.map_err(Broken::Upstream)
+        answer.map_err(Disconnect::Upstream)
     }
 
     async fn exchange(
@@ -215,7 +215,7 @@ impl Way {
             .body(body)
             .map_err(|error| error.to_string())?;
         for (name, value) in &head.headers {
-            if !is_of_the_connection(name.as_str()) {
+            if !is_hop_by_hop(name.as_str()) {
                 request.headers_mut().append(name.clone(), value.clone());
             }
         }
@@ -228,7 +228,7 @@ impl Way {
         let mut answer = Response::new(Full::from(body));
         *answer.status_mut() = head.status;
         for (name, value) in &head.headers {
-            if !is_of_the_connection(name.as_str()) {
+            if !is_hop_by_hop(name.as_str()) {
                 answer.headers_mut().append(name.clone(), value.clone());
             }
         }
@@ -236,8 +236,8 @@ impl Way {
     }
 }
 
-/// Headers that belong to one connection and are made anew for the next.
-fn is_of_the_connection(name: &str) -> bool {
+/// Whether a header applies to one connection only and must not be forwarded.
+fn is_hop_by_hop(name: &str) -> bool {
     matches!(
         name,
         "connection" | "keep-alive" | "transfer-encoding" | "content-length" | "upgrade" | "te"
@@ -259,18 +259,18 @@ fn writes(target: &str) -> bool {
     !reads.iter().any(|start| operation.starts_with(start))
 }
 
-/// A fault as the history names it.
-fn told(fate: Fate) -> Option<(&'static str, Option<String>)> {
+/// The kind and note of a fault's entry in the history.
+fn describe(fault: NetworkFault) -> Option<(&'static str, Option<String>)> {
     let ms = |delay: Duration| Some(format!("{} ms", delay.as_millis()));
-    match fate {
-        Fate::Spared => None,
-        Fate::Reset => Some((
+    match fault {
+        NetworkFault::Spared => None,
+        NetworkFault::Reset => Some((
             "reset",
             Some("before the request reached the target".to_owned()),
         )),
-        Fate::AnswerDropped => Some(("answer-dropped", None)),
-        Fate::Delayed(delay) => Some(("delayed", ms(delay))),
-        Fate::AnswerDelayed(delay) => Some(("answer-delayed", ms(delay))),
-        Fate::Duplicated(delay) => Some(("duplicated", ms(delay))),
+        NetworkFault::AnswerDropped => Some(("answer-dropped", None)),
+        NetworkFault::Delayed(delay) => Some(("delayed", ms(delay))),
+        NetworkFault::AnswerDelayed(delay) => Some(("answer-delayed", ms(delay))),
+        NetworkFault::Duplicated(delay) => Some(("duplicated", ms(delay))),
     }
 }

@@ -7,10 +7,13 @@ use tokio::process::Command;
 
 use crate::caller::Caller;
 
+#[allow(deprecated)]
+pub use crate::compat::restart_within;
+
 /// How long the command may take.
-const COMMAND_WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the target may take to answer again.
-const BACK_WITHIN: Duration = Duration::from_secs(60);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A command that kills the target and starts it again.
 #[derive(Clone, Debug)]
@@ -19,16 +22,16 @@ pub struct Restart {
 }
 
 impl Restart {
-    /// Of this command, for the shell.
+    /// `command` is run by `sh -c`.
     pub fn new(command: &str) -> Self {
         Self {
             command: command.to_owned(),
         }
     }
 
-    /// Runs it; what came of it, in words.
+    /// Runs the command and describes how it ended.
     async fn run(&self) -> String {
-        // What the command starts in the background lives on; its output must not keep anybody waiting.
+        // No pipes: a server that the command starts in the background would keep them open.
         let child = Command::new("sh")
             .args(["-c", &self.command])
             .stdin(std::process::Stdio::null())
@@ -40,28 +43,28 @@ impl Restart {
             Ok(child) => child,
             Err(error) => return format!("{}: {error}", self.command),
         };
-        match tokio::time::timeout(COMMAND_WITHIN, child.wait()).await {
+        match tokio::time::timeout(COMMAND_TIMEOUT, child.wait()).await {
             Ok(Ok(status)) => format!("{}: {status}", self.command),
             Ok(Err(error)) => format!("{}: {error}", self.command),
             Err(_) => format!(
                 "{}: not done within {} s",
                 self.command,
-                COMMAND_WITHIN.as_secs()
+                COMMAND_TIMEOUT.as_secs()
             ),
         }
     }
 }
 
 /// Restarts the target and waits until it answers again.
-pub async fn restart_within(caller: &Caller, restart: &Restart) {
+pub async fn restart_and_wait(caller: &Caller, restart: &Restart) {
     caller.away.store(true, Ordering::Relaxed);
     caller
         .recorder
         .fault("restarted", None, Some(restart.command.clone()));
     let outcome = restart.run().await;
-    let back = tokio::time::timeout(BACK_WITHIN, async {
+    let back = tokio::time::timeout(STARTUP_TIMEOUT, async {
         let body = serde_json::json!({ "Limit": 1 });
-        while caller.ask("ListTables", &body).await.is_err() {}
+        while caller.call_unrecorded("ListTables", &body).await.is_err() {}
     });
     let back = if back.await.is_ok() {
         "answers again"

@@ -18,7 +18,7 @@ static PATTERNS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
         .collect()
 });
 
-/// The text without whatever is spelled like a password.
+/// Masks everything that looks like a password.
 pub fn redact(text: &str) -> String {
     let patterns = PATTERNS.iter();
     patterns.fold(text.to_owned(), |text, it| {
@@ -26,7 +26,7 @@ pub fn redact(text: &str) -> String {
     })
 }
 
-/// The same, and without the passwords of these addresses, wherever they come from and wherever they appear.
+/// Like [`redact`], and also masks every occurrence of the actual passwords of these addresses.
 pub fn redact_for<'a>(text: &str, urls: impl Iterator<Item = &'a str>) -> String {
     let mut secrets: Vec<String> = std::env::var("PGPASSWORD").into_iter().collect();
     for url in urls {

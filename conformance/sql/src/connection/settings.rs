@@ -11,7 +11,7 @@ use super::address::{Address, is_secret};
 /// How long a connection may take where `connect_timeout` is not set, in seconds.
 const TIMEOUT_S: u64 = 60;
 
-/// What is done with an option.
+/// How an option is handled.
 #[derive(Clone, Copy)]
 enum Use {
     /// tokio-postgres applies it.
@@ -260,7 +260,7 @@ fn merge(url: &str, environment: Environment<'_>) -> Result<Options, String> {
     Ok(options)
 }
 
-/// What all hosts have in common.
+/// The configuration that all hosts share.
 fn config(options: &Options) -> Result<Config, String> {
     let mut passed = Vec::new();
     for (keyword, variable, usage) in OPTIONS {
@@ -285,7 +285,7 @@ fn config(options: &Options) -> Result<Config, String> {
     passed
         .join(" ")
         .parse()
-        .map_err(|error| crate::store::words(&error))
+        .map_err(|error| crate::store::error_message(&error))
 }
 
 fn mode(options: &Options) -> Result<Mode, String> {

@@ -1,4 +1,4 @@
-//! Runs on a real PostgreSQL: what is right passes, and each known misuse is caught by the rule that it breaks.
+//! Tests on a real PostgreSQL: correct procedures pass, and each known misuse violates the expected rule.
 //!
 //! ```sh
 //! apt-get install postgresql
@@ -11,7 +11,7 @@
     clippy::panic
 )]
 
+mod correct;
+mod harness;
 mod misuses;
-mod soaked;
-mod unplanted;
 mod yugabyte;

@@ -1,25 +1,24 @@
-//! Misuses of PostgreSQL that give a restore which starts, and holds the wrong data. Each is the shipped profile with one thing
-//! done otherwise.
+//! Misuses of PostgreSQL whose restores start normally but hold wrong data. Each is the built-in profile with one change.
 
 use lookback_checker::contract::{Grade, Joint, Scope};
 use lookback_checker::verdict::Rule;
 use lookback_sql::Plan;
 
-use crate::soaked::{only, plan, set, soaked};
+use crate::harness::{only, plan, run_and_judge, set};
 
-/// Waits until nobody writes to the log any more.
+/// Waits until the WAL stops growing.
 const UNTIL_IDLE: &str = r#"
 position() { psql "$LB_URL" -qAtc 'SELECT pg_current_wal_insert_lsn()'; }
 before=
 until [ "$before" = "$(position)" ]; do before=$(position); sleep 0.3; done
 "#;
-/// From here on one restore at a time; the next one begins when this one has ended.
+/// Serialises the rest of the script across restores.
 const ONE_AT_A_TIME: &str = r#"
 until mkdir "$LB_DIR/busy" 2>/dev/null; do sleep 0.05; done
 trap 'rmdir "$LB_DIR/busy"' EXIT
 "#;
 
-/// Puts something else into a command; what it replaces has to be there.
+/// Replaces a part of a script, which must exist.
 fn edit(script: &mut String, from: &str, to: &str) {
     assert!(script.contains(from), "{from:?} is not in {script}");
     *script = script.replace(from, to);
@@ -29,21 +28,21 @@ fn start(plan: &mut Plan) -> &mut String {
     &mut plan.profile.server.as_mut().unwrap().start
 }
 
-/// A run that waits for no disk: what is wrong here is wrong without a power cut, too.
+/// A plan without fsync. None of these misuses depends on a power failure.
 fn quick(seed: u64, seconds: f64) -> Plan {
     let mut plan = plan(seed, seconds);
     set(&mut plan, "fsync = off");
     plan
 }
 
-/// The most runs until a misuse is caught: which writes a restore meets is chance, on a busy machine most of all.
+/// Attempts per misuse, because the writes that overlap a restore vary, especially on a loaded machine.
 const RUNS_MAX: u64 = 3;
 
-/// Runs it and looks for a violation of this rule, of a grade at least this bad, by an artefact.
+/// Expects a violation of this rule and grade that names the profile's kind of backup.
 async fn is_caught(mut plan: Plan, rule: Rule, grade: Grade) {
     let kind = plan.profile.artefacts[0].kind.replace('-', " ");
     for run in 1..=RUNS_MAX {
-        let (verdict, notes) = soaked(&plan).await;
+        let (verdict, notes) = run_and_judge(&plan).await;
         let caught = verdict
             .violations
             .iter()
@@ -94,7 +93,7 @@ async fn m02_pg_dumpall_ties_no_databases() {
     promise.tied = Scope::Cluster;
     let export = only(&mut plan, "export", 2);
     export.prepare = Some(r#"psql "$LB_URL" -qc "CREATE TABLE large ()""#.to_owned());
-    // The dump of the first database takes a while, as dumps do: it waits for a table when it has its snapshot.
+    // A table lock delays the first database's dump after its snapshot, as a large table would.
     export.take = Some(
         r#"
 psql "$LB_URL" -qc "BEGIN; LOCK TABLE large; SELECT pg_sleep(1.2); COMMIT" >/dev/null &
@@ -138,7 +137,7 @@ async fn m04_a_base_backup_without_its_log_and_label_is_torn() {
     plan.profile.needs.push("pg_resetwal".to_owned());
     let backup = only(&mut plan, "restore-point", 2);
     backup.prepare = None;
-    // It takes longer than the server takes from checkpoint to checkpoint.
+    // The backup spans several checkpoints.
     backup.take = Some(
         r#"
 while [ ! -f "$LB_OUT/done" ]; do psql "$LB_URL" -qc CHECKPOINT; done &
@@ -197,7 +196,7 @@ sh -eu"#,
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
 async fn m07_a_test_restore_that_archives_leads_the_next_one_astray() {
     let mut plan = quick(7, 2.0);
-    // What is restored archives into the archive that it came from, and is used.
+    // The restored copy is written to, and archives into its source's archive.
     edit(
         start(&mut plan),
         "$LB_ISOLATE",
@@ -278,7 +277,7 @@ async fn m10_recovery_to_a_time_is_ahead_of_what_readers_saw() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
-async fn m11_the_present_is_not_the_past() {
+async fn m11_a_restore_without_a_target_holds_later_writes() {
     let mut plan = quick(11, 2.0);
     let restore = only(&mut plan, "point-in-time-restore", 3);
     edit(

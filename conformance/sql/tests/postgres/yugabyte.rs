@@ -4,7 +4,7 @@
 use lookback_checker::Contract;
 use lookback_sql::Profile;
 
-use crate::soaked::{plan, set, soaked};
+use crate::harness::{plan, run_and_judge, set};
 
 /// The programs, as shell functions with their state in `$LB_DIR`.
 const STAND_IN: &str = r#"
@@ -66,6 +66,6 @@ async fn no_target_is_one_that_yugabytedb_forbids() {
             *script = format!(". ./stand-in\n{}", script.replace("yb-admin", "yb_admin"));
         }
     }
-    let (_, notes) = soaked(&plan).await;
+    let (_, notes) = run_and_judge(&plan).await;
     assert_eq!(notes, Default::default());
 }

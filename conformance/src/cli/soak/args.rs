@@ -8,7 +8,7 @@ use clap::builder::ArgPredicate::IsPresent;
 use crate::cli::at::At;
 use crate::serve::ChoiceMode;
 
-/// What follows the help.
+/// The text after the options in the help.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback soak                                    the embedded reference server
@@ -22,7 +22,7 @@ A violation is reported with the fewest facts that contradict each other (docs/s
 Exit status: 0 no violation was found, 1 a violation, 2 the run could not be made,
 3 no violation was found, but something could not be judged.";
 
-// What `-h` leaves to `--help`.
+// Headings of options that only `--help` shows.
 const STORE: &str = "With --sql";
 const LOAD: &str = "Load";
 const MODEL: &str = "Reference model, where no endpoint is given";
@@ -60,6 +60,10 @@ pub struct SoakArgs {
     /// or a file [default: dynamodb; with --sql what its profile names; a run of --regressions keeps its own]
     #[arg(long, value_name = "NAME|FILE")]
     pub contract: Option<String>,
+    /// What the service does not offer, so that the run does not use it: a feature such as pitr, exports or ion, or an
+    /// operation (docs/soak.md); may be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',', conflicts_with = "sql", help_heading = LOAD)]
+    pub lacks: Vec<String>,
     /// Write the history while it is recorded (docs/histories.md)
     #[arg(long, value_name = "FILE")]
     pub history: Option<PathBuf>,

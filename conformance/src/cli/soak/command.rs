@@ -1,14 +1,14 @@
-//! The command that does a run again.
+//! Builds the command line that repeats a run.
 
 use lookback_checker::Contract;
 
 use super::args::SoakArgs;
-use super::{Load, USUAL};
+use super::{DEFAULT_CONTRACT, Load};
 use crate::cli::at::{ACCESS_KEY, REGION};
 use crate::explain::quote;
 use crate::serve::ChoiceMode;
 
-/// The command that does this run again.
+/// The command line with every option that affects the run, except secrets.
 pub fn of(args: &SoakArgs, load: &Load, contract: &Contract) -> String {
     let mut words = vec!["lookback soak".to_owned()];
     let mut option = |name: &str, value: Option<String>| {
@@ -18,7 +18,8 @@ pub fn of(args: &SoakArgs, load: &Load, contract: &Contract) -> String {
     };
     option("endpoint", args.at.endpoint.clone());
     option("clock-url", args.at.clock_url.clone());
-    let other = |value: &String, usual: &str| (value != usual).then(|| value.clone());
+    option("s3-endpoint", args.at.s3_endpoint.clone());
+    let other = |value: &String, default: &str| (value != default).then(|| value.clone());
     if args.at.endpoint.is_some() {
         option("access-key", other(&args.at.access_key, ACCESS_KEY));
         option("region", other(&args.at.region, REGION));
@@ -35,11 +36,18 @@ pub fn of(args: &SoakArgs, load: &Load, contract: &Contract) -> String {
     option("seconds", Some(load.seconds.to_string()));
     option("profile", other(&load.profile_name, "drawn"));
     let given = args.contract.clone();
-    option("contract", given.or_else(|| other(&contract.name, USUAL)));
-    let usual_steps = lookback_checker::Options::default().steps_max.to_string();
+    option(
+        "contract",
+        given.or_else(|| other(&contract.name, DEFAULT_CONTRACT)),
+    );
+    let default_steps = lookback_checker::Options::default().steps_max.to_string();
     option(
         "search-steps",
-        other(&args.search_steps.to_string(), &usual_steps),
+        other(&args.search_steps.to_string(), &default_steps),
+    );
+    option(
+        "lacks",
+        (!args.lacks.is_empty()).then(|| args.lacks.join(",")),
     );
     option("restart-cmd", args.restart_cmd.clone());
     if load.faults {

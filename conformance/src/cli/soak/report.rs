@@ -1,80 +1,42 @@
-//! What a soak has found, for people and for tools.
+//! Prints a soak's report as text or JSON, around the output of `history check`.
 
 use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
-use lookback_checker::history::Stats;
+use lookback_checker::history::{Header, Stats};
 use serde_json::{Value, json};
 
 use crate::cli::history::check::Judged;
 use crate::cli::history::verdict;
-use crate::soak::artefact::Notes;
-use lookback_checker::conclusion::Conclusion;
+use crate::soak::Report;
 
 /// How many violations are reported in full.
-const VIOLATIONS_TOLD: usize = 3;
+const VIOLATIONS_MAX: usize = 3;
 
-/// All that the report needs.
-pub struct Report<'a> {
-    /// The figures of the history.
-    pub stats: &'a Stats,
-    /// What was left out, and why.
-    pub notes: &'a Notes,
-    /// The verdict.
-    pub judged: &'a Judged,
-    /// How long the run took, in seconds of this machine.
-    pub took_s: f64,
-    /// The command that does it again.
-    pub command: &'a str,
-    /// What the run was, in words.
-    pub about: &'a str,
-    /// Tables that are gone though they were never deleted.
-    pub lost: &'a [String],
-    /// Whether it was ended early.
-    pub interrupted: bool,
-    /// What was done how often.
-    pub profile: Value,
-}
+/// How many backups, restores and exports with wrong items are listed.
+const WRONG_ITEMS_MAX: usize = 10;
 
-impl Report<'_> {
-    /// The checker's verdict together with what the run noted outside the history.
-    pub fn conclusion(&self) -> Conclusion {
-        let mut conclusion = Conclusion::of(&self.judged.verdict);
-        let Conclusion {
-            violated, unjudged, ..
-        } = &mut conclusion;
-        let failed: u32 = self.notes.contradictions.values().sum();
-        if failed > 0 {
-            violated.push(format!(
-                "{failed} backups, restores, exports or reads failed"
-            ));
-        }
-        let lost = self.lost.iter();
-        violated.extend(lost.map(|table| format!("{table} is gone, though it was never deleted")));
-        let left_out: u32 = self.notes.oddities.values().sum();
-        if left_out > 0 {
-            unjudged.push(format!("{left_out} checks were left out"));
-        }
-        if self.stats.artefacts.is_empty() {
-            unjudged.push("no backup, restore or export was read".to_owned());
-        } else if self.stats.artefact_items == 0 {
-            unjudged.push("no backup, restore or export held an item".to_owned());
-        }
-        if self.interrupted {
-            unjudged.push("the run was interrupted".to_owned());
-        }
-        conclusion
+fn checked_history(report: &Report) -> Judged {
+    Judged {
+        // The command is printed once, at the very end.
+        header: Header {
+            command: None,
+            ..report.recorded.history.header.clone()
+        },
+        contract: report.contract.clone(),
+        verdict: report.verdict.clone(),
+        truncated: None,
     }
 }
 
-/// For people.
-pub fn text(report: &Report<'_>) -> String {
-    let stats = report.stats;
+/// The report for the terminal.
+pub fn text(report: &Report) -> String {
+    let stats = &report.stats;
     let mut text = String::new();
     let mut line = |name: &str, words: &str| {
         let _ = writeln!(text, "{name:<9} {words}");
     };
-    line("soak", report.about);
+    line("soak", &report.about);
     line(
         "calls",
         &format!(
@@ -101,32 +63,47 @@ pub fn text(report: &Report<'_>) -> String {
     if !stats.faults.is_empty() {
         line("faults", &counted(&stats.faults));
     }
-    for operation in &report.notes.lacks {
+    for operation in &report.recorded.notes.lacks {
         line(
             "lacking",
             &format!("{operation}: the service does not offer it"),
         );
     }
-    for (why, times) in &report.notes.skipped {
+    for (why, times) in &report.recorded.notes.skipped {
         line("skipped", &format!("{times} times: {why}"));
     }
-    for (why, times) in &report.notes.oddities {
+    for (why, times) in &report.recorded.notes.oddities {
         line("left out", &format!("{times} times: {why}"));
     }
-    for (why, times) in &report.notes.contradictions {
+    for hint in report.hints() {
+        line("hint", &hint);
+    }
+    let wrong_items = report.wrong_items();
+    for wrong in wrong_items.iter().take(WRONG_ITEMS_MAX) {
+        line("items", &wrong.to_string());
+    }
+    if let more @ 1.. = wrong_items.len().saturating_sub(WRONG_ITEMS_MAX) {
+        line("items", &format!("and in {more} more (--json has all)"));
+    }
+    for (why, times) in &report.recorded.notes.contradictions {
         line("violated", &format!("{times} times: {why}"));
     }
-    for table in report.lost {
+    for table in &report.recorded.lost {
         line(
             "lost",
             &format!("{table}: gone, though it was never deleted"),
         );
     }
-    if report.interrupted {
+    if report.recorded.interrupted {
         line("ended", "early: what came after is not known");
     }
     text.push_str(&latencies(stats));
-    let mut judged = verdict::text(report.judged, &report.conclusion(), VIOLATIONS_TOLD, false);
+    let mut judged = verdict::text(
+        &checked_history(report),
+        &report.conclusion(),
+        VIOLATIONS_MAX,
+        false,
+    );
     let _ = writeln!(judged, "{:<9} {}", "again", report.command);
     text + &judged
 }
@@ -168,24 +145,26 @@ fn latencies(stats: &Stats) -> String {
     lines.collect()
 }
 
-/// For tools.
-pub fn json(report: &Report<'_>) -> String {
+/// The report for `--json`.
+pub fn json(report: &Report, profile: &Value) -> String {
     let conclusion = report.conclusion();
     let verdict: Value =
-        serde_json::from_str(&verdict::json(report.judged, &conclusion)).unwrap_or_default();
+        serde_json::from_str(&verdict::json(&checked_history(report), &conclusion))
+            .unwrap_or_default();
     let all = json!({
         "version": 1,
         "outcome": conclusion.word(),
         "about": report.about,
         "command": report.command,
         "took_s": report.took_s,
-        "interrupted": report.interrupted,
-        "profile": report.profile,
-        "lacks": report.notes.lacks,
-        "skipped": report.notes.skipped,
-        "left_out": report.notes.oddities,
-        "contradictions": report.notes.contradictions,
-        "lost": report.lost,
+        "interrupted": report.recorded.interrupted,
+        "profile": profile,
+        "wrong_items": report.wrong_items(),
+        "lacks": report.recorded.notes.lacks,
+        "skipped": report.recorded.notes.skipped,
+        "left_out": report.recorded.notes.oddities,
+        "contradictions": report.recorded.notes.contradictions,
+        "lost": report.recorded.lost,
         "stats": report.stats,
         "verdict": verdict,
     });
@@ -195,49 +174,48 @@ pub fn json(report: &Report<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use lookback_checker::history::read;
-    use lookback_checker::judge::{Options, judge};
+    use lookback_checker::{Contract, Options};
 
     use super::*;
-    use crate::cli::history::check::contract;
+    use crate::soak::Recorded;
+    use crate::soak::artefact::Notes;
 
-    /// The report of the golden history, with something in every line.
-    fn told<T>(of: impl FnOnce(&Report<'_>) -> T) -> T {
+    /// A report of the golden history with notes of several kinds.
+    fn example() -> Report {
         let golden = include_bytes!("../../../../model/checker/tests/history/golden.jsonl");
         let history = read(golden).unwrap();
-        let contract = contract(Some("dynamodb"), &history.header).unwrap();
-        let judged = Judged {
-            verdict: judge(&history, &contract, &Options::default()),
-            header: history.header.clone(),
-            contract,
-            truncated: None,
-        };
         let mut notes = Notes::default();
         notes.lacks.insert("ExportTableToPointInTime".to_owned());
         notes.oddities.insert("ListBackups: HTTP 500".to_owned(), 2);
         let files =
             "the files of an export contradict each other: a data file is not as it is listed";
         notes.contradictions.insert(files.to_owned(), 1);
-        of(&Report {
-            stats: &Stats::of(&history),
-            notes: &notes,
-            judged: &judged,
-            took_s: 1.5,
-            command: "lookback soak --seed 7 --clients 2 --seconds 60",
-            about: "2 clients, 60 s, seed 7",
-            lost: &["lb-t".to_owned()],
+        let recorded = Recorded {
+            history,
+            notes,
+            lost: vec!["lb-t".to_owned()],
             interrupted: true,
-            profile: json!(lookback_traffic::Profile::steady()),
-        })
+        };
+        let mut report = Report::judge(
+            recorded,
+            &Contract::dynamodb(),
+            Options::default().steps_max,
+        );
+        report.took_s = 1.5;
+        report.command = "lookback soak --seed 7 --clients 2 --seconds 60".to_owned();
+        report.about = "2 clients, 60 s, seed 7".to_owned();
+        report
     }
 
     #[test]
-    fn the_text_tells_load_artefacts_what_was_left_out_and_the_verdict() {
-        insta::assert_snapshot!(told(text));
+    fn the_text_shows_load_notes_and_verdict() {
+        insta::assert_snapshot!(text(&example()));
     }
 
     #[test]
     fn the_json_holds_the_profile_and_the_verdict() {
-        let json: Value = serde_json::from_str(&told(json)).unwrap();
+        let profile = json!(lookback_traffic::Profile::steady());
+        let json: Value = serde_json::from_str(&json(&example(), &profile)).unwrap();
         assert_eq!(json["lost"][0], "lb-t");
         assert_eq!(json["left_out"]["ListBackups: HTTP 500"], 2);
         assert!(json["verdict"]["outcome"].is_string());

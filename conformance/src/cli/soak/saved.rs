@@ -1,4 +1,4 @@
-//! Runs that found a violation, kept to be run again.
+//! The files of `--regressions`: runs that found a violation and are repeated first.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,36 +10,36 @@ use serde::{Deserialize, Serialize};
 use crate::cli::NotMade;
 use crate::serve::ChoiceMode;
 
-/// A run that found a violation: all that it was drawn from.
+/// The settings of a run that found a violation.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Saved {
-    /// What load, deeds and faults were drawn from.
+pub struct SavedRun {
+    /// The seed of the load, the admin operations and the faults.
     pub seed: u64,
     /// How many clients there were.
     pub clients: u32,
-    /// How long they worked, in seconds.
+    /// The duration of the load, in seconds.
     pub seconds: f64,
-    /// Whether there were faults on the way.
+    /// Whether network faults were injected.
     pub faults: bool,
     /// The choices of the embedded model, where it was the target.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub choices: Option<ChoiceMode>,
-    /// What was done how often.
+    /// The tables and the mix of operations.
     pub profile: Profile,
     /// The target that it was found on.
     pub target: String,
     /// The contract that was broken.
     pub contract: String,
-    /// What was found, in a sentence.
+    /// The summary of the violation.
     pub found: String,
 }
 
-/// The runs of a folder with the names of their files, in the order of these; none where there is no such folder.
+/// Reads the saved runs, sorted by path. A missing folder has none.
 ///
 /// # Errors
 /// The folder or one of its JSON files cannot be read.
-pub fn load(folder: &Path) -> Result<Vec<(PathBuf, Saved)>, NotMade> {
+pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, NotMade> {
     let wrong =
         |path: &Path, why: String| NotMade(format!("--regressions {}: {why}", path.display()));
     let listed = match fs::read_dir(folder) {
@@ -63,11 +63,11 @@ pub fn load(folder: &Path) -> Result<Vec<(PathBuf, Saved)>, NotMade> {
     Ok(saved)
 }
 
-/// Adds a run to the folder, under a name that its seed and the broken rule make; where.
+/// Saves a run as `SEED-RULE.json` and returns the path.
 ///
 /// # Errors
 /// It cannot be written.
-pub fn save(folder: &Path, run: &Saved, violation: &Violation) -> Result<PathBuf, NotMade> {
+pub fn save(folder: &Path, run: &SavedRun, violation: &Violation) -> Result<PathBuf, NotMade> {
     let name = format!("{}-{}.json", run.seed, violation.rule.name());
     let path = folder.join(name);
     let text = serde_json::to_string_pretty(run)
@@ -80,8 +80,8 @@ pub fn save(folder: &Path, run: &Saved, violation: &Violation) -> Result<PathBuf
 mod tests {
     use super::*;
 
-    fn saved() -> Saved {
-        Saved {
+    fn saved() -> SavedRun {
+        SavedRun {
             seed: 7,
             clients: 4,
             seconds: 30.0,

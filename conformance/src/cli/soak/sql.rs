@@ -1,4 +1,4 @@
-//! `lookback soak --sql`: stores that speak PostgreSQL's protocol, by the commands of a profile.
+//! `lookback soak --sql`: checks the backup and restore commands of a PostgreSQL-compatible database.
 
 use std::time::Instant;
 
@@ -6,21 +6,21 @@ use lookback_checker::history::{Header, Stats, VERSION};
 use serde_json::json;
 
 use super::args::SoakArgs;
-use super::report::Report;
-use super::{judged, tell, until_interrupted, watched};
+use super::{until_interrupted, with_progress_bar, write_reports};
 use crate::aws::names::now_ms;
 use crate::cli::history::check::contract;
 use crate::cli::{NotMade, listen, print};
 use crate::explain::quote;
+use crate::soak::Report;
 use crate::soak::run::Progress;
 use crate::sql::dry::dry_run;
 use crate::sql::store::without_password;
 use crate::sql::{Plan, Profile, soak};
 
-/// Runs the command; gives the exit status.
+/// Runs the command and returns its exit status.
 ///
 /// # Errors
-/// Why the run could not be made.
+/// The profile is invalid, or the run cannot start.
 pub async fn run(args: &SoakArgs, name: &str) -> Result<u8, NotMade> {
     let profile = Profile::load(name).map_err(|error| NotMade(format!("--sql {error}")))?;
     if args.dry_run {
@@ -78,25 +78,16 @@ async fn run_plan(
     let progress = Progress::default();
     let started = Instant::now();
     let done = soak(plan, &progress, stop);
-    let recorded = watched(plan.seconds, &progress, done).await?;
+    let recorded = with_progress_bar(plan.seconds, &progress, done).await?;
     let took_s = started.elapsed().as_secs_f64();
-    let judged = judged(&recorded, &plan.contract, args.search_steps);
-    let stats = Stats::of(&recorded.history);
-    let report = Report {
-        stats: &stats,
-        notes: &recorded.notes,
-        judged: &judged,
-        took_s,
-        command: &command(args, name, plan.seed),
-        about: &about(plan, &stats),
-        lost: &[],
-        interrupted: recorded.interrupted,
-        profile: json!(name),
-    };
-    tell(args, &report, &recorded.history)
+    let mut report = Report::judge(recorded, &plan.contract, args.search_steps);
+    report.about = about(plan, &report.stats);
+    report.command = command(args, name, plan.seed);
+    report.took_s = took_s;
+    write_reports(args, &report, &json!(name))
 }
 
-/// The run in words, with how often what was restored.
+/// Describes the run, with the number of restores of each kind.
 fn about(plan: &Plan, stats: &Stats) -> String {
     let restored = stats.operations.iter().filter_map(|(operation, calls)| {
         let kind = operation.strip_prefix("restore of ")?;
@@ -112,7 +103,7 @@ fn about(plan: &Plan, stats: &Stats) -> String {
     )
 }
 
-/// The command that does a run again; passwords are left out.
+/// The command line that repeats the run, without passwords.
 fn command(args: &SoakArgs, name: &str, seed: u64) -> String {
     let mut words = vec![format!("lookback soak --sql {}", quote(name))];
     let urls = args.url.iter().map(|url| without_password(url));

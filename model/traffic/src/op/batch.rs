@@ -1,4 +1,4 @@
-//! Batches of one table.
+//! BatchWriteItem and BatchGetItem, each on one table.
 
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::batch::{
@@ -6,30 +6,30 @@ use lookback_protocol::wire::batch::{
     WriteRequest,
 };
 
-use super::write::whole_item;
-use crate::client::{At, Client};
+use super::write::full_item;
+use crate::client::{Client, TableRef};
 
-/// The most items of a batch that is drawn.
+/// The maximum size of a generated batch.
 const ITEMS_MAX: u64 = 10;
 
 /// Some keys of the table, all different.
-pub(super) fn keys(client: &mut Client, at: At<'_>, most: u64) -> Vec<u32> {
+pub(super) fn keys(client: &mut Client, table: TableRef<'_>, most: u64) -> Vec<u32> {
     let wanted = client.draws.between(1, most);
     let popularity = client.profile.popularity;
-    popularity.several(&mut client.draws, at.shape.keys, wanted)
+    popularity.distinct_keys(&mut client.draws, table.shape.keys, wanted)
 }
 
-pub(super) fn write(client: &mut Client, at: At<'_>) -> Request {
+pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
     let mut requests = Vec::new();
-    for (part, key) in keys(client, at, ITEMS_MAX).into_iter().enumerate() {
+    for (part, key) in keys(client, table, ITEMS_MAX).into_iter().enumerate() {
         let request = if client.draws.chance(750) {
-            let item = whole_item(client, at, key, Some(part));
+            let item = full_item(client, table, key, Some(part));
             WriteRequest {
                 put_request: Some(PutRequest { item }),
                 delete_request: None,
             }
         } else {
-            let key = at.shape.key(key);
+            let key = table.key(key);
             WriteRequest {
                 put_request: None,
                 delete_request: Some(DeleteRequest { key }),
@@ -38,21 +38,21 @@ pub(super) fn write(client: &mut Client, at: At<'_>) -> Request {
         requests.push(request);
     }
     BatchWriteItemInput {
-        request_items: [(at.name.to_owned(), requests)].into(),
+        request_items: [(table.name.to_owned(), requests)].into(),
         ..BatchWriteItemInput::default()
     }
     .into()
 }
 
-pub(super) fn get(client: &mut Client, at: At<'_>) -> Request {
-    let chosen = keys(client, at, ITEMS_MAX);
+pub(super) fn get(client: &mut Client, table: TableRef<'_>) -> Request {
+    let chosen = keys(client, table, ITEMS_MAX);
     let keys = KeysAndAttributes {
-        keys: chosen.into_iter().map(|key| at.shape.key(key)).collect(),
+        keys: chosen.into_iter().map(|key| table.key(key)).collect(),
         consistent_read: client.draws.chance(750).then_some(true),
         ..KeysAndAttributes::default()
     };
     BatchGetItemInput {
-        request_items: [(at.name.to_owned(), keys)].into(),
+        request_items: [(table.name.to_owned(), keys)].into(),
         ..BatchGetItemInput::default()
     }
     .into()

@@ -1,4 +1,4 @@
-//! Writes of one item under a condition: chains of compare and swap, and conditions on what is there.
+//! Conditional writes of one item.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,12 @@ use lookback_protocol::wire::legacy::ExpectedAttributeValue;
 use lookback_protocol::wire::{Request, WireItem, WireValue};
 
 use super::legacy;
-use super::write::{returned, setting, whole_item};
-use crate::client::{At, Client};
+use super::write::{assignment, full_item, return_values};
+use crate::client::{Client, TableRef};
 use crate::item::{COUNTER, VALUE};
 use crate::table::HASH;
 
-/// A condition and what it mentions, and the same as before expressions.
+/// A condition in both notations: an expression with its placeholders, and the legacy Expected.
 pub(super) struct Condition {
     pub expression: String,
     pub names: BTreeMap<String, String>,
@@ -39,10 +39,9 @@ impl Condition {
     }
 }
 
-/// Mostly that the item still holds what this client wrote last: then a chain of writes hangs together. It must be
-/// drawn before the new value is.
-pub(super) fn condition(client: &mut Client, at: At<'_>, key: u32) -> Condition {
-    let last = client.last_written(at.place, key).cloned();
+/// Draws a condition, usually a compare-and-swap against this client's last write. Call it before drawing the new value.
+pub(super) fn condition(client: &mut Client, table: TableRef<'_>, key: u32) -> Condition {
+    let last = client.last_written(table.index, key).cloned();
     match (last, client.draws.below(10)) {
         (Some(last), 0..6) => {
             let last = WireValue::S(last);
@@ -77,78 +76,78 @@ pub(super) fn condition(client: &mut Client, at: At<'_>, key: u32) -> Condition 
     }
 }
 
-fn given(values: WireItem) -> Option<WireItem> {
+fn non_empty(values: WireItem) -> Option<WireItem> {
     Some(values).filter(|values| !values.is_empty())
 }
 
-/// What was there when the condition failed, now and then: a read of its own.
+/// Sometimes requests the old item on failure, which gives the checker another read.
 fn on_failure(client: &mut Client) -> Option<String> {
     client.draws.chance(400).then(|| "ALL_OLD".to_owned())
 }
 
-pub(super) fn put(client: &mut Client, at: At<'_>) -> Request {
-    let key = client.key(at.shape);
-    let condition = condition(client, at, key);
+pub(super) fn put(client: &mut Client, table: TableRef<'_>) -> Request {
+    let key = client.key(table.shape);
+    let condition = condition(client, table, key);
     let mut input = PutItemInput {
-        table_name: at.name.to_owned(),
-        item: whole_item(client, at, key, None),
-        return_values: returned(client, &["ALL_OLD"]),
+        table_name: table.name.to_owned(),
+        item: full_item(client, table, key, None),
+        return_values: return_values(client, &["ALL_OLD"]),
         ..PutItemInput::default()
     };
     let on_failure = on_failure(client);
-    if client.speaks_as_before() {
+    if client.uses_legacy_parameters() {
         input.expected = Some(condition.expected);
     } else {
         input.condition_expression = Some(condition.expression);
         input.expression_attribute_names = Some(condition.names);
-        input.expression_attribute_values = given(condition.values);
+        input.expression_attribute_values = non_empty(condition.values);
         input.return_values_on_condition_check_failure = on_failure;
     }
     input.into()
 }
 
-pub(super) fn update(client: &mut Client, at: At<'_>) -> Request {
-    let key = client.key(at.shape);
-    let mut condition = condition(client, at, key);
-    let setting = setting(client, at, key, None);
+pub(super) fn update(client: &mut Client, table: TableRef<'_>) -> Request {
+    let key = client.key(table.shape);
+    let mut condition = condition(client, table, key);
+    let assignment = assignment(client, table, key, None);
     let mut input = UpdateItemInput {
-        table_name: at.name.to_owned(),
-        key: at.shape.key(key),
-        return_values: returned(client, &["ALL_OLD", "ALL_NEW", "UPDATED_NEW"]),
+        table_name: table.name.to_owned(),
+        key: table.key(key),
+        return_values: return_values(client, &["ALL_OLD", "ALL_NEW", "UPDATED_NEW"]),
         ..UpdateItemInput::default()
     };
     let on_failure = on_failure(client);
-    if client.speaks_as_before() {
-        input.attribute_updates = Some(setting.updates);
+    if client.uses_legacy_parameters() {
+        input.attribute_updates = Some(assignment.updates);
         input.expected = Some(condition.expected);
     } else {
-        condition.names.extend(setting.names);
-        condition.values.extend(setting.values);
-        input.update_expression = Some(setting.expression);
+        condition.names.extend(assignment.names);
+        condition.values.extend(assignment.values);
+        input.update_expression = Some(assignment.expression);
         input.condition_expression = Some(condition.expression);
         input.expression_attribute_names = Some(condition.names);
-        input.expression_attribute_values = given(condition.values);
+        input.expression_attribute_values = non_empty(condition.values);
         input.return_values_on_condition_check_failure = on_failure;
     }
     input.into()
 }
 
-pub(super) fn delete(client: &mut Client, at: At<'_>) -> Request {
-    let key = client.key(at.shape);
-    let condition = condition(client, at, key);
+pub(super) fn delete(client: &mut Client, table: TableRef<'_>) -> Request {
+    let key = client.key(table.shape);
+    let condition = condition(client, table, key);
     let mut input = DeleteItemInput {
-        table_name: at.name.to_owned(),
-        key: at.shape.key(key),
-        return_values: returned(client, &["ALL_OLD"]),
+        table_name: table.name.to_owned(),
+        key: table.key(key),
+        return_values: return_values(client, &["ALL_OLD"]),
         ..DeleteItemInput::default()
     };
     let on_failure = on_failure(client);
-    if client.speaks_as_before() {
+    if client.uses_legacy_parameters() {
         input.expected = Some(condition.expected);
     } else {
         input.condition_expression = Some(condition.expression);
         input.expression_attribute_names = Some(condition.names);
-        input.expression_attribute_values = given(condition.values);
+        input.expression_attribute_values = non_empty(condition.values);
         input.return_values_on_condition_check_failure = on_failure;
     }
     input.into()

@@ -3,7 +3,7 @@
 use lookback_protocol::wire::WireValue;
 use lookback_protocol::wire::legacy::{AttributeValueUpdate, ExpectedAttributeValue};
 
-/// What an update does to an attribute.
+/// An entry of AttributeUpdates.
 pub(super) fn update(
     attribute: &str,
     action: &str,
@@ -16,7 +16,7 @@ pub(super) fn update(
     (attribute.to_owned(), update)
 }
 
-/// That an attribute has this value.
+/// Expects this value.
 pub(super) fn has(value: WireValue) -> ExpectedAttributeValue {
     ExpectedAttributeValue {
         value: Some(value),
@@ -24,7 +24,7 @@ pub(super) fn has(value: WireValue) -> ExpectedAttributeValue {
     }
 }
 
-/// That an attribute is not there.
+/// Expects the attribute to be absent.
 pub(super) fn is_absent() -> ExpectedAttributeValue {
     ExpectedAttributeValue {
         exists: Some(false),
@@ -32,7 +32,7 @@ pub(super) fn is_absent() -> ExpectedAttributeValue {
     }
 }
 
-/// That an attribute compares to these values.
+/// Expects a comparison with these values to hold.
 pub(super) fn compares(operator: &str, values: Vec<WireValue>) -> ExpectedAttributeValue {
     ExpectedAttributeValue {
         comparison_operator: Some(operator.to_owned()),

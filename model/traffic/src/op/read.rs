@@ -3,13 +3,13 @@
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::item::GetItemInput;
 
-use crate::client::{At, Client};
+use crate::client::{Client, TableRef};
 
-pub(super) fn get(client: &mut Client, at: At<'_>, strong: bool) -> Request {
-    let key = client.key(at.shape);
+pub(super) fn get(client: &mut Client, table: TableRef<'_>, strong: bool) -> Request {
+    let key = client.key(table.shape);
     GetItemInput {
-        table_name: at.name.to_owned(),
-        key: at.shape.key(key),
+        table_name: table.name.to_owned(),
+        key: table.key(key),
         consistent_read: strong.then_some(true),
         ..GetItemInput::default()
     }

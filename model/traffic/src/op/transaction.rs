@@ -8,16 +8,16 @@ use lookback_protocol::wire::transaction::{
 
 use super::batch::keys;
 use super::conditional::condition;
-use super::write::{setting, whole_item};
-use crate::client::{At, Client};
+use super::write::{assignment, full_item};
+use crate::client::{Client, TableRef};
 
-/// The most items of a transaction that is drawn.
+/// The maximum size of a generated transaction.
 const ITEMS_MAX: u64 = 5;
 
-pub(super) fn write(client: &mut Client, at: At<'_>) -> Request {
+pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
     let mut items = Vec::new();
-    for (part, key) in keys(client, at, ITEMS_MAX).into_iter().enumerate() {
-        items.push(member(client, at, key, part));
+    for (part, key) in keys(client, table, ITEMS_MAX).into_iter().enumerate() {
+        items.push(member(client, table, key, part));
     }
     TransactWriteItemsInput {
         transact_items: items,
@@ -27,40 +27,40 @@ pub(super) fn write(client: &mut Client, at: At<'_>) -> Request {
     .into()
 }
 
-/// Mostly without conditions: one that fails voids the whole.
-fn member(client: &mut Client, at: At<'_>, key: u32, part: usize) -> TransactWriteItem {
-    let table_name = at.name.to_owned();
+/// One action. Conditions are rare, because one failure cancels the whole transaction.
+fn member(client: &mut Client, table: TableRef<'_>, key: u32, part: usize) -> TransactWriteItem {
+    let table_name = table.name.to_owned();
     let mut member = TransactWriteItem::default();
     match client.draws.below(20) {
         0..9 => {
             member.put = Some(Put {
-                item: whole_item(client, at, key, Some(part)),
+                item: full_item(client, table, key, Some(part)),
                 table_name,
                 ..Put::default()
             });
         }
         9..15 => {
-            let setting = setting(client, at, key, Some(part));
+            let assignment = assignment(client, table, key, Some(part));
             member.update = Some(Update {
-                key: at.shape.key(key),
-                update_expression: setting.expression,
+                key: table.key(key),
+                update_expression: assignment.expression,
                 table_name,
-                expression_attribute_names: Some(setting.names),
-                expression_attribute_values: Some(setting.values),
+                expression_attribute_names: Some(assignment.names),
+                expression_attribute_values: Some(assignment.values),
                 ..Update::default()
             });
         }
         15..18 => {
             member.delete = Some(Delete {
-                key: at.shape.key(key),
+                key: table.key(key),
                 table_name,
                 ..Delete::default()
             });
         }
         _ => {
-            let condition = condition(client, at, key);
+            let condition = condition(client, table, key);
             member.condition_check = Some(ConditionCheck {
-                key: at.shape.key(key),
+                key: table.key(key),
                 table_name,
                 condition_expression: condition.expression,
                 expression_attribute_names: Some(condition.names),
@@ -73,11 +73,11 @@ fn member(client: &mut Client, at: At<'_>, key: u32, part: usize) -> TransactWri
     member
 }
 
-pub(super) fn get(client: &mut Client, at: At<'_>) -> Request {
-    let gets = keys(client, at, ITEMS_MAX).into_iter().map(|key| {
+pub(super) fn get(client: &mut Client, table: TableRef<'_>) -> Request {
+    let gets = keys(client, table, ITEMS_MAX).into_iter().map(|key| {
         let get = Get {
-            key: at.shape.key(key),
-            table_name: at.name.to_owned(),
+            key: table.key(key),
+            table_name: table.name.to_owned(),
             ..Get::default()
         };
         TransactGetItem { get }

@@ -7,29 +7,29 @@ use lookback_protocol::wire::legacy::AttributeValueUpdate;
 use lookback_protocol::wire::{Request, WireItem, WireValue};
 
 use super::{legacy, names};
-use crate::client::{At, Client};
+use crate::client::{Client, TableRef};
 use crate::item::{self, COUNTER, GROUP, ORDER, VALUE};
 
-/// A whole item under this key, its value told apart by `part` in a batch.
-pub(super) fn whole_item(
+/// Generates an item to put. `part` is its position in a batch or transaction.
+pub(super) fn full_item(
     client: &mut Client,
-    at: At<'_>,
+    table: TableRef<'_>,
     key: u32,
     part: Option<usize>,
 ) -> WireItem {
     let name = client.write_name(part);
     let (values, sizes) = (client.profile.values, client.profile.sizes);
     let value = item::value(&mut client.draws, values, &name);
-    client.remember(at.place, key, &value);
-    let mut item = item::item(&mut client.draws, sizes, at.shape.key(key), value);
+    client.remember(table.index, key, &value);
+    let mut item = item::item(&mut client.draws, sizes, table, key, value);
     if let Some(draws) = &mut client.hard_draws {
         item::add_hard_attributes(draws, &mut item);
     }
     item
 }
 
-/// What a write is asked to return: mostly nothing, now and then what was there, which is a read of its own.
-pub(super) fn returned(client: &mut Client, kinds: &[&str]) -> Option<String> {
+/// Draws ReturnValues. A returned item gives the checker another read.
+pub(super) fn return_values(client: &mut Client, kinds: &[&str]) -> Option<String> {
     if client.draws.chance(600) {
         return None;
     }
@@ -37,38 +37,38 @@ pub(super) fn returned(client: &mut Client, kinds: &[&str]) -> Option<String> {
     Some(kind.to_owned())
 }
 
-pub(super) fn put(client: &mut Client, at: At<'_>) -> Request {
-    let key = client.key(at.shape);
+pub(super) fn put(client: &mut Client, table: TableRef<'_>) -> Request {
+    let key = client.key(table.shape);
     PutItemInput {
-        table_name: at.name.to_owned(),
-        item: whole_item(client, at, key, None),
-        return_values: returned(client, &["ALL_OLD"]),
+        table_name: table.name.to_owned(),
+        item: full_item(client, table, key, None),
+        return_values: return_values(client, &["ALL_OLD"]),
         ..PutItemInput::default()
     }
     .into()
 }
 
-pub(super) fn delete(client: &mut Client, at: At<'_>) -> Request {
-    let key = client.key(at.shape);
+pub(super) fn delete(client: &mut Client, table: TableRef<'_>) -> Request {
+    let key = client.key(table.shape);
     DeleteItemInput {
-        table_name: at.name.to_owned(),
-        key: at.shape.key(key),
-        return_values: returned(client, &["ALL_OLD"]),
+        table_name: table.name.to_owned(),
+        key: table.key(key),
+        return_values: return_values(client, &["ALL_OLD"]),
         ..DeleteItemInput::default()
     }
     .into()
 }
 
-pub(super) fn count(client: &mut Client, at: At<'_>) -> Request {
-    let key = client.key(at.shape);
+pub(super) fn count(client: &mut Client, table: TableRef<'_>) -> Request {
+    let key = client.key(table.shape);
     let by = WireValue::N(client.draws.between(1, 3).to_string());
     let mut input = UpdateItemInput {
-        table_name: at.name.to_owned(),
-        key: at.shape.key(key),
-        return_values: returned(client, &["UPDATED_NEW", "UPDATED_OLD", "ALL_NEW"]),
+        table_name: table.name.to_owned(),
+        key: table.key(key),
+        return_values: return_values(client, &["UPDATED_NEW", "UPDATED_OLD", "ALL_NEW"]),
         ..UpdateItemInput::default()
     };
-    if client.speaks_as_before() {
+    if client.uses_legacy_parameters() {
         input.attribute_updates = Some(BTreeMap::from([legacy::update(COUNTER, "ADD", Some(by))]));
     } else {
         input.update_expression = Some(format!("ADD #{COUNTER} :by"));
@@ -78,19 +78,24 @@ pub(super) fn count(client: &mut Client, at: At<'_>) -> Request {
     input.into()
 }
 
-/// What an update sets: the expression and what it mentions, and the same as before expressions.
-pub(super) struct Setting {
+/// An update in both notations: an expression with its placeholders, and the legacy AttributeUpdates.
+pub(super) struct Assignment {
     pub expression: String,
     pub names: BTreeMap<String, String>,
     pub values: WireItem,
     pub updates: BTreeMap<String, AttributeValueUpdate>,
 }
 
-/// Sets the value, and now and then what the indexes are over.
-pub(super) fn setting(client: &mut Client, at: At<'_>, key: u32, part: Option<usize>) -> Setting {
+/// Draws an update of the value, and sometimes of the index keys.
+pub(super) fn assignment(
+    client: &mut Client,
+    table: TableRef<'_>,
+    key: u32,
+    part: Option<usize>,
+) -> Assignment {
     let name = client.write_name(part);
     let value = item::value(&mut client.draws, client.profile.values, &name);
-    client.remember(at.place, key, &value);
+    client.remember(table.index, key, &value);
     let mut mentioned = vec![VALUE];
     let value = WireValue::S(value);
     let mut updates = BTreeMap::from([legacy::update(VALUE, "PUT", Some(value.clone()))]);
@@ -98,7 +103,7 @@ pub(super) fn setting(client: &mut Client, at: At<'_>, key: u32, part: Option<us
     let mut expression = format!("SET #{VALUE} = :v");
     if client.draws.chance(200) {
         mentioned.push(GROUP);
-        let group = item::group(&mut client.draws);
+        let group = item::group(&mut client.draws, table);
         updates.extend([legacy::update(GROUP, "PUT", Some(group.clone()))]);
         values.insert(":g".to_owned(), group);
         expression.push_str(&format!(", #{GROUP} = :g"));
@@ -106,7 +111,7 @@ pub(super) fn setting(client: &mut Client, at: At<'_>, key: u32, part: Option<us
     match client.draws.below(10) {
         0 => {
             mentioned.push(ORDER);
-            let order = item::order(&mut client.draws);
+            let order = item::order(&mut client.draws, table);
             updates.extend([legacy::update(ORDER, "PUT", Some(order.clone()))]);
             values.insert(":l".to_owned(), order);
             expression.push_str(&format!(", #{ORDER} = :l"));
@@ -118,7 +123,7 @@ pub(super) fn setting(client: &mut Client, at: At<'_>, key: u32, part: Option<us
         }
         _ => {}
     }
-    Setting {
+    Assignment {
         expression,
         names: names(&mentioned).unwrap_or_default(),
         values,
@@ -126,21 +131,21 @@ pub(super) fn setting(client: &mut Client, at: At<'_>, key: u32, part: Option<us
     }
 }
 
-pub(super) fn set(client: &mut Client, at: At<'_>) -> Request {
-    let key = client.key(at.shape);
-    let setting = setting(client, at, key, None);
+pub(super) fn set(client: &mut Client, table: TableRef<'_>) -> Request {
+    let key = client.key(table.shape);
+    let assignment = assignment(client, table, key, None);
     let mut input = UpdateItemInput {
-        table_name: at.name.to_owned(),
-        key: at.shape.key(key),
-        return_values: returned(client, &["ALL_OLD", "ALL_NEW", "UPDATED_OLD"]),
+        table_name: table.name.to_owned(),
+        key: table.key(key),
+        return_values: return_values(client, &["ALL_OLD", "ALL_NEW", "UPDATED_OLD"]),
         ..UpdateItemInput::default()
     };
-    if client.speaks_as_before() {
-        input.attribute_updates = Some(setting.updates);
+    if client.uses_legacy_parameters() {
+        input.attribute_updates = Some(assignment.updates);
     } else {
-        input.update_expression = Some(setting.expression);
-        input.expression_attribute_names = Some(setting.names);
-        input.expression_attribute_values = Some(setting.values);
+        input.update_expression = Some(assignment.expression);
+        input.expression_attribute_names = Some(assignment.names);
+        input.expression_attribute_values = Some(assignment.values);
     }
     input.into()
 }

@@ -1,18 +1,18 @@
-//! What is done right passes.
+//! Correct backup procedures pass.
 
 use lookback_sql::Profile;
 
-use crate::soaked::{plan, soaked};
+use crate::harness::{plan, run_and_judge};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
-async fn restores_and_dumps_that_are_made_right_pass() {
+async fn correct_restores_and_dumps_pass() {
     let mut runs = tokio::task::JoinSet::new();
     for seed in [1, 2, 3] {
         runs.spawn(async move {
             let mut plan = plan(seed, 2.0);
             plan.profile.artefacts[0].times = 8;
-            let (verdict, notes) = soaked(&plan).await;
+            let (verdict, notes) = run_and_judge(&plan).await;
             assert!(notes == Default::default(), "seed {seed}: {notes:#?}");
             assert!(verdict.is_pass(), "seed {seed}: {verdict:#?}");
         });
@@ -29,7 +29,7 @@ async fn the_usual_tools_restore_what_was_there() {
         let mut plan = plan(4, 2.0);
         plan.profile = Profile::load(name).unwrap();
         plan.profile.artefacts[0].times = 3;
-        let (verdict, notes) = soaked(&plan).await;
+        let (verdict, notes) = run_and_judge(&plan).await;
         assert!(notes == Default::default(), "{name}: {notes:#?}");
         assert!(verdict.is_pass(), "{name}: {verdict:#?}");
     }

@@ -4,11 +4,11 @@ use lookback_protocol::wire::query::{QueryInput, ScanInput};
 use lookback_protocol::wire::{Request, WireItem, WireValue};
 
 use super::names;
-use crate::client::{At, Client};
+use crate::client::{Client, TableRef};
 use crate::item::{self, GROUP};
 use crate::table::{GLOBAL_INDEX, HASH, LOCAL_INDEX};
 
-/// Small pages, now and then: each page is a read of its own.
+/// Sometimes sets a small page size. The checker treats each page as a separate read.
 fn limit(client: &mut Client) -> Option<i32> {
     client
         .draws
@@ -16,10 +16,10 @@ fn limit(client: &mut Client) -> Option<i32> {
         .then(|| client.draws.between(1, 8) as i32)
 }
 
-/// An index of the table, now and then.
-fn index(client: &mut Client, at: At<'_>) -> Option<&'static str> {
-    let local = at.shape.local_index().map(|_| LOCAL_INDEX);
-    let global = at.shape.global_index.map(|_| GLOBAL_INDEX);
+/// Sometimes picks an index of the table.
+fn index(client: &mut Client, table: TableRef<'_>) -> Option<&'static str> {
+    let local = table.shape.local_index().map(|_| LOCAL_INDEX);
+    let global = table.shape.global_index.map(|_| GLOBAL_INDEX);
     client.draws.pick(None, &[None, local, global])
 }
 
@@ -29,17 +29,17 @@ fn strong(client: &mut Client, index: Option<&str>) -> Option<bool> {
     strong.then_some(true)
 }
 
-pub(super) fn query(client: &mut Client, at: At<'_>) -> Request {
-    let index = index(client, at);
+pub(super) fn query(client: &mut Client, table: TableRef<'_>) -> Request {
+    let index = index(client, table);
     let (attribute, value) = if index == Some(GLOBAL_INDEX) {
-        (GROUP, item::group(&mut client.draws))
+        (GROUP, item::group(&mut client.draws, table))
     } else {
-        let key = client.key(at.shape);
-        let hash = at.shape.key(key).remove(HASH);
+        let key = client.key(table.shape);
+        let hash = table.key(key).remove(HASH);
         (HASH, hash.unwrap_or(WireValue::Empty))
     };
     QueryInput {
-        table_name: at.name.to_owned(),
+        table_name: table.name.to_owned(),
         index_name: index.map(str::to_owned),
         limit: limit(client),
         consistent_read: strong(client, index),
@@ -52,10 +52,10 @@ pub(super) fn query(client: &mut Client, at: At<'_>) -> Request {
     .into()
 }
 
-pub(super) fn scan(client: &mut Client, at: At<'_>) -> Request {
-    let index = index(client, at);
+pub(super) fn scan(client: &mut Client, table: TableRef<'_>) -> Request {
+    let index = index(client, table);
     ScanInput {
-        table_name: at.name.to_owned(),
+        table_name: table.name.to_owned(),
         index_name: index.map(str::to_owned),
         limit: limit(client),
         consistent_read: strong(client, index),

@@ -1,4 +1,4 @@
-//! What holds for every seed.
+//! Properties that hold for every seed.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -44,7 +44,7 @@ proptest! {
             (
                 format!("{:?}", traffic.tables()),
                 traffic.client(client).take(200).collect::<Vec<_>>(),
-                traffic.deeds().take(100).collect::<Vec<_>>(),
+                traffic.admin_operations().take(100).collect::<Vec<_>>(),
             )
         });
         prop_assert_eq!(first, second);
@@ -63,6 +63,7 @@ proptest! {
         let traffic = traffic(seed);
         let mut all = traffic.tables();
         all.extend(requests(&traffic, 3, 300));
+        all.extend(requests(&traffic.with_hard_keys(), 3, 50));
         for request in all {
             let body = body(&request);
             let parsed = Request::parse(request.operation(), &body);
@@ -71,7 +72,18 @@ proptest! {
     }
 
     #[test]
-    fn a_profile_survives_its_file(seed: u64) {
+    fn hard_keys_change_neither_operations_nor_pauses(seed: u64) {
+        let outline = |traffic: Traffic| -> Vec<String> {
+            traffic.client(0).take(100).map(|step| match step {
+                Step::Call(call) => format!("{:?}", call.family),
+                pause => format!("{pause:?}"),
+            }).collect()
+        };
+        prop_assert_eq!(outline(traffic(seed)), outline(traffic(seed).with_hard_keys()));
+    }
+
+    #[test]
+    fn a_profile_round_trips_through_json(seed: u64) {
         let profile = Profile::drawn(seed);
         let text = serde_json::to_string(&profile).unwrap();
         prop_assert_eq!(serde_json::from_str::<Profile>(&text).unwrap(), profile);
@@ -86,7 +98,7 @@ proptest! {
 }
 
 #[test]
-fn families_come_as_often_as_they_weigh() {
+fn frequencies_follow_the_weights() {
     let profile = Profile::steady();
     let traffic = Traffic::new(11, &profile, "lb-m0000000");
     let mut times: BTreeMap<Family, u32> = BTreeMap::new();
@@ -143,7 +155,7 @@ fn each_value_that_is_not_repeated_names_one_write() {
     assert!(seen.len() > 100);
 }
 
-/// How many requests have parameters from before expressions, and how many have expressions, of the writes of one item.
+/// Counts the single-item writes with legacy parameters, and those with expressions.
 fn notations(legacy_per_mille: u32) -> (usize, usize) {
     let mut profile = Profile::steady();
     profile.values.legacy_per_mille = legacy_per_mille;

@@ -1,4 +1,4 @@
-//! What is done to tables as a whole, beside the clients.
+//! The generator of admin operations: backups, restores and table deletions that run during the load.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,31 +6,31 @@ use crate::draws::Draws;
 use crate::profile::Profile;
 use crate::step::{Pause, Step};
 
-/// The stream that deeds are drawn from; clients have the small numbers.
+/// The random stream of admin operations. Clients use the small numbers.
 const STREAM: u64 = u64::MAX - 1;
 
-/// What is done to a table as a whole.
+/// An operation on a whole table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Deed {
-    /// The table's place in the profile.
+pub struct AdminOperation {
+    /// The table's index in the profile.
     pub table: usize,
-    /// What is done.
-    pub kind: DeedKind,
-    /// A number for whatever the deed leaves open: which of the seconds that can be restored, for one.
+    /// The operation.
+    pub kind: AdminOperationKind,
+    /// A random number for its parameters, such as the time to restore to.
     pub draw: u64,
 }
 
-/// A kind of deed.
+/// A kind of admin operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum DeedKind {
+pub enum AdminOperationKind {
     /// An on-demand backup is taken, restored under another name, read and deleted.
     Backup,
-    /// The same, restored twice: two reads of one backup.
+    /// Like `Backup`, but restored twice.
     BackupTwice,
-    /// Point-in-time recovery is switched on, where it is off.
+    /// Enables point-in-time recovery.
     RecoveryOn,
-    /// Point-in-time recovery is switched off, where it is on: its history is lost.
+    /// Disables point-in-time recovery, which discards the recovery window.
     RecoveryOff,
     /// The table is restored, under another name, to a whole second in its window.
     RestoreToSecond,
@@ -38,13 +38,12 @@ pub enum DeedKind {
     RestoreToMillisecond,
     /// The table is restored, under another name, to the latest time.
     RestoreToLatest,
-    /// The table is deleted; where it had point-in-time recovery, the SYSTEM backup is restored and read. Then a
-    /// table of the same name is made.
+    /// Deletes and re-creates the table. If it had point-in-time recovery, its SYSTEM backup is restored and read.
     DeleteTable,
 }
 
-impl DeedKind {
-    /// Every kind there is.
+impl AdminOperationKind {
+    /// All kinds.
     pub const ALL: [Self; 8] = [
         Self::Backup,
         Self::BackupTwice,
@@ -56,7 +55,7 @@ impl DeedKind {
         Self::DeleteTable,
     ];
 
-    /// How often it is drawn where nothing else is said.
+    /// The default relative frequency.
     pub fn usual_weight(self) -> u32 {
         match self {
             Self::Backup => 10,
@@ -69,33 +68,33 @@ impl DeedKind {
     }
 }
 
-/// The deeds of a profile, one after the other, a pause before each.
+/// An endless stream of a profile's admin operations, with a pause before each.
 #[derive(Clone, Debug)]
-pub struct Deeds {
+pub struct AdminOperations {
     draws: Draws,
-    kinds: Vec<(DeedKind, u32)>,
+    kinds: Vec<(AdminOperationKind, u32)>,
     pause_us: (u64, u64),
     tables: usize,
-    opening: Vec<Deed>,
+    initial: Vec<AdminOperation>,
     paused: bool,
-    /// The first deed after the first pause is a backup: a short run is to have an artefact.
-    owes_backup: bool,
+    /// The first drawn operation is always a backup, so that even a short run checks one.
+    needs_first_backup: bool,
 }
 
-impl Deeds {
+impl AdminOperations {
     pub(crate) fn new(seed: u64, profile: &Profile) -> Self {
         let weight_of = |kind| {
             let known = profile.deeds.iter().find(|(known, _)| *known == kind);
             known.map_or(0, |(_, weight)| *weight)
         };
         let tables = profile.tables.len();
-        // A window has to be opened before anything can be restored from it.
-        let on = |table| Deed {
+        // Point-in-time recovery must be enabled before the first restore.
+        let on = |table| AdminOperation {
             table,
-            kind: DeedKind::RecoveryOn,
+            kind: AdminOperationKind::RecoveryOn,
             draw: 0,
         };
-        let opening = if weight_of(DeedKind::RecoveryOn) > 0 {
+        let initial = if weight_of(AdminOperationKind::RecoveryOn) > 0 {
             (0..tables).rev().map(on).collect()
         } else {
             Vec::new()
@@ -105,20 +104,20 @@ impl Deeds {
             kinds: profile.deeds.clone(),
             pause_us: profile.deed_pause_us,
             tables,
-            opening,
+            initial,
             paused: false,
-            owes_backup: weight_of(DeedKind::Backup) > 0,
+            needs_first_backup: weight_of(AdminOperationKind::Backup) > 0,
         }
     }
 
-    fn drawn(&mut self) -> Option<Deed> {
+    fn drawn(&mut self) -> Option<AdminOperation> {
         let weights = self.kinds.iter().map(|(_, weight)| u64::from(*weight));
-        let place = self.draws.weighted(weights)?;
-        let (mut kind, _) = *self.kinds.get(place)?;
-        if std::mem::take(&mut self.owes_backup) {
-            kind = DeedKind::Backup;
+        let index = self.draws.weighted(weights)?;
+        let (mut kind, _) = *self.kinds.get(index)?;
+        if std::mem::take(&mut self.needs_first_backup) {
+            kind = AdminOperationKind::Backup;
         }
-        Some(Deed {
+        Some(AdminOperation {
             table: self.draws.below(self.tables as u64) as usize,
             kind,
             draw: self.draws.below(u64::MAX),
@@ -126,15 +125,15 @@ impl Deeds {
     }
 }
 
-impl Iterator for Deeds {
+impl Iterator for AdminOperations {
     type Item = Step;
 
     fn next(&mut self) -> Option<Step> {
         if self.tables == 0 {
             return None;
         }
-        if let Some(deed) = self.opening.pop() {
-            return Some(Step::Deed(deed));
+        if let Some(operation) = self.initial.pop() {
+            return Some(Step::Deed(operation));
         }
         self.paused = !self.paused;
         if self.paused {

@@ -1,4 +1,4 @@
-//! One run on a server of its own, judged.
+//! Runs a soak on a temporary server and judges it.
 
 use lookback_checker::history::{Header, VERSION};
 use lookback_checker::{Contract, Options, Verdict, judge};
@@ -25,7 +25,7 @@ pub fn plan(seed: u64, seconds: f64) -> Plan {
     }
 }
 
-/// The commands for one kind of artefact; all others are left out.
+/// Keeps only one kind of backup in the profile, and returns its commands.
 pub fn only<'a>(plan: &'a mut Plan, kind: &str, times: u32) -> &'a mut ArtefactCommands {
     let prepare = plan
         .profile
@@ -35,7 +35,7 @@ pub fn only<'a>(plan: &'a mut Plan, kind: &str, times: u32) -> &'a mut ArtefactC
     plan.profile.artefacts.retain(|it| it.kind == kind);
     let commands = &mut plan.profile.artefacts[0];
     commands.times = times;
-    // The base backup is there for all kinds.
+    // Every kind needs the base backup.
     commands.prepare = prepare;
     commands
 }
@@ -43,13 +43,13 @@ pub fn only<'a>(plan: &'a mut Plan, kind: &str, times: u32) -> &'a mut ArtefactC
 /// Adds settings to the server of the run.
 pub fn set(plan: &mut Plan, settings: &str) {
     let start = &mut plan.profile.server.as_mut().unwrap().start;
-    let place = "archive_mode = on\n";
-    assert!(start.contains(place), "{place:?} is not in {start}");
-    *start = start.replacen(place, &format!("{place}{settings}\n"), 1);
+    let line = "archive_mode = on\n";
+    assert!(start.contains(line), "{line:?} is not in {start}");
+    *start = start.replacen(line, &format!("{line}{settings}\n"), 1);
 }
 
 /// Runs and judges.
-pub async fn soaked(plan: &Plan) -> (Verdict, Notes) {
+pub async fn run_and_judge(plan: &Plan) -> (Verdict, Notes) {
     let recorded = soak(plan, &Progress::default(), std::future::pending()).await;
     let recorded = recorded.unwrap_or_else(|error| panic!("{error}"));
     let options = Options {

@@ -1,69 +1,75 @@
-//! A run as a page that opens without a network: what was found, the load and the artefacts on one line of time, figures.
-
-mod timeline;
+//! The report as a self-contained HTML page.
 
 use std::collections::BTreeMap;
 
 use lookback_checker::Outcome;
-use lookback_checker::history::History;
 use lookback_checker::picture;
 use lookback_checker::verdict::Violation;
+use lookback_runner::report::page::document;
 use maud::{Markup, PreEscaped, html};
 
-use super::report::Report;
-use crate::report::page::document;
+use super::{Report, timeline};
 
 /// How many violations are drawn.
 const VIOLATIONS_MAX: usize = 10;
-/// How many reasons why something could not be judged are listed.
-const UNKNOWNS_MAX: usize = 20;
+/// How many unjudged items, and how many backups, restores and exports with wrong items, are listed.
+const LISTED_MAX: usize = 20;
 
-/// The page of a run; `kept` is the file of its history.
-pub fn text(report: &Report<'_>, history: &History, kept: Option<&str>) -> String {
-    let verdict = &report.judged.verdict;
-    let (stats, violations) = (report.stats, &verdict.violations);
+pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
+    let verdict = &report.verdict;
+    let (stats, violations) = (&report.stats, &verdict.violations);
+    let wrong_items = report.wrong_items();
     let artefacts: u64 = stats.artefacts.values().sum();
     let faults: u64 = stats.faults.values().sum();
     let conclusion = report.conclusion();
-    let failed: u32 = report.notes.contradictions.values().sum();
-    let violated = (violations.len() + report.lost.len()) as u64 + u64::from(failed);
+    let failed: u32 = report.recorded.notes.contradictions.values().sum();
+    let violated = (violations.len() + report.recorded.lost.len()) as u64 + u64::from(failed);
     let body = html! {
         main {
             header {
                 h1 { (headline(report)) }
                 p { (conclusion.sentence()) }
-                p.quiet { (report.about) ", by the contract " (report.judged.contract.name) }
+                p.quiet { (report.about) ", by the contract " (report.contract.name) }
                 dl.figures {
                     (figure("Violations", violated, "of what the contract promises", violated > 0))
                     (figure("Calls", stats.calls, &format!("{:.0} each second", stats.calls as f64 / report.took_s.max(0.001)), false))
                     (figure("Artefacts", artefacts, &format!("with {} items", stats.artefact_items), false))
-                    (figure("Faults", faults, "on the way to the service", false))
+                    (figure("Faults", faults, "injected", false))
+                }
+            }
+            @if !wrong_items.is_empty() {
+                h2 { "Wrong items" }
+                ul {
+                    @for wrong in wrong_items.iter().take(LISTED_MAX) { li { (wrong) } }
+                    @if wrong_items.len() > LISTED_MAX { li { "and " (wrong_items.len() - LISTED_MAX) " more: --json has all" } }
                 }
             }
             section aria-labelledby="timeline" {
                 h2 id="timeline" { "The run" }
-                (timeline::of(history))
+                div.wide tabindex="0" role="region" aria-label="Timeline" {
+                    (timeline::of(&report.recorded.history).render(&format!("{} calls, {faults} faults and {artefacts} backups, restores and exports", stats.calls)))
+                }
             }
-            @for violation in violations.iter().take(VIOLATIONS_MAX) { (broken(violation)) }
+            @for violation in violations.iter().take(VIOLATIONS_MAX) { (violation_section(violation)) }
             @if violations.len() > VIOLATIONS_MAX { p { "And " (violations.len() - VIOLATIONS_MAX) " more violations: --json has all." } }
-            (noted("Failed", &report.notes.contradictions))
-            (open(report))
-            (noted("Skipped", &report.notes.skipped))
+            (note_list("Failed", &report.recorded.notes.contradictions))
+            (unjudged_list(report))
+            (note_list("Skipped", &report.recorded.notes.skipped))
             (operations(report))
-            h2 { "See it again" }
+            h2 { "Repeat the run" }
             pre tabindex="0" { code { (report.command) } }
-            @if let Some(file) = kept {
-                p { "Clients run side by side, so that another run need not meet the same interleaving. This one is kept:" }
+            @if let Some(file) = history_file {
+                p { "Clients run concurrently, so another run may interleave differently. To check this run's history again:" }
                 pre tabindex="0" { code { "lookback history check " (lookback_command::quote(file)) } }
             }
         }
     };
     let title = format!("Lookback soak: {}", report.about);
-    document(&title, include_str!("page/timeline.css"), &body)
+    document(&title, include_str!("page.css"), &body)
 }
 
-fn headline(report: &Report<'_>) -> String {
-    let verdict = &report.judged.verdict;
+fn headline(report: &Report) -> String {
+    let verdict = &report.verdict;
     match (verdict.violations.first(), report.conclusion().outcome()) {
         (Some(first), _) => first.witness.headline().to_owned(),
         (None, Outcome::Violation) => "Data did not come back".to_owned(),
@@ -72,7 +78,7 @@ fn headline(report: &Report<'_>) -> String {
     }
 }
 
-fn noted(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {
+fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {
     html! {
         @if !notes.is_empty() {
             h2 { (heading) }
@@ -85,7 +91,7 @@ fn figure(name: &str, count: u64, about: &str, is_bad: bool) -> Markup {
     html! { div { dt { (name) } dd class=[is_bad.then_some("bad")] { (count) } dd.about { (about) } } }
 }
 
-fn broken(violation: &Violation) -> Markup {
+fn violation_section(violation: &Violation) -> Markup {
     html! {
         section {
             h2 { (violation.witness.headline()) }
@@ -100,21 +106,22 @@ fn broken(violation: &Violation) -> Markup {
     }
 }
 
-/// What was left out or could not be judged.
-fn open(report: &Report<'_>) -> Markup {
-    let notes = report.notes;
+/// Lists missing capabilities, incomplete checks and unjudged items.
+fn unjudged_list(report: &Report) -> Markup {
+    let notes = &report.recorded.notes;
     let lacks = notes.lacks.iter();
     let mut all: Vec<String> = lacks
         .map(|operation| format!("The service does not offer {operation}"))
         .collect();
     let counted = notes.oddities.iter();
     all.extend(counted.map(|(why, times)| format!("{why} ({times} times)")));
-    let unknowns = &report.judged.verdict.unknowns;
-    all.extend(unknowns.iter().take(UNKNOWNS_MAX).map(|unknown| {
+    all.extend(report.hints());
+    let unknowns = &report.verdict.unknowns;
+    all.extend(unknowns.iter().take(LISTED_MAX).map(|unknown| {
         let (rule, subject) = (unknown.rule.name(), &unknown.subject);
         format!("{rule} of {subject}: {}", unknown.reason)
     }));
-    let more = unknowns.len().saturating_sub(UNKNOWNS_MAX);
+    let more = unknowns.len().saturating_sub(LISTED_MAX);
     html! {
         @if !all.is_empty() {
             h2 { "Not judged" }
@@ -126,7 +133,7 @@ fn open(report: &Report<'_>) -> Markup {
     }
 }
 
-fn operations(report: &Report<'_>) -> Markup {
+fn operations(report: &Report) -> Markup {
     let ms = |us: u64| format!("{:.1}", us as f64 / 1e3);
     html! {
         h2 { "Operations" }

@@ -1,23 +1,22 @@
-//! The model, with one thing that it does not do as it says.
+//! The reference model with one planted defect or peculiarity.
 
 use lookback_conformance::server::backend::Backend;
-use lookback_reference::{Answer, Caller};
+use lookback_reference::{Answer, Caller, Service};
 use serde_json::{Value, json};
 
-/// What goes wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lie {
+pub enum Defect {
     /// A restored table lacks an item.
     ItemLost,
-    /// A restored table holds an older value of an item.
+    /// A restored table holds a value that was never written.
     ValueInvented,
-    /// A restore to a time goes to one that is ten seconds earlier.
+    /// A point-in-time restore uses a time ten seconds too early.
     TooEarly,
-    /// A write is acknowledged and not done, now and then.
+    /// Every fifth plain PutItem is acknowledged but not applied.
     WriteLost,
-    /// A backup names a time that is ten minutes past.
+    /// A backup reports a creation time ten minutes too early.
     WrongTime,
-    /// Backups are not there at all: no lie, but a lack.
+    /// CreateBackup is not implemented, which is legal.
     NoBackups,
     /// No restore finds its backup.
     BackupsVanish,
@@ -29,32 +28,45 @@ pub enum Lie {
     CursorRepeated,
     /// CreateBackup fails with control characters in the name of its error.
     OddError,
+    /// A restore drops everything but lower-case ASCII letters and digits from text keys.
+    KeysSanitised,
+    /// An export in Ion shows the table five minutes after the requested time.
+    IonTooLate,
+    /// Every export is written in JSON.
+    IonIgnored,
+    /// Ion is reported as unsupported, which is legal.
+    IonUnsupported,
+    /// Point-in-time recovery is rejected with a non-standard error.
+    PitrDeclined,
 }
 
-/// The lies that a soak finds.
-pub const LIES: &[Lie] = &[
-    Lie::ItemLost,
-    Lie::ValueInvented,
-    Lie::TooEarly,
-    Lie::WriteLost,
-    Lie::WrongTime,
+/// Defects that the history alone reveals.
+pub const DEFECTS: &[Defect] = &[
+    Defect::ItemLost,
+    Defect::ValueInvented,
+    Defect::TooEarly,
+    Defect::WriteLost,
+    Defect::WrongTime,
 ];
 
-/// A model that lies.
-pub struct Liar {
+pub struct DefectiveService {
     inner: Box<dyn Backend>,
-    lie: Lie,
+    defect: Defect,
     writes: u64,
 }
 
-impl Liar {
-    pub fn new(inner: Box<dyn Backend>, lie: Lie) -> Self {
+impl DefectiveService {
+    pub fn new(inner: Box<dyn Backend>, defect: Defect) -> Self {
         let writes = 0;
-        Self { inner, lie, writes }
+        Self {
+            inner,
+            defect,
+            writes,
+        }
     }
 }
 
-impl Backend for Liar {
+impl Backend for DefectiveService {
     fn answer(
         &mut self,
         now_us: i64,
@@ -69,19 +81,44 @@ impl Backend for Liar {
         let restored = input["TableName"]
             .as_str()
             .is_some_and(|name| name.ends_with("-restored"));
-        match (self.lie, operation) {
-            (Lie::NoBackups, "CreateBackup") => return error(400, "UnknownOperationException"),
-            (Lie::OddError, "CreateBackup") => {
+        let is_ion = input["ExportFormat"] == "ION";
+        match (self.defect, operation) {
+            (Defect::PitrDeclined, "UpdateContinuousBackups") => {
+                return error(400, "NotInThisEditionException");
+            }
+            (Defect::IonUnsupported, _) if is_ion => {
+                return error(400, "UnsupportedOperationException");
+            }
+            (Defect::IonIgnored, _) if is_ion => {
+                input["ExportFormat"] = "DYNAMODB_JSON".into();
+                return self
+                    .inner
+                    .answer(now_us, caller, target, input.to_string().as_bytes());
+            }
+            (Defect::IonTooLate, _) if is_ion => {
+                if let Some(time_s) = input["ExportTime"].as_f64() {
+                    input["ExportTime"] = (time_s + 300.0).into();
+                    let mut answer =
+                        self.inner
+                            .answer(now_us, caller, target, input.to_string().as_bytes());
+                    edit(&mut answer, |output| {
+                        output["ExportDescription"]["ExportTime"] = time_s.into()
+                    });
+                    return answer;
+                }
+            }
+            (Defect::NoBackups, "CreateBackup") => return error(400, "UnknownOperationException"),
+            (Defect::OddError, "CreateBackup") => {
                 return error(400, "Odd\u{1b}[31m\u{fffe}\n::warning::x");
             }
-            (Lie::BackupsVanish, "RestoreTableFromBackup") => {
+            (Defect::BackupsVanish, "RestoreTableFromBackup") => {
                 return error(400, "BackupNotFoundException");
             }
-            (Lie::RestoresFlaky, "RestoreTableFromBackup") if self.writes == 0 => {
+            (Defect::RestoresFlaky, "RestoreTableFromBackup") if self.writes == 0 => {
                 self.writes = 1;
                 return error(500, "InternalServerError");
             }
-            (Lie::TooEarly, "RestoreTableToPointInTime") => {
+            (Defect::TooEarly, "RestoreTableToPointInTime") => {
                 if let Some(time_s) = input["RestoreDateTime"].as_f64() {
                     input["RestoreDateTime"] = (time_s - 10.0).into();
                     let body = input.to_string().into_bytes();
@@ -93,7 +130,7 @@ impl Backend for Liar {
                     return answer;
                 }
             }
-            (Lie::WriteLost, "PutItem")
+            (Defect::WriteLost, "PutItem")
                 if input.get("ConditionExpression").is_none()
                     && input.get("ReturnValues").is_none() =>
             {
@@ -108,25 +145,32 @@ impl Backend for Liar {
             _ => {}
         }
         let mut answer = self.inner.answer(now_us, caller, target, body);
-        match (self.lie, operation) {
-            (Lie::ItemLost, "Scan") if restored => edit(&mut answer, |output| {
+        match (self.defect, operation) {
+            (Defect::KeysSanitised, "Scan") if restored => edit(&mut answer, |output| {
+                for item in output["Items"].as_array_mut().unwrap() {
+                    if let Some(Value::String(key)) = item.pointer_mut("/pk/S") {
+                        key.retain(|letter| matches!(letter, 'a'..='z' | '0'..='9'));
+                    }
+                }
+            }),
+            (Defect::ItemLost, "Scan") if restored => edit(&mut answer, |output| {
                 output["Items"].as_array_mut().and_then(Vec::pop);
             }),
-            (Lie::ValueInvented, "Scan") if restored => edit(&mut answer, |output| {
+            (Defect::ValueInvented, "Scan") if restored => edit(&mut answer, |output| {
                 if let Some(item) = output["Items"].get_mut(0) {
                     item["v"] = json!({ "S": "never written" });
                 }
             }),
-            (Lie::SystemBackupsHidden, "ListBackups") => edit(&mut answer, |output| {
+            (Defect::SystemBackupsHidden, "ListBackups") => edit(&mut answer, |output| {
                 output["BackupSummaries"]
                     .as_array_mut()
                     .unwrap()
                     .retain(|it| it["BackupType"] != "SYSTEM");
             }),
-            (Lie::CursorRepeated, "Scan") => edit(&mut answer, |output| {
+            (Defect::CursorRepeated, "Scan") => edit(&mut answer, |output| {
                 output["LastEvaluatedKey"] = json!({ "pk": { "S": "k0" } });
             }),
-            (Lie::WrongTime, "CreateBackup") => edit(&mut answer, |output| {
+            (Defect::WrongTime, "CreateBackup") => edit(&mut answer, |output| {
                 let created = &mut output["BackupDetails"]["BackupCreationDateTime"];
                 if let Some(time_s) = created.as_f64() {
                     *created = (time_s - 600.0).into();
@@ -135,6 +179,10 @@ impl Backend for Liar {
             _ => {}
         }
         answer
+    }
+
+    fn files(&mut self) -> Option<&mut Service> {
+        self.inner.files()
     }
 
     fn next_due(&self, now_us: i64) -> Option<i64> {

@@ -1,0 +1,162 @@
+//! Connects the call sequences of `lookback-traffic` to a real target.
+
+use std::ops::Deref;
+use std::sync::atomic::Ordering;
+
+use lookback_checker::history::Artefact;
+use lookback_formats::Format;
+use lookback_protocol::export::ExportRecord;
+use lookback_protocol::wire::Request;
+use lookback_protocol::wire::backup::DeleteBackupInput;
+use lookback_traffic::AdminOperation;
+use lookback_traffic::artefact::{Admin, AdminResponse};
+use serde_json::json;
+
+use super::{AdminError, Driver};
+use crate::caller::{micros, request_body};
+use crate::lacks::EXPORTS;
+use lookback_runner::run::Answer;
+
+/// One in this many point-in-time restores is replaced by an export, if the target has S3.
+const EXPORT_EVERY: u64 = 3;
+
+/// Runs one admin operation. The history shows its calls under one client id.
+pub(super) struct AdminClient<'a> {
+    pub driver: &'a Driver,
+    pub client: u32,
+    /// The format in which its exports were requested.
+    pub format: Format,
+}
+
+impl Deref for AdminClient<'_> {
+    type Target = Driver;
+
+    fn deref(&self) -> &Driver {
+        self.driver
+    }
+}
+
+impl Admin for AdminClient<'_> {
+    type Stop = AdminError;
+
+    async fn done(&self, request: Request) -> Result<AdminResponse, AdminError> {
+        let (_table_guard, band_us) = match &request {
+            Request::CreateBackup(input) => {
+                self.require("RestoreTableFromBackup")?;
+                let table_guard = self.prevent_deletion(&input.table_name).await;
+                (table_guard, Some(self.caller.time.now_us()))
+            }
+            Request::ExportTableToPointInTime(input) => {
+                let period = input.incremental_export_specification.as_ref();
+                if let Some(end) = period.and_then(|period| period.export_to_time) {
+                    self.wait_for_target_time(end.0).await;
+                }
+                (None, None)
+            }
+            _ => (None, None),
+        };
+        let (call, answer) = self.with_retries(&request).await?;
+        if let Some(now_us) = band_us {
+            self.bands.add(now_us);
+        }
+        let call = Some(call);
+        Ok(AdminResponse {
+            call,
+            ..parse_response(&answer)
+        })
+    }
+
+    async fn until(
+        &self,
+        request: Request,
+        wanted: fn(&AdminResponse) -> bool,
+    ) -> Result<AdminResponse, AdminError> {
+        let body = serde_json::from_slice(&request_body(&request)).unwrap_or_default();
+        let due_us = self.visible_by_us();
+        let mut misses_overdue = 0;
+        let found = self.poll(request.operation().name(), &body, |answer| match answer {
+            Ok(answer) => Some(parse_response(answer)).filter(wanted).map(Ok),
+            Err(why) if why.is_rejection("BackupNotFoundException") => {
+                // The first overdue answer may belong to a request that went out in time.
+                misses_overdue += u32::from(self.caller.time.now_us() >= due_us);
+                let message = format!("an acknowledged backup is gone: {why}");
+                (misses_overdue > 1).then_some(Err(AdminError::Violation(message)))
+            }
+            Err(_) => None,
+        });
+        found.await?
+    }
+
+    fn export_failed(&self, code: &str) -> AdminError {
+        AdminError::ExportFailed(code.to_owned())
+    }
+
+    fn fresh_name(&self, purpose: &str) -> String {
+        let number = self.number.fetch_add(1, Ordering::Relaxed);
+        format!("{}-{number}-{purpose}", self.prefix)
+    }
+
+    async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), AdminError> {
+        self.driver.read(restored, artefact).await
+    }
+
+    async fn forget(&self, request: DeleteBackupInput) -> Result<(), AdminError> {
+        let body = json!({ "BackupArn": request.backup_arn });
+        self.request_unrecorded("DeleteBackup", &body)
+            .await
+            .map(drop)
+            .map_err(AdminError::during_clean_up)
+    }
+
+    async fn records(&self, _table: &str, manifest: &str) -> Result<Vec<ExportRecord>, AdminError> {
+        self.read_export(manifest).await
+    }
+
+    fn show(&self, artefact: Artefact) {
+        self.caller.recorder.artefact(artefact);
+    }
+}
+
+impl<'a> AdminClient<'a> {
+    pub(super) fn new(driver: &'a Driver, client: u32) -> Self {
+        Self {
+            driver,
+            client,
+            format: Format::DynamoDbJson,
+        }
+    }
+
+    /// If an export replaces this restore, the random number for its parameters.
+    pub(super) fn export_draw(&self, operation: AdminOperation) -> Option<u64> {
+        let can = self.caller.target.buckets().is_some()
+            && self
+                .require("ExportTableToPointInTime")
+                .and(self.require(EXPORTS))
+                .is_ok();
+        (can && operation.draw.is_multiple_of(EXPORT_EVERY))
+            .then_some(operation.draw / EXPORT_EVERY)
+    }
+}
+
+/// Extracts the description of a backup, restore or export.
+fn parse_response(answer: &Answer) -> AdminResponse {
+    let parts = [
+        "/BackupDetails",
+        "/BackupDescription/BackupDetails",
+        "/TableDescription/RestoreSummary",
+        "/ExportDescription",
+    ];
+    let part = parts.into_iter().find_map(|part| answer.at(part));
+    let text = |name: &str| part?.get(name)?.as_str().map(str::to_owned);
+    let time_us = |name: &str| part?.get(name)?.as_f64().map(micros);
+    AdminResponse {
+        call: None,
+        arn: text("BackupArn").or_else(|| text("ExportArn")),
+        status: text("BackupStatus").or_else(|| text("ExportStatus")),
+        at_us: time_us("BackupCreationDateTime")
+            .or_else(|| time_us("RestoreDateTime"))
+            .or_else(|| time_us("ExportTime")),
+        manifest: text("ExportManifest"),
+        failure: text("FailureCode"),
+    }
+}

@@ -1,0 +1,78 @@
+//! The ways in which an admin operation fails.
+
+use lookback_runner::run::Answer;
+use lookback_traffic::Endless;
+
+/// Why an admin operation failed. Equal messages are counted together, so they contain no ids or times.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum AdminError {
+    #[error("the service does not offer {0}")]
+    Unsupported(String),
+    /// `error` is the name of the service's error, or else the HTTP status.
+    #[error("{operation}: {error}")]
+    Rejected { operation: String, error: String },
+    #[error("point-in-time recovery is disabled although it was enabled")]
+    RecoveryDisabled,
+    #[error("an export has failed: {0}")]
+    ExportFailed(String),
+    /// Any other reason why a check could not be completed.
+    #[error("{0}")]
+    Unjudged(String),
+    /// EXPORT-FORMAT-017.
+    #[error("the files of an export contradict each other: {0}")]
+    CorruptExport(String),
+    #[error(
+        "a table with point-in-time recovery was deleted, and no SYSTEM backup is listed (SYSTEM-BACKUP-001)"
+    )]
+    NoSystemBackup,
+    /// Any other broken promise.
+    #[error("{0}")]
+    Violation(String),
+    /// There was nothing to check, and the service is not at fault.
+    #[error("{0}")]
+    Skipped(String),
+}
+
+impl From<String> for AdminError {
+    fn from(message: String) -> Self {
+        Self::Unjudged(message)
+    }
+}
+
+impl AdminError {
+    /// Whether the service returned an error whose name contains `name`.
+    pub fn is_rejection(&self, name: &str) -> bool {
+        matches!(self, Self::Rejected { error, .. } if error.contains(name))
+    }
+
+    /// A paginated read that does not end. Many pages are legal, but a repeated cursor is not.
+    pub fn endless(operation: &str, cause: Endless) -> Self {
+        match cause {
+            Endless::Repeated => Self::Violation(format!("{operation} {cause}")),
+            _ => Self::Unjudged(format!("{operation} {cause}")),
+        }
+    }
+
+    /// A failed deletion does not affect the outcome, because the data has already been read.
+    pub fn during_clean_up(self) -> Self {
+        match self {
+            Self::Rejected { .. } | Self::Unjudged(_) => Self::Skipped(self.to_string()),
+            other => other,
+        }
+    }
+}
+
+/// Turns an error response into an error.
+pub(super) fn require_success(operation: &str, answer: Answer) -> Result<Answer, AdminError> {
+    if answer.is_ok() {
+        return Ok(answer);
+    }
+    let operation = operation.to_owned();
+    if answer.error() == Some("UnsupportedOperationException") || answer.not_implemented().is_some()
+    {
+        return Err(AdminError::Unsupported(operation));
+    }
+    let status = || format!("HTTP {}", answer.raw.status);
+    let error = answer.error().map_or_else(status, str::to_owned);
+    Err(AdminError::Rejected { operation, error })
+}

@@ -1,0 +1,92 @@
+//! Former names of public items. Each is re-exported at its old path.
+
+use std::sync::Arc;
+
+use lookback_runner::run::Answer;
+use lookback_runner::target::Target;
+use serde_json::Value;
+use tokio::sync::{RwLockReadGuard, RwLockWriteGuard};
+
+use crate::caller::Caller;
+use crate::estimate::ClockReading;
+use crate::faults::draw::NetworkFault;
+use crate::faults::proxy::Proxy;
+use crate::faults::restart::Restart;
+use crate::recorder::Recorder;
+use crate::time::{Awake, Time};
+
+/// The former name of [`crate::estimate::ClockReading`].
+#[deprecated(note = "use `ClockReading`")]
+pub type Told = crate::estimate::ClockReading;
+
+/// The former name of [`crate::faults::draw::NetworkFault`].
+pub use crate::faults::draw::NetworkFault as Fate;
+
+/// The former name of [`crate::recorder::CallOutcome`].
+pub use crate::recorder::CallOutcome as Ended;
+
+/// The former name of [`crate::faults::draw::choose_fault`].
+#[deprecated(note = "use `choose_fault`")]
+pub fn fate(seed: u64, call: u64, writes: bool) -> NetworkFault {
+    crate::faults::draw::choose_fault(seed, call, writes)
+}
+
+/// The former name of [`crate::faults::restart::restart_and_wait`].
+#[deprecated(note = "use `restart_and_wait`")]
+pub async fn restart_within(caller: &Caller, restart: &Restart) {
+    crate::faults::restart::restart_and_wait(caller, restart).await
+}
+
+impl Caller {
+    /// The former name of [`Self::with_target`].
+    #[deprecated(note = "use `with_target`")]
+    pub fn by_way_of(&self, target: Arc<dyn Target>) -> Self {
+        self.with_target(target)
+    }
+
+    /// The former name of [`Self::is_restarting`].
+    #[deprecated(note = "use `is_restarting`")]
+    pub fn is_away(&self) -> bool {
+        self.is_restarting()
+    }
+
+    /// The former name of [`Self::add_clock_reading`].
+    #[deprecated(note = "use `add_clock_reading`")]
+    pub fn tell(&self, reading: ClockReading) {
+        self.add_clock_reading(reading)
+    }
+
+    /// The former name of [`Self::call_unrecorded`].
+    #[deprecated(note = "use `call_unrecorded`")]
+    pub async fn ask(&self, operation: &str, body: &Value) -> Result<Answer, String> {
+        self.call_unrecorded(operation, body).await
+    }
+}
+
+impl Proxy {
+    /// The former name of [`Self::record_to`].
+    #[deprecated(note = "use `record_to`")]
+    pub fn tell(&self, recorder: Arc<Recorder>) {
+        self.record_to(recorder)
+    }
+}
+
+impl Time {
+    /// The former name of [`Self::register_task`].
+    #[deprecated(note = "use `register_task`")]
+    pub fn take_part(&self) -> Awake<'_> {
+        self.register_task()
+    }
+
+    /// The former name of [`Self::lock_for_call`].
+    #[deprecated(note = "use `lock_for_call`")]
+    pub async fn pass(&self) -> RwLockReadGuard<'_, ()> {
+        self.lock_for_call().await
+    }
+
+    /// The former name of [`Self::lock_exclusively`].
+    #[deprecated(note = "use `lock_exclusively`")]
+    pub async fn shut(&self) -> RwLockWriteGuard<'_, ()> {
+        self.lock_exclusively().await
+    }
+}

@@ -1,0 +1,171 @@
+//! Judges a recorded run.
+
+mod page;
+mod timeline;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use lookback_checker::conclusion::Conclusion;
+use lookback_checker::differences::Differences;
+use lookback_checker::history::{Entry, Stats};
+use lookback_checker::{Contract, Options, Verdict, judge};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::Recorded;
+use crate::lacks::{BACKUPS, EXPORTS, PITR};
+
+/// A run with its verdict. `about`, `command` and `took_s` are only displayed, and the caller sets them.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Report {
+    /// The run.
+    pub recorded: Recorded,
+    /// The contract that it was checked against.
+    pub contract: Contract,
+    /// The verdict on the history alone. [`Self::conclusion`] is the outcome of the run.
+    pub verdict: Verdict,
+    /// Call counts and latencies.
+    pub stats: Stats,
+    /// A one-line description of the run.
+    pub about: String,
+    /// The command that repeats the run.
+    pub command: String,
+    /// The real duration of the run, in seconds.
+    pub took_s: f64,
+}
+
+/// The wrong items of one backup, restore or export.
+#[derive(Debug, Serialize)]
+pub struct WrongItems<'a> {
+    /// Its id in the history.
+    artefact: u64,
+    kind: &'a str,
+    table: &'a str,
+    /// The ExportFormat of its request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    format: Option<String>,
+    #[serde(flatten)]
+    counts: Differences,
+}
+
+impl fmt::Display for WrongItems<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            out,
+            "{} in {} {} of {}",
+            self.counts, self.kind, self.artefact, self.table
+        )?;
+        self.format
+            .iter()
+            .try_for_each(|format| write!(out, " ({format})"))
+    }
+}
+
+impl Report {
+    /// Checks a run against a contract, on all cores. `search_steps_max` bounds each search for an order of operations.
+    pub fn judge(recorded: Recorded, contract: &Contract, search_steps_max: u64) -> Self {
+        let options = Options {
+            threads: std::thread::available_parallelism().map_or(1, usize::from),
+            steps_max: search_steps_max,
+            ..Options::default()
+        };
+        Self {
+            contract: contract.clone(),
+            verdict: judge(&recorded.history, contract, &options),
+            stats: Stats::of(&recorded.history),
+            about: String::new(),
+            command: String::new(),
+            took_s: 0.0,
+            recorded,
+        }
+    }
+
+    /// The outcome: the verdict on the history combined with the findings outside it.
+    pub fn conclusion(&self) -> Conclusion {
+        let Recorded {
+            notes,
+            lost,
+            interrupted,
+            ..
+        } = &self.recorded;
+        let mut conclusion = Conclusion::of(&self.verdict);
+        let Conclusion {
+            violated, unjudged, ..
+        } = &mut conclusion;
+        let failed: u32 = notes.contradictions.values().sum();
+        if failed > 0 {
+            violated.push(format!(
+                "{failed} backups, restores, exports or reads failed"
+            ));
+        }
+        violated.extend(
+            lost.iter()
+                .map(|table| format!("{table} is gone, though it was never deleted")),
+        );
+        let left_out: u32 = notes.oddities.values().sum();
+        if left_out > 0 {
+            unjudged.push(format!("{left_out} checks were left out"));
+        }
+        if self.stats.artefacts.is_empty() {
+            unjudged.push("no backup, restore or export was read".to_owned());
+        } else if self.stats.artefact_items == 0 {
+            unjudged.push("no backup, restore or export held an item".to_owned());
+        }
+        if *interrupted {
+            unjudged.push("the run was interrupted".to_owned());
+        }
+        conclusion
+    }
+
+    /// The backups, restores and exports that have wrong items, in the order in which they were read.
+    pub fn wrong_items(&self) -> Vec<WrongItems<'_>> {
+        let mut formats = BTreeMap::new();
+        let mut wrong = Vec::new();
+        for entry in &self.recorded.history.entries {
+            match entry {
+                Entry::Call(call) if call.op == "ExportTableToPointInTime" => {
+                    let input: Value = serde_json::from_str(call.input.get()).unwrap_or_default();
+                    let format = input.get("ExportFormat").and_then(Value::as_str);
+                    formats.extend(format.map(|format| (call.id, format.to_owned())));
+                }
+                Entry::Artefact(artefact) => {
+                    let counts = self.verdict.differences.get(&artefact.id);
+                    wrong.extend(counts.map(|counts| WrongItems {
+                        artefact: artefact.id,
+                        kind: &artefact.kind,
+                        table: &artefact.table,
+                        format: artefact.call.and_then(|id| formats.get(&id).cloned()),
+                        counts: *counts,
+                    }));
+                }
+                _ => {}
+            }
+        }
+        wrong
+    }
+
+    /// Suggests `--lacks` for each feature whose every use was rejected, if checks were left out.
+    pub fn hints(&self) -> Vec<String> {
+        let notes = &self.recorded.notes;
+        let features = [
+            ("CreateBackup", BACKUPS),
+            ("UpdateContinuousBackups", PITR),
+            ("RestoreTableToPointInTime", PITR),
+            ("ExportTableToPointInTime", EXPORTS),
+        ];
+        let rejected = features.into_iter().filter(|(operation, _)| {
+            let calls = self.stats.operations.get(*operation);
+            !notes.oddities.is_empty()
+                && !notes.lacks.contains(*operation)
+                && calls.is_some_and(|calls| calls.answered == 0 && !calls.refused.is_empty())
+        });
+        rejected.map(|(operation, feature)| format!("every {operation} was rejected; if the service does not offer it, add --lacks {feature}")).collect()
+    }
+
+    /// The report as a self-contained page. `history_file` is where the history was saved.
+    pub fn html(&self, history_file: Option<&str>) -> String {
+        page::render(self, history_file)
+    }
+}

@@ -1,0 +1,54 @@
+//! The events of a soak for its timeline: calls by outcome, faults, and each backup, restore and export.
+
+use std::collections::BTreeMap;
+
+use lookback_checker::history::{Entry, History};
+use lookback_checker::picture::timeline::{Bar, Style, Timeline};
+
+pub(super) fn of(history: &History) -> Timeline {
+    let mut timeline = Timeline::default();
+    let mut called_us = BTreeMap::new();
+    let mut clock_offset_us = None;
+    for entry in &history.entries {
+        match entry {
+            Entry::Call(call) => {
+                called_us.insert(call.id, call.at_us);
+            }
+            Entry::Return(returned) => {
+                let style = match (&returned.uncertain, &returned.error) {
+                    (Some(_), _) => Style::Uncertain,
+                    (None, Some(_)) => Style::Rejected,
+                    (None, None) => Style::Success,
+                };
+                timeline.count_call(returned.at_us, style);
+            }
+            Entry::Fault(fault) => timeline.add(
+                "faults",
+                Bar::new(fault.at_us, fault.at_us, Style::Fault, &fault.kind),
+            ),
+            Entry::Estimate(estimate) => {
+                clock_offset_us = Some(estimate.offset_us_min.midpoint(estimate.offset_us_max));
+            }
+            Entry::Artefact(artefact) => {
+                let requested_us = artefact.call.and_then(|id| called_us.get(&id)).copied();
+                let data_us = artefact.anchor_us.zip(clock_offset_us);
+                let data_us =
+                    data_us.map(|(anchor_us, offset_us)| anchor_us.saturating_sub(offset_us));
+                if let Some(to_us) = requested_us.or(data_us) {
+                    let (kind, table) = (&artefact.kind, &artefact.table);
+                    let tooltip = format!(
+                        "{kind} {} of {table}: {} items",
+                        artefact.id,
+                        artefact.items.len()
+                    );
+                    timeline.add(
+                        kind,
+                        Bar::new(data_us.unwrap_or(to_us), to_us, Style::Artefact, &tooltip),
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+    timeline
+}

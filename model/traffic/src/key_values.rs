@@ -1,0 +1,131 @@
+//! Maps the numbers of keys to attribute values: plain ones, or hard ones from the dataset.
+
+use lookback_protocol::wire::{WireItem, WireValue};
+
+use crate::dataset::values;
+use crate::draws::Draws;
+use crate::table::{HASH, KeyType, RANGE, TableShape};
+
+/// Values that collide under a careless encoding are neighbours in the dataset, so they are drawn in runs of this length.
+const RUN_LENGTH: usize = 4;
+/// Where plain keys continue after the hard ones. Small numbers would collide with hard ones.
+const PLAIN_OFFSET: u32 = 70_000_000;
+
+/// The hard values of one table's key attributes. The default has none, and gives plain keys.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct KeyValues {
+    hash: Vec<WireValue>,
+    range: Vec<WireValue>,
+    group: Vec<WireValue>,
+    order: Vec<WireValue>,
+}
+
+impl KeyValues {
+    pub fn hard(draws: &mut Draws, shape: &TableShape) -> Self {
+        Self {
+            hash: shuffled(draws, shape.hash),
+            range: shape
+                .range
+                .map_or_else(Vec::new, |kind| shuffled(draws, kind)),
+            group: shuffled(draws, KeyType::S),
+            order: shuffled(draws, KeyType::N),
+        }
+    }
+
+    pub fn primary_key(&self, shape: &TableShape, number: u32) -> WireItem {
+        let per_hash = shape.range.map_or(1, |_| shape.per_hash.max(1));
+        let mut key = WireItem::from([(
+            HASH.to_owned(),
+            nth(&self.hash, shape.hash, number / per_hash),
+        )]);
+        if let Some(kind) = shape.range {
+            key.insert(RANGE.to_owned(), nth(&self.range, kind, number % per_hash));
+        }
+        key
+    }
+
+    /// A partition key of the global index.
+    pub fn group(&self, number: u32) -> WireValue {
+        let hard = self.group.get(number as usize).cloned();
+        hard.unwrap_or_else(|| WireValue::S(format!("g{number}")))
+    }
+
+    /// A sort key of the local index.
+    pub fn order(&self, number: u32) -> WireValue {
+        nth(&self.order, KeyType::N, number)
+    }
+}
+
+fn nth(hard: &[WireValue], kind: KeyType, number: u32) -> WireValue {
+    if let Some(value) = hard.get(number as usize) {
+        return value.clone();
+    }
+    let number = number.wrapping_add(if hard.is_empty() { 0 } else { PLAIN_OFFSET });
+    match kind {
+        KeyType::S => WireValue::S(format!("k{number}")),
+        KeyType::N => WireValue::N(number.to_string()),
+        KeyType::B => WireValue::B(number.to_be_bytes().to_vec()),
+    }
+}
+
+fn shuffled(draws: &mut Draws, kind: KeyType) -> Vec<WireValue> {
+    let mut all: Vec<WireValue> = match kind {
+        KeyType::S => values::texts().into_iter().map(WireValue::S).collect(),
+        KeyType::N => values::numbers()
+            .iter()
+            .map(|number| WireValue::N(number.to_string()))
+            .collect(),
+        KeyType::B => values::bytes().into_iter().map(WireValue::B).collect(),
+    };
+    // Varies where the runs are split, so that every pair of neighbours meets under some seed.
+    all.rotate_left(draws.below(RUN_LENGTH as u64) as usize);
+    let runs = all
+        .chunks(RUN_LENGTH)
+        .map(|run| (draws.below(u64::MAX), run));
+    let mut runs: Vec<_> = runs.collect();
+    runs.sort_by_key(|(rank, _)| *rank);
+    runs.into_iter().flat_map(|(_, run)| run).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn different_numbers_give_different_keys() {
+        for hash in [KeyType::S, KeyType::N, KeyType::B] {
+            for range in [None, Some(hash)] {
+                let shape = TableShape {
+                    hash,
+                    range,
+                    per_hash: 3,
+                    ..TableShape::hash_only(1_500)
+                };
+                for values in [
+                    KeyValues::default(),
+                    KeyValues::hard(&mut Draws::new(1, 1), &shape),
+                ] {
+                    let keys = (0..shape.keys)
+                        .map(|number| format!("{:?}", values.primary_key(&shape, number)));
+                    assert_eq!(BTreeSet::from_iter(keys).len(), 1_500, "{shape:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn colliding_keys_meet_even_in_a_small_table() {
+        let pair =
+            ["9007199254740992", "9007199254740993"].map(|text| WireValue::N(text.to_owned()));
+        assert!((0..200).any(|seed| {
+            let keys = shuffled(&mut Draws::new(seed, 0), KeyType::N);
+            keys.iter()
+                .take(RUN_LENGTH)
+                .filter(|key| pair.contains(key))
+                .count()
+                == 2
+        }));
+    }
+}
