@@ -142,9 +142,9 @@ async fn declared_capabilities_are_not_used() {
 async fn a_declaration_hides_no_other_defect_and_gives_no_empty_pass() {
     soak_ends_with(
         &["--lacks=pitr"],
-        Some(Defect::ValueInvented),
+        Some(Defect::ItemLost),
         VIOLATION,
-        "0 missing, 0 extra, 1 changed",
+        "1 missing, 0 extra, 0 changed",
     )
     .await;
     soak_ends_with(

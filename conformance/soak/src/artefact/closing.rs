@@ -7,13 +7,15 @@ use lookback_formats::Format;
 use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::query::ScanInput;
 use lookback_traffic::Step;
+use lookback_traffic::artefact::back_up;
 
 use super::export::PERIOD_US_MIN;
 use super::{AdminClient, AdminError, Driver};
 use crate::client::call_all_pages;
 use crate::lacks::ION;
 
-/// More than the tolerance of an export's time (CONSISTENCY-005), so a write this far away is clearly inside or outside.
+/// More than the tolerance of a backup's or export's time (CONSISTENCY-001, -005), so a write this far away is clearly
+/// inside or outside.
 const MARGIN: Duration = Duration::from_secs(120);
 /// How many calls fall into the period of the incremental export.
 const PERIOD_CALLS: usize = 120;
@@ -40,6 +42,7 @@ impl Driver {
     }
 
     /// Checks full and incremental exports of the first table if the clock is movable, then its SYSTEM backup.
+    /// Without point-in-time recovery, checks an on-demand backup instead.
     pub(crate) async fn run_final_operations(&self) {
         let _task = self.caller.time.register_task();
         let Some(table) = self.traffic.names().first() else {
@@ -48,7 +51,14 @@ impl Driver {
         let client = self.free_client_ids().first().copied().unwrap_or_default();
         let admin = AdminClient::new(self, client);
         if let Err(failure) = admin.set_recovery(table, true).await {
-            return self.note(Err(failure));
+            self.note(Err(failure));
+            if self.caller.time.is_movable() {
+                self.caller.time.sleep(MARGIN).await;
+            }
+            if !self.caller.time.is_stopped() {
+                self.note(back_up(&admin, table, 1).await);
+            }
+            return;
         }
         if self.caller.time.is_movable() && self.caller.target.buckets().is_some() {
             self.note(admin.export_a_period(table).await);
