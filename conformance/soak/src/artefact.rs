@@ -28,6 +28,7 @@ use tokio::task::JoinSet;
 use crate::caller::Caller;
 use crate::run::Options;
 use lookback_runner::run::Answer;
+use lookback_runner::target::Request;
 
 use admin_client::AdminClient;
 use error::{AdminError, require_success};
@@ -255,6 +256,13 @@ impl Driver {
         body: &Value,
     ) -> Result<Answer, AdminError> {
         self.require(operation)?;
+        if let Some(name) = self
+            .options
+            .lacks
+            .needed_by_raw(&Request::of(operation, body))
+        {
+            return Err(AdminError::Unsupported(name.to_owned()));
+        }
         self.caller.wait_for_restart().await;
         let answer = self.caller.call_unrecorded(operation, body).await;
         let answer = answer.map_err(|_| AdminError::Unjudged(format!("{operation}: no answer")))?;

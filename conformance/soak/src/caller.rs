@@ -73,8 +73,8 @@ impl Caller {
             ),
             Ok(Err(error)) => (CallOutcome::Uncertain(error.to_string()), None),
             Err(_) => {
-                let why = format!("no answer within {} s", CALL_TIMEOUT.as_secs());
-                (CallOutcome::Uncertain(why), None)
+                let reason = format!("no answer within {} s", CALL_TIMEOUT.as_secs());
+                (CallOutcome::Uncertain(reason), None)
             }
         };
         self.recorder.returned(id, call_outcome);
@@ -101,7 +101,7 @@ impl Caller {
     /// Every attempt was throttled, got HTTP 500 or got no response.
     pub async fn call_unrecorded(&self, operation: &str, body: &Value) -> Result<Answer, String> {
         let request = Request::of(operation, body);
-        let mut why = String::new();
+        let mut reason = String::new();
         for attempt in 0..ATTEMPTS_MAX {
             let gate = self.time.lock_for_call().await;
             let called_us = self.time.now_us();
@@ -115,16 +115,16 @@ impl Caller {
                     if !answer.is_throttle() && answer.raw.status != 500 {
                         return Ok(answer);
                     }
-                    why = answer.outline();
+                    reason = answer.outline();
                     if answer.not_implemented().is_some() {
                         return Ok(answer);
                     }
                 }
-                Err(error) => why = error.to_string(),
+                Err(error) => reason = error.to_string(),
             }
             tokio::time::sleep(Duration::from_millis(50 << attempt.min(6))).await;
         }
-        Err(why)
+        Err(reason)
     }
 
     /// Feeds the timestamps of a response to the clock estimate.

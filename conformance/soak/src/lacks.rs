@@ -54,15 +54,19 @@ impl MissingCapabilities {
         if self.0.is_empty() {
             return None;
         }
-        let request = target::Request {
+        self.needed_by_raw(&target::Request {
             operation: request.operation().name().to_owned(),
             body: request_body(request),
             ..target::Request::default()
-        };
+        })
+    }
+
+    /// Like [`Self::needed_by`], for a serialised request.
+    pub(crate) fn needed_by_raw(&self, request: &target::Request) -> Option<&str> {
         let needed = self
             .0
             .iter()
-            .find(|(_, matcher)| matcher.of_request(&request).is_some());
+            .find(|(_, matcher)| matcher.of_request(request).is_some());
         needed.map(|(name, _)| name.as_str())
     }
 

@@ -102,7 +102,7 @@ impl Recorder {
                 None => (None, None, Some("the answer is not JSON".to_owned())),
             },
             CallOutcome::Refused(error, body) => (raw(&body), Some(error), None),
-            CallOutcome::Uncertain(why) => (None, None, Some(why)),
+            CallOutcome::Uncertain(reason) => (None, None, Some(reason)),
         };
         let mut inner = self.lock();
         let at_us = self.time.now_us();

@@ -231,11 +231,11 @@ impl Run<'_> {
     async fn execute(&self) -> Result<(Notes, Vec<String>), SoakError> {
         let time = &self.caller.time;
         for (request, name) in self.traffic.tables().iter().zip(self.traffic.names()) {
-            let made = create(self.caller, 0, request, name).await;
+            let created = create(self.caller, 0, request, name).await;
             if time.is_stopped() {
                 return Ok((Notes::default(), Vec::new()));
             }
-            made.map_err(SoakError::Table)?;
+            created.map_err(SoakError::Table)?;
         }
         let load_us = (self.plan.seconds * 1e6) as i64;
         let begun_us = time.now_us();

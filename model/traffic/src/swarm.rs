@@ -41,7 +41,7 @@ impl Profile {
                 legacy_per_mille: 0,
             },
             pace: pace(draws),
-            deeds: deeds(draws),
+            deeds: admin_weights(draws),
             deed_pause_us: draws.pick(
                 (2_000_000, 12_000_000),
                 &[(500_000, 5_000_000), (5_000_000, 20_000_000)],
@@ -106,8 +106,8 @@ fn pace(draws: &mut Draws) -> Pace {
 }
 
 /// Always includes backups, so that every run checks restored data.
-fn deeds(draws: &mut Draws) -> Vec<(AdminOperationKind, u32)> {
-    let mut deeds: Vec<(AdminOperationKind, u32)> = Vec::new();
+fn admin_weights(draws: &mut Draws) -> Vec<(AdminOperationKind, u32)> {
+    let mut admin_weights: Vec<(AdminOperationKind, u32)> = Vec::new();
     for kind in AdminOperationKind::ALL {
         if kind == AdminOperationKind::Backup || !draws.chance(OFF_PER_MILLE) {
             let times = if draws.chance(HEAVY_PER_MILLE) {
@@ -115,8 +115,8 @@ fn deeds(draws: &mut Draws) -> Vec<(AdminOperationKind, u32)> {
             } else {
                 1
             };
-            deeds.push((kind, kind.usual_weight() * times));
+            admin_weights.push((kind, kind.usual_weight() * times));
         }
     }
-    deeds
+    admin_weights
 }

@@ -76,10 +76,10 @@ impl Admin for AdminClient<'_> {
         let mut misses_overdue = 0;
         let found = self.poll(request.operation().name(), &body, |answer| match answer {
             Ok(answer) => Some(parse_response(answer)).filter(wanted).map(Ok),
-            Err(why) if why.is_rejection("BackupNotFoundException") => {
+            Err(reason) if reason.is_rejection("BackupNotFoundException") => {
                 // The first overdue answer may belong to a request that went out in time.
                 misses_overdue += u32::from(self.caller.time.now_us() >= due_us);
-                let message = format!("an acknowledged backup is gone: {why}");
+                let message = format!("an acknowledged backup is gone: {reason}");
                 (misses_overdue > 1).then_some(Err(AdminError::Violation(message)))
             }
             Err(_) => None,
@@ -128,12 +128,12 @@ impl<'a> AdminClient<'a> {
 
     /// If an export replaces this restore, the random number for its parameters.
     pub(super) fn export_draw(&self, operation: AdminOperation) -> Option<u64> {
-        let can = self.caller.target.buckets().is_some()
+        let can_export = self.caller.target.buckets().is_some()
             && self
                 .require("ExportTableToPointInTime")
                 .and(self.require(EXPORTS))
                 .is_ok();
-        (can && operation.draw.is_multiple_of(EXPORT_EVERY))
+        (can_export && operation.draw.is_multiple_of(EXPORT_EVERY))
             .then_some(operation.draw / EXPORT_EVERY)
     }
 }

@@ -80,7 +80,7 @@ impl AdminClient<'_> {
         while !self.caller.time.is_stopped() {
             let (_, answer) = self.with_retries(&input.clone().into()).await?;
             let next = cursors.follow(answer.at("/LastEvaluatedKey"));
-            let Some(key) = next.map_err(|why| AdminError::endless("Scan", why))? else {
+            let Some(key) = next.map_err(|reason| AdminError::endless("Scan", reason))? else {
                 break;
             };
             let key = serde_json::from_value(key);

@@ -48,8 +48,10 @@ impl AdminClient<'_> {
         };
         source.deleted.store(true, Ordering::SeqCst);
         self.wait_until_deleted(table).await?;
-        let made = create(&self.caller, self.client, &request, table).await;
-        made.map_err(|_| AdminError::Unjudged("CreateTable after DeleteTable".to_owned()))?;
+        let created = create(&self.caller, self.client, &request, table).await;
+        created.map_err(|_| {
+            AdminError::Unjudged("a deleted table could not be re-created".to_owned())
+        })?;
         source.deleted.store(false, Ordering::SeqCst);
         drop((reset, exclusive));
         if !is_due {
@@ -118,7 +120,7 @@ impl AdminClient<'_> {
             let listed = answer.at("/BackupSummaries").and_then(Value::as_array);
             all.extend(listed.into_iter().flatten().cloned());
             let next = cursors.follow(answer.at("/LastEvaluatedBackupArn"));
-            match next.map_err(|why| AdminError::endless("ListBackups", why))? {
+            match next.map_err(|reason| AdminError::endless("ListBackups", reason))? {
                 Some(arn) => set(&mut body, "ExclusiveStartBackupArn", arn),
                 None => return Ok(all),
             }

@@ -84,11 +84,11 @@ impl AdminClient<'_> {
     /// The name of this run's bucket, which is created on first use.
     async fn bucket(&self, buckets: &dyn Buckets) -> Result<String, AdminError> {
         let name = self.bucket_name();
-        let made = self.bucket_created.get_or_try_init(|| async {
-            let made = buckets.create(&name).await;
-            made.map_err(|error| AdminError::Unjudged(format!("a bucket for exports: {error}")))
+        let created = self.bucket_created.get_or_try_init(|| async {
+            let created = buckets.create(&name).await;
+            created.map_err(|error| AdminError::Unjudged(format!("a bucket for exports: {error}")))
         });
-        made.await?;
+        created.await?;
         Ok(name)
     }
 
@@ -158,8 +158,8 @@ impl Driver {
         if let (Some(()), Some(buckets)) = (self.bucket_created.get(), self.caller.target.buckets())
             && let Err(error) = buckets.remove(&self.bucket_name()).await
         {
-            let why = format!("the bucket of exports is left behind: {error}");
-            self.note(Err(AdminError::Skipped(why)));
+            let reason = format!("the bucket of exports is left behind: {error}");
+            self.note(Err(AdminError::Skipped(reason)));
         }
     }
 }

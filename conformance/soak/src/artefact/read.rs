@@ -128,7 +128,7 @@ impl Driver {
                 .map_err(|_| AdminError::Unjudged("Scan: the answer is not a page".to_owned()))?;
             items.extend(page.items);
             let next = cursors.follow(page.last_evaluated_key.as_ref());
-            match next.map_err(|why| AdminError::endless("Scan", why))? {
+            match next.map_err(|reason| AdminError::endless("Scan", reason))? {
                 Some(key) => set(&mut body, "ExclusiveStartKey", key),
                 None => return Ok(items),
             }

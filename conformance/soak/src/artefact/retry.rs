@@ -38,11 +38,11 @@ impl AdminClient<'_> {
         if let Some(name) = self.options.lacks.needed_by(request) {
             return Err(AdminError::Unsupported(name.to_owned()));
         }
-        let failed = |why: AdminError| match request {
+        let failed = |reason: AdminError| match request {
             Request::RestoreTableFromBackup(_) => {
-                AdminError::Violation(format!("an AVAILABLE backup cannot be restored: {why}"))
+                AdminError::Violation(format!("an AVAILABLE backup cannot be restored: {reason}"))
             }
-            _ => why,
+            _ => reason,
         };
         let (mut server_errors, mut in_doubt) = (0, false);
         let mut last = AdminError::Unjudged(format!("{operation}: no answer"));

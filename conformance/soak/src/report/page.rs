@@ -82,7 +82,7 @@ fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {
     html! {
         @if !notes.is_empty() {
             h2 { (heading) }
-            ul { @for (why, times) in notes { li { (why) " (" (times) " times)" } } }
+            ul { @for (reason, times) in notes { li { (reason) " (" (times) " times)" } } }
         }
     }
 }
@@ -114,7 +114,7 @@ fn unjudged_list(report: &Report) -> Markup {
         .map(|operation| format!("The service does not offer {operation}"))
         .collect();
     let counted = notes.oddities.iter();
-    all.extend(counted.map(|(why, times)| format!("{why} ({times} times)")));
+    all.extend(counted.map(|(reason, times)| format!("{reason} ({times} times)")));
     all.extend(report.hints());
     let unknowns = &report.verdict.unknowns;
     all.extend(unknowns.iter().take(LISTED_MAX).map(|unknown| {
