@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use crate::register::{ABSENT, Changes, Effect, Op, Order, Solver, ValueId};
-use crate::trace::{ItemChanges, ItemOf, Trace};
+use crate::trace::{ItemChanges, Trace, TracedItem};
 
 /// How many items of one backup, restore or export contradict the writes.
 ///
@@ -33,7 +33,7 @@ impl fmt::Display for Differences {
 
 impl Differences {
     /// Counts one wrong item. `ops` holds its writes, followed by the read that contradicts them.
-    pub(crate) fn count(&mut self, trace: &Trace, item: &ItemOf, mut ops: Vec<Op>) {
+    pub(crate) fn count(&mut self, trace: &Trace, item: &TracedItem, mut ops: Vec<Op>) {
         let Some(read) = ops.last_mut() else { return };
         if read.effect == Effect::Sees(ABSENT) {
             self.missing += 1;

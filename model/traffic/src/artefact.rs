@@ -243,7 +243,7 @@ pub async fn export<A: Admin>(
         show("export-at", &response, Some(from_us - 1), &old);
     }
     // The end is not part of the period (EXPORT-INCR-003).
-    let after = apply_changes(before, changes);
+    let after = apply_incremental_export(before, changes);
     show("export-at", &response, Some(to_us - 1), &after);
     Ok(())
 }
@@ -299,7 +299,7 @@ pub fn raw(items: &[Arc<Item>]) -> Vec<Box<RawValue>> {
 }
 
 /// Applies an incremental export to a full one. Unchanged items come first, in their original order.
-pub fn apply_changes(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
+pub fn apply_incremental_export(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
     let Some(first) = changes.first() else {
         return before;
     };
@@ -355,7 +355,7 @@ mod tests {
             change(r#"{"pk":{"S":"b"}}"#, Some(after[1])),
             change(r#"{"pk":{"S":"c"}}"#, Some(after[2])),
         ];
-        let found = apply_changes(before.map(item).to_vec(), changes);
+        let found = apply_incremental_export(before.map(item).to_vec(), changes);
         assert_eq!(found, after.map(item));
     }
 }

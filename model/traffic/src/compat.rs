@@ -29,10 +29,10 @@ pub async fn look_back<A: Admin>(by: &A, table: &str, at_us: Option<i64>) -> Res
     crate::artefact::restore_to_point_in_time(by, table, at_us).await
 }
 
-/// The former name of [`crate::artefact::apply_changes`].
-#[deprecated(note = "use `apply_changes`")]
+/// The former name of [`crate::artefact::apply_incremental_export`].
+#[deprecated(note = "use `apply_incremental_export`")]
 pub fn changed(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
-    crate::artefact::apply_changes(before, changes)
+    crate::artefact::apply_incremental_export(before, changes)
 }
 
 impl Traffic {

@@ -7,7 +7,7 @@ mod lanes;
 use maud::{Markup, html};
 
 use super::plot::{GAPS_HEIGHT, LABEL_X, LANE_GAP, MARGIN, Plot, Px};
-use super::scale::{ScaleExtent, Scale};
+use super::scale::{Scale, ScaleExtent};
 use super::scene::{Lane, Scene};
 use super::wording::{self, visible};
 use crate::verdict::Violation;

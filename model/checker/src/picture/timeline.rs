@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use maud::{Markup, PreEscaped, html};
 
 use super::plot::{BAR_WIDTH_MIN, GAPS_HEIGHT, LABEL_X, LANE_GAP, MONOSPACE_WIDTH, Plot, Px};
-use super::scale::{ScaleExtent, Scale};
+use super::scale::{Scale, ScaleExtent};
 use super::scene::Span;
 use super::wording::{Clock, visible};
 
