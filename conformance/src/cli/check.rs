@@ -287,6 +287,7 @@ async fn survives(args: &CheckArgs) -> Result<u8, NotMade> {
     let options = command.try_get_matches_from(["soak", "--faults"]);
     let mut soak = SoakArgs::from_arg_matches(&options.map_err(wrong)?).map_err(wrong)?;
     soak.at = args.at.clone();
+    soak.lacks = soak::applicable_lacks(&args.lacks);
     soak::run(&soak).await
 }
 

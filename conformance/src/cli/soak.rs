@@ -84,6 +84,13 @@ pub async fn run(args: &SoakArgs) -> Result<u8, NotMade> {
     Ok(worse(worst, found.status))
 }
 
+/// The names of `check --lacks` that apply to a soak: all but the groups and ids of cases.
+pub fn applicable_lacks(names: &[String]) -> Vec<String> {
+    let applies =
+        |name: &&String| MissingCapabilities::declare(std::slice::from_ref(*name)).is_ok();
+    names.iter().filter(applies).cloned().collect()
+}
+
 /// A violation is worse than something that could not be judged.
 fn worse(one: u8, other: u8) -> u8 {
     match (one, other) {

@@ -22,6 +22,8 @@ A violation is reported with the fewest facts that contradict each other (docs/s
 Exit status: 0 no violation was found, 1 a violation, 2 the run could not be made,
 3 no violation was found, but something could not be judged.";
 
+pub(super) const DEFAULT_MAX_WAIT_S: &str = "120";
+
 // Headings of options that only `--help` shows.
 const STORE: &str = "With --sql";
 const LOAD: &str = "Load";
@@ -85,7 +87,7 @@ pub struct SoakArgs {
     pub profile: String,
     /// How long unfinished backups, restores and exports may take after the load, in seconds; on a movable clock they have
     /// hours
-    #[arg(long, value_name = "S", default_value = "120", default_value_if("sql", IsPresent, "300"), value_parser = positive, help_heading = LOAD)]
+    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, default_value_if("sql", IsPresent, "300"), value_parser = positive, help_heading = LOAD)]
     pub max_wait: f64,
     /// The most steps of one search for an order of an item's operations; raise it where a search was given up
     #[arg(long, value_name = "N", default_value_t = lookback_checker::Options::default().steps_max, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Checker")]

@@ -2,7 +2,7 @@
 
 use lookback_checker::Contract;
 
-use super::args::SoakArgs;
+use super::args::{DEFAULT_MAX_WAIT_S, SoakArgs};
 use super::{DEFAULT_CONTRACT, Load};
 use crate::cli::at::{ACCESS_KEY, REGION};
 use crate::explain::quote;
@@ -48,6 +48,10 @@ pub fn of(args: &SoakArgs, load: &Load, contract: &Contract) -> String {
     option(
         "lacks",
         (!args.lacks.is_empty()).then(|| args.lacks.join(",")),
+    );
+    option(
+        "max-wait",
+        other(&args.max_wait.to_string(), DEFAULT_MAX_WAIT_S),
     );
     option("restart-cmd", args.restart_cmd.clone());
     if load.faults {
