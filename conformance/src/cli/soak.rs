@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 use super::history::check::contract;
 use super::{NotMade, listen, print};
 use crate::aws::clean::clean;
-use crate::aws::names::{Wanted, now_ms};
+use crate::aws::names::{ResourceFilter, now_ms};
 use crate::serve::ChoiceMode;
 use crate::signals::Signals;
 use crate::soak::run::Progress;
@@ -316,9 +316,9 @@ async fn with_progress_bar<E: std::fmt::Display>(
 
 /// Deletes everything that the run created.
 async fn clean_up(loaded: &Loaded, prefix: &str, signals: &mut Signals) {
-    let wanted = Wanted::of_run(prefix);
+    let filter = ResourceFilter::of_run(prefix);
     let cleaned = tokio::select! {
-        cleaned = clean(loaded.target.as_ref(), &wanted, CLEAN_UP_TIMEOUT, |_| {}) => cleaned,
+        cleaned = clean(loaded.target.as_ref(), &filter, CLEAN_UP_TIMEOUT, |_| {}) => cleaned,
         () = signals.next() => Err("stopped before everything was cleaned up".to_owned()),
     };
     let left = match cleaned {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use lookback_conformance::target::buckets::{Buckets, Fetched, Listed, Trouble};
+use lookback_conformance::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
 
 pub struct Damaged(pub Arc<dyn Target>);
@@ -38,15 +38,15 @@ impl Target for Damaged {
 }
 
 impl Buckets for Damaged {
-    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), Trouble>> {
+    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         self.real().create(bucket)
     }
 
-    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, Trouble>> {
+    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
         self.real().names()
     }
 
-    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), Trouble>> {
+    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         self.real().remove(bucket)
     }
 
@@ -55,11 +55,15 @@ impl Buckets for Damaged {
         bucket: &'a str,
         key: &'a str,
         bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), Trouble>> {
+    ) -> BoxFuture<'a, Result<(), S3Error>> {
         self.real().put(bucket, key, bytes)
     }
 
-    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<Fetched, Trouble>> {
+    fn get<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
         Box::pin(async move {
             let mut fetched = self.real().get(bucket, key).await?;
             if key.ends_with(".gz")
@@ -72,7 +76,7 @@ impl Buckets for Damaged {
         })
     }
 
-    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), Trouble>> {
+    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         self.real().delete(bucket, key)
     }
 
@@ -80,7 +84,7 @@ impl Buckets for Damaged {
         &'a self,
         bucket: &'a str,
         prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<Listed>, Trouble>> {
+    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
         self.real().list(bucket, prefix)
     }
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::{AdminClient, AdminError, Driver};
 use crate::caller::micros;
 use crate::lacks::{EXPORTS, ION};
-use lookback_runner::target::buckets::{Buckets, Trouble};
+use lookback_runner::target::buckets::{Buckets, S3Error};
 
 /// The shortest period of an incremental export, in microseconds (EXPORT-INCR-006).
 pub(super) const PERIOD_US_MIN: i64 = 15 * MINUTE_US;
@@ -167,7 +167,7 @@ impl Driver {
 async fn fetch(buckets: &dyn Buckets, bucket: &str, key: &str) -> Result<Vec<u8>, AdminError> {
     match buckets.get(bucket, key).await {
         Ok(fetched) => Ok(fetched.bytes),
-        Err(Trouble::Missing(_)) => Err(corrupt_export(&"a listed file does not exist")),
+        Err(S3Error::Missing(_)) => Err(corrupt_export(&"a listed file does not exist")),
         Err(error) => Err(AdminError::Unjudged(format!(
             "a file of an export: {error}"
         ))),
