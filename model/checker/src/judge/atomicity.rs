@@ -140,10 +140,10 @@ fn is_before(context: &CheckContext<'_>, read: OpRef, write: OpRef) -> bool {
         Some((item, context.trace.ops_of(item).get(op_index as usize)?))
     };
     let (Some((item, read)), Some((_, write))) = (found(read), found(write)) else {
-        return false;
+        unreachable!("operations {read:?} and {write:?} were collected from this trace");
     };
     let Effect::Sees(value) = read.op.effect else {
-        return false;
+        unreachable!("only reads are collected as reads");
     };
     let mut changes = ItemChanges::new(context.trace, item);
     let expires = value == ABSENT && changes.may_expire();
@@ -170,7 +170,7 @@ fn report(
     });
     let found: Vec<(&TracedItem, &TracedOp)> = found.collect();
     let [(first, write), _, (second, _), _] = *found else {
-        return;
+        unreachable!("the operations of a violation were collected from this trace");
     };
     let (grade, clauses) = grade_of(context, group);
     let rule = rule_of(context, group);
