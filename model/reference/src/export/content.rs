@@ -61,6 +61,8 @@ pub(super) struct Changed {
     pub latest: Arc<Item>,
     pub before: Option<Arc<Item>>,
     pub after: Option<Arc<Item>>,
+    /// The size of both images. Measured batch by batch, so that finishing the export need not read every item.
+    image_bytes: usize,
 }
 
 impl Records {
@@ -108,11 +110,17 @@ impl Records {
                     .filter_map(|(key, written)| {
                         // The filter sees the new image, or the old one of a deleted item (EXPORT-INCR-027).
                         let latest = written.after.or(written.before)?;
-                        filter.selects(key, latest).then(|| Changed {
-                            last_us: written.last_us,
-                            latest: Arc::clone(latest),
-                            before: written.before.map(|item| filter.project(item)),
-                            after: written.after.map(|item| filter.project(item)),
+                        filter.selects(key, latest).then(|| {
+                            let before = written.before.map(|item| filter.project(item));
+                            let after = written.after.map(|item| filter.project(item));
+                            let images = before.iter().chain(&after);
+                            Changed {
+                                last_us: written.last_us,
+                                latest: Arc::clone(latest),
+                                image_bytes: images.map(|item| item_size_bytes(item)).sum(),
+                                before,
+                                after,
+                            }
                         })
                     });
                 all.extend(changed);
@@ -131,8 +139,7 @@ impl Records {
                 billed_bytes: export.table_bytes,
             },
             Self::Changes(changed) => {
-                let images = changed.iter().flat_map(|one| [&one.before, &one.after]);
-                let bytes: usize = images.flatten().map(|item| item_size_bytes(item)).sum();
+                let bytes: usize = changed.iter().map(|change| change.image_bytes).sum();
                 ExportTotals {
                     items: changed.len() as u64,
                     billed_bytes: (bytes as u64).max(INCREMENTAL_BILLED_BYTES_MIN),
