@@ -4,6 +4,7 @@ use lookback_protocol::export::apply_changes;
 use serde_json::{Map, Value, json};
 
 use crate::pattern::difference::shown;
+use crate::pattern::item::same;
 use crate::pattern::{Difference, item};
 
 /// The items that come of applying records to items: a new image is put, a record without one deletes (EXPORT-INCR-024).
@@ -59,26 +60,35 @@ pub fn compose(first: &[Value], second: &[Value]) -> Value {
 
 /// Where records are not those that were wanted, as sets; times and records with two equal images are left out.
 pub fn differences(wanted: &Value, found: Option<&Value>) -> Vec<Difference> {
-    let mut left = told(found);
-    let mut differences = Vec::new();
-    for record in told(Some(wanted)) {
-        match left.iter().position(|other| equal(&record, other)) {
-            Some(index) => drop(left.swap_remove(index)),
-            None => differences.push(Difference::words(
-                "/records",
-                format!("the record {}", shown(&record)),
-                shown(found.unwrap_or(&Value::Null)),
-            )),
-        }
-    }
-    let surplus = left
-        .iter()
-        .map(|record| Difference::new("/records", "no further record", Some(record)));
-    differences.extend(surplus);
-    differences
+    let (missing, extra) = unmatched(wanted, found);
+    let missing = missing.iter().map(|record| missing_record(record, found));
+    missing.chain(extra.iter().map(extra_record)).collect()
 }
 
-fn told(records: Option<&Value>) -> Vec<Value> {
+/// The expected records that were not found, and the found ones that were not expected.
+pub(crate) fn unmatched(wanted: &Value, found: Option<&Value>) -> (Vec<Value>, Vec<Value>) {
+    item::unmatched(
+        effective_records(Some(wanted)),
+        effective_records(found),
+        equal,
+    )
+}
+
+/// Expectation files hold a checksum of this text, so it must not change.
+pub(crate) fn missing_record(record: &Value, found: Option<&Value>) -> Difference {
+    Difference::words(
+        "/records",
+        format!("the record {}", shown(record)),
+        shown(found.unwrap_or(&Value::Null)),
+    )
+}
+
+/// Expectation files hold a checksum of this text, so it must not change.
+pub(crate) fn extra_record(record: &Value) -> Difference {
+    Difference::new("/records", "no further record", Some(record))
+}
+
+fn effective_records(records: Option<&Value>) -> Vec<Value> {
     let images = |record: &Value| (record.get("old").cloned(), record.get("new").cloned());
     let changes = |record: &&Value| match images(record) {
         (Some(old), Some(new)) => !same(&old, &new),
@@ -86,10 +96,6 @@ fn told(records: Option<&Value>) -> Vec<Value> {
     };
     let list = records.and_then(Value::as_array).into_iter().flatten();
     list.filter(changes).cloned().collect()
-}
-
-fn same(one: &Value, other: &Value) -> bool {
-    item::differs(one, other).is_none()
 }
 
 fn equal(one: &Value, other: &Value) -> bool {

@@ -4,6 +4,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::{Case, Step};
+use crate::tier::path::flattened;
+
 /// A table that is created under a name of its own for each run.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -57,5 +60,23 @@ impl TableSpec {
             body.insert(member.clone(), value.clone());
         }
         Value::Object(body)
+    }
+}
+
+impl Case {
+    /// The definitions of the tables that the case prepares, creates or imports, in the form of a CreateTable request.
+    pub(crate) fn table_definitions(&self) -> Vec<Value> {
+        let prepared = self
+            .tables
+            .iter()
+            .map(|(name, spec)| spec.create_body(name));
+        let created = flattened(&self.steps)
+            .into_iter()
+            .filter_map(|step| match step {
+                Step::Call(step) if step.call == "CreateTable" => Some(&step.input),
+                Step::Call(step) => step.input.get("TableCreationParameters"),
+                _ => None,
+            });
+        prepared.chain(created.cloned()).collect()
     }
 }

@@ -10,6 +10,7 @@ use regex::Regex;
 use serde::{Deserialize, Serialize};
 
 use super::Standing;
+use crate::pattern::Difference;
 use crate::run::verdict::{CUT_SHORT, MISSED};
 use crate::run::{Failure, Verdict};
 use crate::tier::Tier;
@@ -21,6 +22,7 @@ use crate::tier::path::Path;
 const EXACT_COUNT_MAX: u64 = 100;
 /// What stands in place of a tier for something that was not judged.
 const UNJUDGED: &str = "unjudged";
+const IDS_START: &str = " [id ";
 
 /// What changes from run to run: its prefix, UUIDs, generated ids and times.
 static VOLATILE: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -80,13 +82,15 @@ impl Known {
             if finding.ending() == Some(Verdict::Unspecified) {
                 continue;
             }
-            let count: &mut u64 = entries.entry(entry(&finding)).or_default();
-            *count = match finding.tier() {
-                Some(Tier::Data) => {
-                    count.saturating_add(counts(&finding).map_or(1, |(count, _)| count))
-                }
-                _ => 1,
-            };
+            for text in entries_of(&finding) {
+                let count: &mut u64 = entries.entry(text).or_default();
+                *count = match finding.tier() {
+                    Some(Tier::Data) => {
+                        count.saturating_add(counts(&finding).map_or(1, |(count, _)| count))
+                    }
+                    _ => 1,
+                };
+            }
         }
         for (_, count) in entries
             .iter_mut()
@@ -152,7 +156,9 @@ impl Known {
             changes.extend(gone.map(|it| line("gone", it)));
         }
         let is_known = |cut: &Finding<'_>| {
-            is_missed(cut) || self.explains(cut.got) || self.0.contains_key(&entry(cut))
+            is_missed(cut)
+                || self.explains(cut.got)
+                || entries_of(cut).iter().all(|it| self.0.contains_key(it))
         };
         let standing = match cut {
             _ if !changes.is_empty() => Standing::Unexpected,
@@ -195,7 +201,11 @@ impl Known {
     }
 }
 
-fn entry(finding: &Finding<'_>) -> String {
+/// The entries that record a finding.
+fn entries_of(finding: &Finding<'_>) -> Vec<String> {
+    if let Some(ids) = stated_ids(finding) {
+        return ids.split(' ').map(|id| entry(finding, id)).collect();
+    }
     let tier = finding.tier();
     let detail = match tier {
         _ if finding.is_outcome() => finding.outcome().to_owned(),
@@ -206,13 +216,44 @@ fn entry(finding: &Finding<'_>) -> String {
         },
         _ => String::new(),
     };
+    vec![entry(finding, &detail)]
+}
+
+fn entry(finding: &Finding<'_>, detail: &str) -> String {
     let place = format!("{} {detail}", finding.member()).replace('|', "!");
     stable(&format!(
         "{} | {} | {}",
-        tier.map_or(UNJUDGED, Tier::word),
+        finding.tier().map_or(UNJUDGED, Tier::word),
         finding.step.trim(),
         place.trim()
     ))
+}
+
+/// Makes an expectation file record `difference` under the checksums of `identities`, whatever its own text is. They are
+/// appended to the text, because `triage` and `compare` have only the JSON report.
+pub(crate) fn with_ids(mut difference: Difference, identities: &[Difference]) -> Difference {
+    let id = |it: &Difference| {
+        checksum(&Finding {
+            step: "",
+            place: &it.at,
+            expected: &it.expected,
+            got: &it.got,
+        })
+    };
+    let ids: Vec<String> = identities.iter().map(id).collect();
+    difference
+        .got
+        .push_str(&format!("{IDS_START}{}]", ids.join(" ")));
+    difference
+}
+
+/// The checksums that [`with_ids`] has appended.
+fn stated_ids<'a>(finding: &Finding<'a>) -> Option<&'a str> {
+    let (_, ids) = finding.got.strip_suffix(']')?.rsplit_once(IDS_START)?;
+    // An error message of the service may end in the same way.
+    let is_own_text =
+        matches!(finding.operation(), "items" | "export") && !finding.got.starts_with("HTTP ");
+    (is_own_text && finding.tier() == Some(Tier::Data)).then_some(ids)
 }
 
 /// The counts of a summary of generated items, which ends like `(2 missing, 30 expected in all)`. The item that it names
@@ -251,7 +292,6 @@ fn checksum(finding: &Finding<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pattern::Difference;
 
     fn failure(step: &str, at: &str, expected: &str) -> Failure {
         Failure {

@@ -50,7 +50,7 @@ impl Script {
                     self.line(&format!("let_pass {}", quantity(&step.wait_s)));
                 }
                 Step::Table(step) => self.table(step),
-                Step::Items(step) => self.items(step, names),
+                Step::Items(step) => self.items(step),
                 Step::Pages(step) => self.pages(step, names),
                 Step::Put(step) => self.put(step, names),
                 Step::Objects(step) => {
@@ -163,7 +163,7 @@ impl Script {
         self.line("echo \"$status\"");
     }
 
-    fn items(&mut self, step: &ItemsStep, names: &Names) {
+    fn items(&mut self, step: &ItemsStep) {
         for (word, list) in [
             ("are", &step.are),
             ("contain", &step.contain),
@@ -180,7 +180,7 @@ impl Script {
             Some(index) => format!("--index-name {}", text_word(index)),
             None => "--consistent-read".to_owned(),
         };
-        let _ = names;
+
         self.line(&format!(
             "call scan --table-name {} {how} --query Items",
             text_word(&step.items)

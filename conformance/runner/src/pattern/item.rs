@@ -42,6 +42,24 @@ pub fn differs(wanted: &Value, actual: &Value) -> Option<String> {
         .map(|name| format!("also {name}: {}", shown(actual)))
 }
 
+/// Whether two items are equal.
+pub(crate) fn same(one: &Value, other: &Value) -> bool {
+    differs(one, other).is_none()
+}
+
+/// Removes pairs of equal elements from two lists, and returns the rest of each.
+pub(crate) fn unmatched(
+    mut expected: Vec<Value>,
+    mut found: Vec<Value>,
+    is_equal: fn(&Value, &Value) -> bool,
+) -> (Vec<Value>, Vec<Value>) {
+    expected.retain(|one| {
+        let position = found.iter().position(|other| is_equal(one, other));
+        position.map(|index| found.swap_remove(index)).is_none()
+    });
+    (expected, found)
+}
+
 /// Whether two attribute values are equal.
 pub fn equal(one: &Value, other: &Value) -> bool {
     form(one) == form(other)

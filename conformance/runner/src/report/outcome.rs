@@ -25,6 +25,9 @@ pub struct Outcome {
     pub status: u8,
     /// The same in words.
     pub text: String,
+    /// Whether cases wait for a later invocation with `--resume`.
+    #[serde(skip)]
+    is_pending: bool,
 }
 
 impl Outcome {
@@ -40,7 +43,7 @@ impl Outcome {
             .filter(|case| case.expected.is_some() && case.verdict != Verdict::Pass);
         // A start of `--resume` is a part of a run that has not ended; scripts continue it after status 0.
         let pending = report.figures.pending;
-        let outcome = Self::good(&match known.count() {
+        let mut outcome = Self::good(&match known.count() {
             _ if pending > 0 => format!(
                 "{PENDING}: {} to be judged by a later start; nothing unexpected so far",
                 counted(pending, "case")
@@ -48,6 +51,7 @@ impl Outcome {
             0 => "nothing unexpected".to_owned(),
             known => format!("nothing unexpected ({known} verdicts other than pass were expected)"),
         });
+        outcome.is_pending = pending > 0;
         let (unexpected, unsettled) = (
             with(Standing::Unexpected).count(),
             with(Standing::Unsettled).count(),
@@ -90,6 +94,7 @@ impl Outcome {
     pub(super) fn good(text: &str) -> Self {
         Self {
             status: 0,
+            is_pending: false,
             text: text.to_owned(),
         }
     }
@@ -109,10 +114,12 @@ impl Outcome {
             (0, _) => Self {
                 status,
                 text: text.to_owned(),
+                ..self
             },
             (own, _) => Self {
                 status: std::cmp::max_by_key(own, status, rank),
                 text: format!("{}; {text}", self.text),
+                ..self
             },
         }
     }
@@ -127,7 +134,7 @@ impl Outcome {
 
     /// Whether the run has ended, and ended well.
     pub(super) fn is_good(&self) -> bool {
-        self.status == 0 && !self.text.starts_with(PENDING)
+        self.status == 0 && !self.is_pending
     }
 
     /// The status in a word or two.

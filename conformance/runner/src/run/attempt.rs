@@ -29,6 +29,8 @@ pub(super) struct Uncertain {
     pub path: Vec<usize>,
     /// What is reported if this happens in every attempt.
     pub failure: Failure,
+    /// The HTTP status of the server error.
+    pub status: u16,
 }
 
 /// What an attempt knows from the ones before it.
@@ -108,7 +110,12 @@ impl Session<'_> {
             return run;
         }
         let attempt = &mut self.attempt;
-        let Some(Uncertain { path, failure }) = attempt.uncertain.take() else {
+        let Some(Uncertain {
+            path,
+            failure,
+            status,
+        }) = attempt.uncertain.take()
+        else {
             if let probe @ Some(_) = attempt.next_probe.take() {
                 attempt.next.get_or_init(|| Plan {
                     strikes: None,
@@ -121,11 +128,8 @@ impl Session<'_> {
             Some((known, strikes)) if *known == path => strikes + 1,
             _ => 1,
         };
-        let is_500 = failure
-            .answer
-            .as_ref()
-            .is_some_and(|answer| answer.starts_with("HTTP 500"));
-        if strikes >= STRIKES && is_500 {
+
+        if strikes >= STRIKES && status == 500 {
             return CaseRun {
                 verdict: Verdict::Fail,
                 reason: None,

@@ -112,17 +112,13 @@ impl Session<'_> {
     /// What it means that an expectation does not hold: what the case is about was never shown, or is not promised,
     /// where the step says so, else a failure.
     fn unmet(&mut self, step: &CallStep, answer: &Answer, differences: Vec<Difference>) -> Stop {
-        let not_shown = step.else_unspecified.as_ref();
-        let reason = not_shown
-            .map(|reason| format!("{NOT_SHOWN}{reason}"))
-            .or_else(|| step.not_promised.clone());
-        match reason {
-            Some(reason) => {
-                self.observe(answer);
-                Stop::Unspecified(reason)
-            }
-            None => self.fail(differences),
-        }
+        let stop = match (&step.else_unspecified, &step.not_promised) {
+            (Some(reason), _) => Stop::NotShown(format!("{NOT_SHOWN}{reason}")),
+            (None, Some(reason)) => Stop::NotPromised(reason.clone()),
+            (None, None) => return self.fail(differences),
+        };
+        self.observe(answer);
+        stop
     }
 
     async fn until(
@@ -180,7 +176,11 @@ impl Session<'_> {
         let mut request = Request::of(&step.call, &Value::Null);
         request.body = match &raw.body {
             Some(text) => self.text(text).await?.into_bytes(),
-            None => self.value(&step.input).await?.to_string().into_bytes(),
+            None => {
+                let mut body = self.value(&step.input).await?;
+                self.omitted_indexes.remove_from(&mut body);
+                body.to_string().into_bytes()
+            }
         };
         request.caller = match step.caller {
             None => Caller::Own,

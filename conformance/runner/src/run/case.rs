@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use super::attempt::{self, Attempt};
+use super::omitted_indexes::OmittedIndexes;
 use super::session::{Session, Stop};
 use super::slots::Slot;
 use super::teardown::Made;
@@ -132,6 +133,8 @@ fn session<'a>(
         made: Made::default(),
         observed: Vec::new(),
         mismatches: Default::default(),
+        omitted_indexes: OmittedIndexes::of(case, &options.shared.lacks),
+        missing_name: None,
         place: Vec::new(),
         path: Vec::new(),
         reentry: None,
@@ -176,10 +179,10 @@ fn verdict(
         }
         (Err(Stop::Unsupported(why)), _) => (Verdict::Unsupported, Some(why), None),
         // The right answer is known, so the case counts against the coverage.
-        (Err(Stop::Unspecified(why)), None) if why.starts_with(super::verdict::NOT_SHOWN) => {
-            (Verdict::Unsupported, Some(why), None)
+        (Err(Stop::NotShown(why)), None) => (Verdict::Unsupported, Some(why), None),
+        (Err(Stop::NotShown(why) | Stop::NotPromised(why)), _) => {
+            (Verdict::Unspecified, Some(why), None)
         }
-        (Err(Stop::Unspecified(why)), _) => (Verdict::Unspecified, Some(why), None),
         (Err(Stop::Indeterminate(why) | Stop::Lost(why)), _) => {
             (Verdict::Indeterminate, Some(why), None)
         }

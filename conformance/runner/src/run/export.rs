@@ -11,9 +11,9 @@ use serde_json::{Map, Value, json};
 use super::Answer;
 use super::files::{plain, read_answer};
 use super::generated::ExportCheck;
+use super::listed::{ListedItems, record_differences};
 use super::poll::Poll;
 use super::session::{Session, Stop};
-use crate::bind::records;
 use crate::case::files::ExportStep;
 use crate::pattern::Difference;
 use crate::target::Request;
@@ -53,19 +53,17 @@ impl Session<'_> {
         step: &ExportStep,
         found: &Value,
     ) -> Result<Vec<Difference>, Stop> {
-        let mut wanted = Vec::new();
-        for list in [&step.are, &step.contain, &step.lack] {
-            wanted.push(match list {
-                Some(items) => Some(self.value(items).await?),
-                None => None,
-            });
-        }
+        let expected = ListedItems {
+            are: self.value(&json!(step.are)).await?,
+            contain: self.value(&json!(step.contain)).await?,
+            lack: self.value(&json!(step.lack)).await?,
+        };
         let items = found.get("items").and_then(Value::as_array);
         let items = items.cloned().unwrap_or_default();
-        let mut differences = super::items::compare(&wanted, &items);
+        let mut differences = expected.differences(self.case, &items);
         if let Some(changes) = &step.changes {
             let changes = self.value(changes).await?;
-            differences.extend(records::differences(&changes, found.get("records")));
+            differences.extend(record_differences(&changes, found.get("records")));
         }
         Ok(differences)
     }

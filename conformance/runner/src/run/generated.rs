@@ -1,7 +1,7 @@
 //! Steps with generated data: writing it, and comparing tables and exports with what was acknowledged.
 
 mod band;
-mod comparison;
+pub(super) mod comparison;
 mod export;
 mod source;
 mod table;

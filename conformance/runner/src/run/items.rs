@@ -2,16 +2,16 @@
 
 use serde_json::{Map, Value, json};
 
+use super::listed::ListedItems;
 use super::poll::Poll;
 use super::session::{Session, Stop};
 use crate::case::{ItemsStep, generated};
-use crate::pattern::difference::shown;
-use crate::pattern::{Difference, item};
+use crate::pattern::Difference;
 use crate::target::Request;
 use lookback_client::pagination::Cursors;
 
 /// How long an index is polled where a step does not say, in seconds.
-const INDEX_WITHIN_S: f64 = 30.0;
+pub(super) const INDEX_WITHIN_S: f64 = 30.0;
 /// The most pages that a scan may have.
 const PAGES_MAX: usize = 10_000;
 
@@ -31,13 +31,18 @@ impl Session<'_> {
             Some(index) => Some(self.text(index).await?),
             None => None,
         };
-        let mut wanted = Vec::new();
-        for list in [&step.are, &step.contain, &step.lack] {
-            wanted.push(match list {
-                Some(items) => Some(self.value(&Value::Array(items.clone())).await?),
-                None => None,
-            });
+        if index
+            .as_ref()
+            .is_some_and(|name| self.omitted_indexes.includes_name(name))
+        {
+            return Ok(());
         }
+        let [are, contain, lack] = [&step.are, &step.contain, &step.lack].map(|list| json!(list));
+        let expected = ListedItems {
+            are: self.value(&are).await?,
+            contain: self.value(&contain).await?,
+            lack: self.value(&lack).await?,
+        };
         // A strong scan of a table is settled by definition; an index is eventual.
         let default_s = if index.is_some() { INDEX_WITHIN_S } else { 0.0 };
         let within_s = self.quantity(step.within_s.as_ref(), default_s).await?;
@@ -45,7 +50,7 @@ impl Session<'_> {
         loop {
             let scanned = self.scan(&table, index.as_deref()).await;
             let differences = match scanned {
-                Ok(items) => compare(&wanted, &items),
+                Ok(items) => expected.differences(self.case, &items),
                 Err(Stop::Fail(failure)) if index.is_some() => failure.differences,
                 Err(stop) => return Err(stop),
             };
@@ -95,97 +100,5 @@ impl Session<'_> {
             };
         }
         Err(self.fail_words("a Scan that ends", &format!("more than {PAGES_MAX} pages")))
-    }
-}
-
-/// `wanted`: `are`, `contain` and `lack`, each if it was given.
-pub(super) fn compare(wanted: &[Option<Value>], items: &[Value]) -> Vec<Difference> {
-    let mut found = Vec::new();
-    let list = |index: usize| {
-        wanted
-            .get(index)
-            .and_then(Option::as_ref)
-            .and_then(Value::as_array)
-    };
-    if let Some(are) = list(0) {
-        let mut left: Vec<&Value> = items.iter().collect();
-        for item in are {
-            match left
-                .iter()
-                .position(|other| item::differs(item, other).is_none())
-            {
-                Some(index) => drop(left.swap_remove(index)),
-                None => found.push(Difference::words(
-                    "",
-                    format!("the item {}", shown(item)),
-                    listed(items),
-                )),
-            }
-        }
-        found.extend(
-            left.into_iter()
-                .map(|item| Difference::new("", "no further item", Some(item))),
-        );
-    }
-    for item in list(1).into_iter().flatten() {
-        if !items.iter().any(|other| item::has(item, other)) {
-            found.push(Difference::words(
-                "",
-                format!("an item with {}", shown(item)),
-                listed(items),
-            ));
-        }
-    }
-    for item in list(2).into_iter().flatten() {
-        if let Some(other) = items.iter().find(|other| item::has(item, other)) {
-            found.push(Difference::new(
-                "",
-                format!("no item with {}", shown(item)),
-                Some(other),
-            ));
-        }
-    }
-    found
-}
-
-fn listed(items: &[Value]) -> String {
-    match items {
-        [] => "no items".to_owned(),
-        _ => format!(
-            "{} items: {}",
-            items.len(),
-            shown(&Value::Array(items.to_vec()))
-        ),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{Value, json};
-
-    use super::compare;
-
-    fn are(wanted: Value, items: Value) -> usize {
-        compare(&[Some(wanted), None, None], items.as_array().unwrap()).len()
-    }
-
-    #[test]
-    fn items_are_compared_as_a_set() {
-        let (a, b) = (
-            json!({ "pk": { "S": "a" } }),
-            json!({ "pk": { "S": "b" }, "n": { "N": "1.0" } }),
-        );
-        let b_again = json!({ "pk": { "S": "b" }, "n": { "N": "1" } });
-        assert_eq!(are(json!([a, b]), json!([b_again, a])), 0);
-        assert_eq!(are(json!([a]), json!([b_again, a])), 1);
-        assert_eq!(are(json!([a, b]), json!([])), 2);
-    }
-
-    #[test]
-    fn contain_and_lack_look_at_some_attributes() {
-        let items = [json!({ "pk": { "S": "a" }, "n": { "N": "1" } })];
-        let part = json!([{ "pk": { "S": "a" } }]);
-        assert!(compare(&[None, Some(part.clone()), None], &items).is_empty());
-        assert_eq!(compare(&[None, None, Some(part)], &items).len(), 1);
     }
 }

@@ -156,6 +156,10 @@ impl Lacks {
             .collect()
     }
 
+    pub(super) fn is_declared(&self, name: &str) -> bool {
+        self.declared.contains(name)
+    }
+
     /// Why a case is not started.
     pub(super) fn of_case(&self, case: &Case) -> Option<String> {
         let group = case.capability();

@@ -1,13 +1,14 @@
 //! Many cases, side by side where they share nothing.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use tokio::sync::Semaphore;
 
 use super::health::{Health, is_risky};
-use super::slots::Slot;
+use super::poll::estimated_idle_s;
+use super::slots::Slots;
 use super::{CaseRun, Options, again, attempt};
 use crate::case::Case;
 use crate::target::Target;
@@ -60,13 +61,13 @@ pub(super) async fn side_by_side(
     mut done: impl FnMut(&CaseRun),
 ) -> Result<Vec<CaseRun>, Lost> {
     if !target().describe().movable_clock {
-        cases.sort_by(|(_, one), (_, other)| other.waits_s().total_cmp(&one.waits_s()));
+        cases.sort_by_cached_key(|(_, case)| Reverse(estimated_idle_s(case) as u64));
     }
-    let slots = &Arc::new(Semaphore::new(jobs.max(1)));
+    let slots = &Slots::new(jobs);
     let mut runs: FuturesUnordered<_> = cases
         .into_iter()
         .map(|(number, case)| async move {
-            let slot = Slot::take(slots).await;
+            let slot = slots.admit().await;
             let target = target();
             if let Some(skipped) = health.start(case) {
                 return Ok(skipped);

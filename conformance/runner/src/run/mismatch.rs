@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::Answer;
 use super::session::{Session, Stop};
 use super::verdict::{Failure, Verdict};
-use crate::bind::BindError;
+
 use crate::case::Step;
 use crate::pattern::Difference;
 use crate::tier::finding::{self, Finding, NOT_COMPARED, NOT_RETURNED};
@@ -45,7 +45,12 @@ pub(super) struct Mismatches {
 impl Session<'_> {
     /// Records the failure of a step. `Ok`: the case continues.
     pub(super) fn mismatch(&mut self, step: &Step, mut failure: Failure) -> Result<(), Stop> {
-        if self.lacks_a_name(&failure) {
+        // A step that lacks a value from an earlier, failed step is no further failure.
+        if self
+            .missing_name
+            .take()
+            .is_some_and(|name| self.mismatches.unbound.contains(&name))
+        {
             return self.skip(step);
         }
         let answer = self.last.as_ref().and_then(|(_, answer)| answer.clone());
@@ -77,14 +82,6 @@ impl Session<'_> {
     /// Records a failure that does not end its step.
     pub(super) fn keep_mismatch(&mut self, failure: Failure) {
         self.mismatches.failures.push(failure);
-    }
-
-    /// Whether a step failed only because an earlier one could not bind a name.
-    fn lacks_a_name(&self, failure: &Failure) -> bool {
-        self.mismatches.unbound.iter().any(|name| {
-            let error = BindError::Unknown(name.clone()).to_string();
-            failure.differences.iter().any(|it| it.got == error)
-        })
     }
 
     fn skip(&mut self, step: &Step) -> Result<(), Stop> {
@@ -200,7 +197,7 @@ impl Session<'_> {
             }
             outcome if !has_failed => return outcome,
             Err(Stop::Unsupported(why)) => Some((Verdict::Unsupported, why)),
-            Err(Stop::Unspecified(why)) => Some((Verdict::Unspecified, why)),
+            Err(Stop::NotShown(why) | Stop::NotPromised(why)) => Some((Verdict::Unspecified, why)),
             Err(Stop::Indeterminate(why)) => Some((Verdict::Indeterminate, why)),
             Ok(()) | Err(Stop::Blocked) => None,
             outcome => return outcome,

@@ -4,9 +4,12 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::Answer;
+use super::items::INDEX_WITHIN_S;
 use super::session::{Session, Stop};
 use super::suspend::Pause;
 use super::verdict::CUT_SHORT;
+use crate::case::{Case, Step, generated};
+use crate::tier::path::flattened;
 
 /// The first pause, in seconds, where a case does not say.
 const FIRST_S: f64 = 0.25;
@@ -54,6 +57,31 @@ fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
         }
         _ => None,
     }
+}
+
+/// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll if that one never succeeds.
+/// The estimate only decides the order in which cases start.
+pub(super) fn estimated_idle_s(case: &Case) -> f64 {
+    let polls = flattened(&case.steps).into_iter().map(|step| match step {
+        Step::Call(call) if call.until.is_some() => {
+            let limit_s = if call.call.starts_with("Describe") {
+                DESCRIPTION_STALE_S
+            } else if call.else_unspecified.is_some() || call.not_promised.is_some() {
+                UNCHANGED_S
+            } else {
+                LISTING_STALE_S
+            };
+            let within_s = call.within_s.as_ref().and_then(|it| it.number());
+            within_s.unwrap_or(limit_s).min(limit_s)
+        }
+        Step::Items(items)
+            if items.index.is_some() || generated::reference(items.are.as_ref()).is_some() =>
+        {
+            INDEX_WITHIN_S
+        }
+        _ => 0.0,
+    });
+    case.waits_s() + polls.fold(0.0, f64::max)
 }
 
 /// A bounded series of pauses.
@@ -190,7 +218,7 @@ impl Poll {
             .as_ref()
             .is_some_and(|(_, since_s)| self.passed_s - since_s > IDLE_S)
         {
-            session.slot.leave().await;
+            session.slot.release().await;
         }
         let pause_s = self
             .next_s

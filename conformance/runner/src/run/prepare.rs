@@ -63,7 +63,8 @@ impl Session<'_> {
     }
 
     async fn create(&mut self, name: &str, spec: &TableSpec) -> Result<(), Stop> {
-        let body = self.value(&spec.create_body(name)).await?;
+        let mut body = self.value(&spec.create_body(name)).await?;
+        self.omitted_indexes.remove_from(&mut body);
         let request = Request::of("CreateTable", &body);
         // A quota on tables in creation is no behaviour that a case asked for.
         let mut poll = Poll::new(self, ACTIVE_WITHIN_S, Some(1.0));

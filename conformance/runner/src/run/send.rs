@@ -69,16 +69,18 @@ impl Session<'_> {
             }
             if answer.raw.status >= 500 && !is_repeatable && !is_read(&request.operation) {
                 let difference = Difference::words("(status)", "no server error", answer.outline());
-                server_error = Some(self.fail(vec![difference]));
+                server_error = Some((self.fail(vec![difference]), answer.raw.status));
             }
         };
-        if let Some(Stop::Fail(failure)) = server_error {
+        if let Some((Stop::Fail(failure), status)) = server_error {
             self.reconcile(request, &answer).await;
             if answer.raw.status < 500 {
                 let (path, failure) = (self.path.clone(), *failure);
-                self.attempt
-                    .uncertain
-                    .get_or_insert(Uncertain { path, failure });
+                self.attempt.uncertain.get_or_insert(Uncertain {
+                    path,
+                    failure,
+                    status,
+                });
             }
         }
         if answer.is_throttle() && !expected(&answer) {

@@ -10,12 +10,13 @@ use super::Options;
 use super::attempt::Attempt;
 use super::judge;
 use super::mismatch::Mismatches;
+use super::omitted_indexes::OmittedIndexes;
 use super::service_clock::clock_ahead_s;
 use super::slots::Slot;
 use super::suspend::{Pause, Reentry};
 use super::teardown::Made;
 use super::verdict::{Failure, Observed};
-use crate::bind::{Bindings, mentions};
+use crate::bind::{BindError, Bindings, mentions};
 use crate::case::{Case, Expectation, Quantity};
 use crate::pattern::Difference;
 use crate::pattern::difference::shortened;
@@ -36,7 +37,9 @@ pub(super) enum Stop {
     /// Not behaviour.
     Indeterminate(String),
     /// The target never shows what the case is about.
-    Unspecified(String),
+    NotShown(String),
+    /// The answer differs from a record, but no document promises it.
+    NotPromised(String),
     /// Its next step takes so long that a later run has to go on.
     Pause(Pause),
     /// The target is gone: the whole run ends.
@@ -57,6 +60,9 @@ pub(super) struct Session<'a> {
     pub made: Made,
     pub observed: Vec<Observed>,
     pub mismatches: Mismatches,
+    pub omitted_indexes: OmittedIndexes,
+    /// The name that the current step needed and that is not bound.
+    pub missing_name: Option<String>,
     /// The place in the file, and the values of `each` that are being tried.
     pub place: Vec<String>,
     /// The place as indices into `steps`; of `each` the round, and then the index into `do`.
@@ -110,6 +116,14 @@ impl Session<'_> {
         self.fail(vec![Difference::words("", expected, got)])
     }
 
+    /// The failure of a step whose values cannot be substituted or computed.
+    pub fn fail_to_bind(&mut self, expected: &str, error: &BindError) -> Stop {
+        if let BindError::Unknown(name) = error {
+            self.missing_name = Some(name.clone());
+        }
+        self.fail_words(expected, &error.to_string())
+    }
+
     /// Looks at the clock if one of the values mentions it.
     pub async fn read_clock(&mut self, values: &[&Value]) -> Result<(), Stop> {
         // A poll that goes on asks what it asked before.
@@ -146,7 +160,7 @@ impl Session<'_> {
         self.read_clock(&[value]).await?;
         self.bindings
             .value(value)
-            .map_err(|error| self.fail_words("a bound name", &error.to_string()))
+            .map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 
     /// A text with its names replaced.
@@ -180,7 +194,7 @@ impl Session<'_> {
         let whole = serde_json::to_value(expectation).unwrap_or_default();
         self.read_clock(&[&whole]).await?;
         judge::bound(expectation, &self.bindings)
-            .map_err(|error| self.fail_words("a bound name", &error.to_string()))
+            .map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 
     /// Remembers an answer that is not judged.

@@ -13,6 +13,7 @@ use crate::case::{Case, Need, load};
 use crate::target::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 
 mod fairness;
+mod items;
 mod many;
 mod moments;
 

@@ -202,7 +202,7 @@ impl Transient {
     }
 
     fn missed(&self, step: &CallStep) -> Stop {
-        Stop::Unspecified(match (&step.else_unspecified, self.was_reported) {
+        Stop::NotShown(match (&step.else_unspecified, self.was_reported) {
             (_, true) => format!("{MISSED}{} did not outlast {}", self.status, step.call),
             (Some(reason), false) => format!("{NOT_SHOWN}{reason}"),
             (None, false) => format!("{NOT_SHOWN}the status was never {}", self.status),

@@ -27,7 +27,7 @@ impl Session<'_> {
                         waiting.push((name, expression));
                         problem = Some(format!("{name} and {missing} wait for each other"));
                     }
-                    Err(error) => return Err(self.fail_words("a value", &error.to_string())),
+                    Err(error) => return Err(self.fail_to_bind("a value", &error)),
                 }
             }
             if waiting.len() == before {

@@ -33,9 +33,9 @@ impl Session<'_> {
         if seconds < LONG_S {
             return self.pass(seconds).await;
         }
-        self.slot.leave().await;
+        self.slot.release().await;
         let waited = self.pass_by_and_by(seconds).await;
-        self.slot.enter().await;
+        self.slot.acquire().await;
         waited
     }
 

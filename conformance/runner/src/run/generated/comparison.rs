@@ -219,7 +219,7 @@ pub fn ascii(json: &str) -> String {
 }
 
 /// The path of the first attribute that differs, and its two values.
-fn first_change(expected: &Item, found: &Item) -> (String, String, String) {
+pub fn first_change(expected: &Item, found: &Item) -> (String, String, String) {
     let mut names = expected.keys().chain(found.keys());
     let Some(name) = names.find(|name| expected.get(*name) != found.get(*name)) else {
         return Default::default();

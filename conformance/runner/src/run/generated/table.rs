@@ -95,7 +95,7 @@ impl Session<'_> {
         let mut indexes: Vec<&Index> = schema
             .indexes
             .iter()
-            .filter(|index| wanted.includes(index))
+            .filter(|index| wanted.includes(index) && !self.omitted_indexes.includes(index))
             .collect();
         if matches!(wanted, Indexes::Listed) {
             let answer = self.table_becomes(table, "ACTIVE", 0.0).await?;

@@ -43,6 +43,9 @@ impl Session<'_> {
                     .any(|(key, _)| round.diverged.contains(key))
             {
                 round.record(&write, !write.expected.is_accepted());
+            } else if self.omitted_indexes.would_reject(&round.schema, &write) {
+                // The dataset expects it to have no effect, so it is not sent.
+                round.record(&write, true);
             } else {
                 round.send(self, &write).await?;
             }

@@ -377,3 +377,52 @@ async fn a_listing_that_repeats_a_cursor_ends_at_once() {
     crate::aws::listing::backups_of(&fake, crate::target::Caller::Own, "t").await;
     assert_eq!(fake.operations().len(), 2);
 }
+
+#[tokio::test]
+async fn data_cases_run_without_the_indexes_that_the_target_lacks() {
+    for (kind, id, loses_items, verdict) in [
+        (
+            "Local",
+            "data-backup/with-overrides-numbers",
+            false,
+            Verdict::Pass,
+        ),
+        ("Local", "data-backup/restores-numbers", true, Verdict::Fail),
+        (
+            "Global",
+            "data-backup/restores-history",
+            false,
+            Verdict::Pass,
+        ),
+        ("Global", "data-import/json-numbers", false, Verdict::Pass),
+        (
+            "Global",
+            "data-chain/writes-that-differ-from-their-result",
+            false,
+            Verdict::Pass,
+        ),
+        (
+            "Local",
+            "consistency/local-index-agrees-at-once",
+            false,
+            Verdict::Unsupported,
+        ),
+    ] {
+        let link = link(move |request| {
+            let body = String::from_utf8_lossy(&request.body);
+            assert!(!body.contains(&format!("{kind}SecondaryIndex")), "{body}");
+            // The other kind of index is still read.
+            match loses_items && request.operation == "Scan" && body.contains("IndexName") {
+                true => Fate::Instead(Ok((200, json!({ "Items": [] })))),
+                false => Fate::Delivered,
+            }
+        });
+        let lacks = Lacks::declare(&[format!("{}-indexes", kind.to_lowercase())], &[]).unwrap();
+        let options = Options {
+            shared: Arc::new(Shared::lacking(lacks)),
+            ..options()
+        };
+        let run = run_case(&link, named(id), 1, &options).await.unwrap();
+        assert_eq!(run.verdict, verdict, "{run:#?}");
+    }
+}

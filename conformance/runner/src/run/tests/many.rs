@@ -1,8 +1,12 @@
 //! Many cases: side by side, alone, and again.
 
+use std::pin::pin;
 use std::sync::Arc;
 
+use futures::poll;
+
 use super::*;
+use crate::run::slots::Slots;
 use crate::run::{Expecting, run_many};
 
 #[tokio::test]
@@ -95,4 +99,57 @@ async fn an_unexpected_verdict_is_looked_at_again() {
     assert!(run.reason.unwrap().contains("ValidationException"));
     let run = unexpected(error(400, "ValidationException")).await;
     assert_eq!(run.verdict, Verdict::Fail);
+}
+
+#[tokio::test]
+async fn a_case_that_has_waited_overtakes_unstarted_ones() {
+    let slots = Slots::new(1);
+    let resumed = slots.admit().await;
+    resumed.release().await;
+    let running = slots.admit().await;
+    let (mut next, mut later, mut resuming) = (
+        pin!(slots.admit()),
+        pin!(slots.admit()),
+        pin!(resumed.acquire()),
+    );
+    assert!(
+        poll!(&mut next).is_pending()
+            && poll!(&mut later).is_pending()
+            && poll!(&mut resuming).is_pending()
+    );
+    drop(running);
+    drop(next.await);
+    assert!(poll!(&mut later).is_pending() && poll!(&mut resuming).is_ready());
+}
+
+#[tokio::test]
+async fn cases_that_may_be_idle_longest_start_first() {
+    let mut fake = Fake::new([Ok((200, json!({})))]);
+    fake.description.movable_clock = false;
+    let fake = Arc::new(fake);
+    let cases = [
+        LIST,
+        r#"[{"call": "ListTagsOfResource", "until": {}}]"#,
+        r#"[{"call": "ListImports"}, {"wait_s": 61}]"#,
+        r#"[{"call": "ListBackups", "until": {}}, {"wait_s": 61}]"#,
+    ]
+    .map(|steps| case("", steps));
+    run_many(
+        || fake.clone(),
+        &cases.each_ref(),
+        1,
+        &Options::new(),
+        |_| {},
+    )
+    .await
+    .unwrap();
+    assert_eq!(
+        fake.operations(),
+        [
+            "ListBackups",
+            "ListImports",
+            "ListTagsOfResource",
+            "ListTables"
+        ]
+    );
 }

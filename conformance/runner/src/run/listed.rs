@@ -1,0 +1,230 @@
+//! Compares items and export records with those that a step lists. Each difference names the key and the attribute.
+
+use lookback_protocol::wire::AnswerItem;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use super::generated::comparison::{Mismatch, brief, first_change};
+use crate::bind::records;
+use crate::case::Case;
+use crate::expectations::known::with_ids;
+use crate::pattern::difference::shown;
+use crate::pattern::{Difference, item};
+
+/// The lists of an `items` or `export` step after substitution. A list that the step omits is null.
+pub(super) struct ListedItems {
+    pub are: Value,
+    pub contain: Value,
+    pub lack: Value,
+}
+
+/// An item or record without an equal counterpart.
+struct Unmatched {
+    key: Value,
+    value: Value,
+    /// Expectation files hold a checksum of this text, so it must not change. It is never shown.
+    identity: Difference,
+}
+
+/// One wrong item or record.
+struct Discrepancy {
+    kind: Mismatch,
+    /// What was expected, and what was found.
+    texts: (String, String),
+    identities: Vec<Difference>,
+}
+
+impl ListedItems {
+    pub fn differences(&self, case: &Case, items: &[Value]) -> Vec<Difference> {
+        let schemas = key_schemas(case);
+        let key = |item: &Value| key_of(&schemas, item);
+        let all_items = || match items.len() {
+            0 => "no items".to_owned(),
+            count => format!("{count} items: {}", shown(&Value::from(items))),
+        };
+        let mut wrong = Vec::new();
+        if let Some(are) = self.are.as_array() {
+            let (missing, extra) = item::unmatched(are.clone(), items.to_vec(), item::same);
+            let missing = missing.into_iter().map(|value| Unmatched {
+                key: key(&value),
+                identity: Difference::words("", format!("the item {}", shown(&value)), all_items()),
+                value,
+            });
+            let extra = extra.into_iter().map(|value| Unmatched {
+                key: key(&value),
+                identity: Difference::new("", "no further item", Some(&value)),
+                value,
+            });
+            wrong = pair_by_key("item", missing, extra.collect(), item_change);
+        }
+        for part in self.contain.as_array().into_iter().flatten() {
+            if items.iter().any(|it| item::has(part, it)) {
+                continue;
+            }
+            let expected = format!("an item with {}", shown(part));
+            let identities = vec![Difference::words("", &expected, all_items())];
+            let part_key = key(part);
+            let (kind, texts) = match items.iter().find(|it| item::same(&part_key, &key(it))) {
+                Some(found) => {
+                    let found = project(found, |name| part.get(name).is_some());
+                    (
+                        Mismatch::Changed,
+                        item_change(part, &found, &format!("the item {}", brief(&part_key))),
+                    )
+                }
+                None => (Mismatch::Missing, (expected, "nothing".to_owned())),
+            };
+            wrong.push(Discrepancy {
+                kind,
+                texts,
+                identities,
+            });
+        }
+        for part in self.lack.as_array().into_iter().flatten() {
+            if let Some(found) = items.iter().find(|it| item::has(part, it)) {
+                let expected = format!("no item with {}", shown(part));
+                wrong.push(Discrepancy {
+                    kind: Mismatch::Extra,
+                    identities: vec![Difference::new("", &expected, Some(found))],
+                    texts: (expected, format!("the item {}", brief(&key(found)))),
+                });
+            }
+        }
+        with_counts("", wrong, items.len())
+    }
+}
+
+/// Compares the records of an incremental export with the list `changes`.
+pub(super) fn record_differences(expected: &Value, found: Option<&Value>) -> Vec<Difference> {
+    let keyed = |identity, value: Value| Unmatched {
+        key: value.get("keys").cloned().unwrap_or_default(),
+        value,
+        identity,
+    };
+    let (missing, extra) = records::unmatched(expected, found);
+    let missing = missing
+        .into_iter()
+        .map(|it| keyed(records::missing_record(&it, found), it));
+    let extra = extra
+        .into_iter()
+        .map(|it| keyed(records::extra_record(&it), it));
+    let wrong = pair_by_key("record", missing, extra.collect(), record_change);
+    with_counts(
+        "/records",
+        wrong,
+        found.and_then(Value::as_array).map_or(0, Vec::len),
+    )
+}
+
+/// Reports a missing and an extra element with the same key as one changed element.
+fn pair_by_key(
+    noun: &str,
+    missing: impl Iterator<Item = Unmatched>,
+    mut extra: Vec<Unmatched>,
+    describe_change: fn(&Value, &Value, &str) -> (String, String),
+) -> Vec<Discrepancy> {
+    let mut wrong = Vec::new();
+    for expected in missing {
+        let subject = format!("the {noun} {}", brief(&expected.key));
+        let position = extra
+            .iter()
+            .position(|it| item::same(&expected.key, &it.key));
+        wrong.push(match position.map(|index| extra.remove(index)) {
+            Some(found) => Discrepancy {
+                kind: Mismatch::Changed,
+                texts: describe_change(&expected.value, &found.value, &subject),
+                identities: vec![expected.identity, found.identity],
+            },
+            None => Discrepancy {
+                kind: Mismatch::Missing,
+                texts: (subject, "nothing".to_owned()),
+                identities: vec![expected.identity],
+            },
+        });
+    }
+    wrong.extend(extra.into_iter().map(|found| Discrepancy {
+        kind: Mismatch::Extra,
+        texts: (
+            format!("no further {noun}"),
+            format!("the {noun} {}", brief(&found.key)),
+        ),
+        identities: vec![found.identity],
+    }));
+    wrong
+}
+
+fn item_change(expected: &Value, found: &Value, subject: &str) -> (String, String) {
+    match [expected, found].map(AnswerItem::deserialize) {
+        [Ok(expected), Ok(found)] if *expected != *found => {
+            let (path, expected, found) = first_change(&expected, &found);
+            (
+                format!("{expected} in the attribute {path} of {subject}"),
+                found,
+            )
+        }
+        // One of them is not valid DynamoDB JSON.
+        _ => (
+            format!("{} as {subject}", shown(expected)),
+            item::differs(expected, found).unwrap_or_default(),
+        ),
+    }
+}
+
+fn record_change(expected: &Value, found: &Value, subject: &str) -> (String, String) {
+    let change = |member: &str, image: &str| {
+        let subject = format!("the {image} of {subject}");
+        match (expected.get(member), found.get(member)) {
+            (Some(expected), Some(found)) if !item::same(expected, found) => {
+                Some(item_change(expected, found, &subject))
+            }
+            (Some(_), None) => Some((subject, "nothing".to_owned())),
+            (None, Some(_)) => Some(("nothing".to_owned(), subject)),
+            _ => None,
+        }
+    };
+    change("new", "NewImage")
+        .or_else(|| change("old", "OldImage"))
+        .unwrap_or_default()
+}
+
+fn with_counts(at: &str, wrong: Vec<Discrepancy>, read: usize) -> Vec<Difference> {
+    let [missing, extra, changed] = [Mismatch::Missing, Mismatch::Extra, Mismatch::Changed]
+        .map(|kind| wrong.iter().filter(|it| it.kind == kind).count());
+    let counts = format!("{missing} missing, {extra} extra, {changed} changed; {read} read");
+    let differences = wrong.into_iter().map(|it| {
+        let (expected, got) = it.texts;
+        with_ids(
+            Difference::words(at, expected, format!("{got} ({counts})")),
+            &it.identities,
+        )
+    });
+    differences.collect()
+}
+
+/// The names of the key attributes of each table that a case defines. The service is not asked: the table of an export may be gone.
+fn key_schemas(case: &Case) -> Vec<Vec<String>> {
+    let names = |definition: &Value| -> Option<Vec<String>> {
+        let elements = definition.get("KeySchema")?.as_array()?.iter();
+        elements
+            .map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()))
+            .collect()
+    };
+    case.table_definitions().iter().filter_map(names).collect()
+}
+
+/// The key of an item under the longest schema that fits it, or the whole item if none does.
+fn key_of(schemas: &[Vec<String>], item: &Value) -> Value {
+    let fitting = schemas
+        .iter()
+        .filter(|names| !names.is_empty() && names.iter().all(|name| item.get(name).is_some()));
+    match fitting.max_by_key(|names| names.len()) {
+        Some(names) => project(item, |name| names.contains(name)),
+        None => item.clone(),
+    }
+}
+
+fn project(item: &Value, is_kept: impl Fn(&String) -> bool) -> Value {
+    let mut attributes: Map<_, _> = item.as_object().cloned().unwrap_or_default();
+    attributes.retain(|name, _| is_kept(name));
+    Value::Object(attributes)
+}

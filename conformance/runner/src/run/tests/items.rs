@@ -1,0 +1,112 @@
+//! Differences of the items and records that a step lists.
+
+use super::*;
+use crate::bind::records;
+use crate::expectations::Known;
+use crate::pattern::Difference;
+use crate::run::Failure;
+use crate::run::listed::{ListedItems, record_differences};
+
+fn item(key: &str, number: &str) -> Value {
+    json!({ "id": { "S": key }, "n": { "N": number } })
+}
+
+fn compare(lists: Value, items: &[Value]) -> Vec<Difference> {
+    let [are, contain, lack] = ["are", "contain", "lack"].map(|name| lists[name].clone());
+    let case = case(r#", "tables": {"t": {"hash": "id:S"}}"#, LIST);
+    ListedItems { are, contain, lack }.differences(&case, items)
+}
+
+fn texts(differences: &[Difference]) -> Vec<String> {
+    let without_ids = |it: &Difference| it.to_string().split(" [id ").next().unwrap().to_owned();
+    differences.iter().map(without_ids).collect()
+}
+
+fn recorded(differences: Vec<Difference>) -> Known {
+    Known::of(&Failure {
+        step: "steps/1 export e".to_owned(),
+        differences,
+        request: None,
+        answer: None,
+    })
+}
+
+#[test]
+fn order_and_spelling_are_free_but_duplicates_are_not() {
+    let are = json!({ "are": [item("a", "1"), item("b", "1.0")] });
+    assert_eq!(compare(are.clone(), &[item("b", "1"), item("a", "1")]), []);
+    assert_eq!(
+        compare(are, &[item("b", "1"), item("a", "1"), item("a", "1")]).len(),
+        1
+    );
+}
+
+#[test]
+fn a_difference_names_key_attribute_and_counts() {
+    let differences = compare(
+        json!({ "are": [item("a", "1"), item("b", "1")] }),
+        &[item("c", "1"), item("a", "2")],
+    );
+    assert_eq!(texts(&differences), [
+        r#"expected {"N":"1"} in the attribute "n" of the item {"id":{"S":"a"}}, got {"N":"2"}"#,
+        r#"expected the item {"id":{"S":"b"}}, got nothing"#,
+        r#"expected no further item, got the item {"id":{"S":"c"}}"#,
+    ].map(|text| format!("{text} (1 missing, 1 extra, 1 changed; 2 read)")));
+    let malformed = compare(json!({ "are": [item("a", "1")] }), &[item("a", "x")]);
+    assert!(malformed[0].got.starts_with(r#"{"N":"x"} for n"#));
+}
+
+#[test]
+fn contain_and_lack_compare_only_the_listed_attributes() {
+    let (items, part) = ([item("a", "1")], json!([{ "n": { "N": "1" } }]));
+    assert_eq!(compare(json!({ "contain": part }), &items), []);
+    let differences = compare(
+        json!({ "contain": [item("a", "2"), item("b", "1")], "lack": part }),
+        &items,
+    );
+    assert!(differences[0].expected.contains(r#"attribute "n""#));
+    assert!(
+        differences[2]
+            .got
+            .starts_with(r#"the item {"id":{"S":"a"}} (1 missing, 1 extra, 1 changed"#)
+    );
+}
+
+#[test]
+fn existing_expectation_files_still_match() {
+    let (old, new) = (item("a", "1"), item("a", "2"));
+    let earlier = [
+        (format!("the item {old}"), format!("1 items: [{new}]")),
+        ("no further item".to_owned(), new.to_string()),
+        (format!("an item with {old}"), format!("1 items: [{new}]")),
+        (format!("no item with {new}"), new.to_string()),
+    ];
+    let earlier = recorded(
+        earlier
+            .map(|(expected, got)| Difference::words("", expected, got))
+            .into(),
+    );
+    let lists = json!({ "are": [old], "contain": [old], "lack": [new] });
+    assert_eq!(recorded(compare(lists.clone(), &[new])), earlier);
+    assert!(
+        recorded(compare(lists, &[item("a", "3")]))
+            .beyond(&earlier)
+            .count()
+            > 0
+    );
+}
+
+#[test]
+fn a_changed_record_names_its_image_and_keeps_its_identity() {
+    let [expected, found] = ["1", "2"]
+        .map(|number| json!([{ "keys": { "id": { "S": "a" } }, "old": item("a", number) }]));
+    let differences = record_differences(&expected, Some(&found));
+    assert_eq!(
+        differences[0].expected,
+        r#"{"N":"1"} in the attribute "n" of the OldImage of the record {"id":{"S":"a"}}"#
+    );
+    assert_eq!(
+        recorded(differences),
+        recorded(records::differences(&expected, Some(&found)))
+    );
+}
