@@ -1,5 +1,5 @@
-//! Builds the corpus into the binary, so that an installed `lookback` needs no checkout: as one compressed JSON object of paths and
-//! texts, a tenth of the size.
+//! Embeds the corpus in the binary, so that an installed `lookback` needs no checkout. It is stored as one gzipped JSON object
+//! that maps paths to file contents.
 
 use std::collections::BTreeMap;
 use std::env;

@@ -1,8 +1,8 @@
 //! The command `lookback`.
 //!
-//! Exit statuses: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made, 3 cases that were
-//! expected to have a verdict have none, 130 Ctrl-C ended it. `history check`, `soak`, `explore`, `simulate` and `verify-export` have their
-//! own: [`history::run`], [`soak::run`], [`explore::run`], [`verify_export::run`]; `simulate` that of its program.
+//! Exit statuses: 0 nothing unexpected, 1 unexpected verdicts, 2 usage or setup error, 3 an expected verdict is missing, 130
+//! interrupted. [`history::run`], [`soak::run`], [`explore::run`] and [`verify_export::run`] document their own; `simulate`
+//! returns that of `lookback-simulate`.
 
 pub mod args;
 mod at;
@@ -12,15 +12,10 @@ mod cases;
 mod check;
 mod clauses;
 mod compare;
-mod expected;
 mod explore;
 mod history;
-mod lanes;
 mod packaged;
 mod progress;
-mod repeat;
-mod resume;
-mod select;
 mod setup;
 mod sibling;
 mod soak;
@@ -28,7 +23,6 @@ mod sweep;
 mod table;
 mod triage;
 mod verify_export;
-mod written;
 
 use std::process::ExitCode;
 
@@ -72,7 +66,7 @@ async fn trust_for(urls: impl IntoIterator<Item = &String>) -> Result<(), NotMad
 }
 
 async fn dispatch(mut cli: Cli) -> ExitCode {
-    // What a user's import lacks is said by the server alone: cases make broken ones on purpose.
+    // Only `serve` logs why an import failed: cases send broken imports on purpose.
     log(match cli.command {
         Some(Command::Serve(_)) => Level::INFO,
         _ => Level::WARN,

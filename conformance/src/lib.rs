@@ -1,16 +1,15 @@
-//! Checks DynamoDB, or whatever claims to be it, against a catalogue of cases with evidence: the command `lookback`.
+//! The command `lookback`, which checks DynamoDB-compatible services. Its entry point is [`cli::main`].
 //!
-//! Each part is a crate of its own, and all of them are here under one name:
+//! The work is done by separate crates, which are re-exported here:
 //!
-//! - `lookback-runner`: [`corpus`], [`case`], [`target`], [`run`], [`report`] and what they need: cases and their verdicts;
-//! - `lookback-server`: [`server`], [`s3`], [`serve`]: the reference server;
-//! - [`explore`]: random programs on two services, and whatever they answer differently;
-//! - [`soak`]: load, faults and artefacts on a running target, and a verdict on what came back;
+//! - `lookback-runner` ([`corpus`], [`case`], [`target`], [`run`], [`report`] and others): runs cases and reports verdicts;
+//! - `lookback-server` ([`server`], [`s3`], [`serve`]): the reference server;
+//! - [`explore`]: compares two services with random programs;
+//! - [`soak`]: checks backups, restores and exports under load and faults;
 //! - [`sql`]: the same for stores that speak PostgreSQL's protocol;
-//! - [`verify_export`]: whether an export on disk or in S3 is sound, and agrees with others;
-//! - [`bench`]: services side by side, and which one is faster at what;
-//! - [`signals`]: Ctrl-C and SIGTERM;
-//! - [`cli`]: the command line.
+//! - [`verify_export`]: verifies and compares exports on disk or in S3;
+//! - [`bench`]: compares the speed of services;
+//! - [`signals`]: handles Ctrl-C and SIGTERM.
 
 pub mod cli;
 

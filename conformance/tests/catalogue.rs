@@ -1,6 +1,6 @@
 //! Every case of the catalogue on the reference model in process: one test for each, named by its id.
 //!
-//! What needs HTTP is left out here and run by `lookback check` and by `tests/product/reference.rs`.
+//! Cases that need HTTP are skipped here; `lookback check` and `tests/product/reference.rs` run them.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

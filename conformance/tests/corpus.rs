@@ -1,4 +1,4 @@
-//! The corpus agrees with itself.
+//! Consistency checks of the corpus.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -51,7 +51,7 @@ fn every_case_can_be_read() {
 }
 
 #[test]
-fn cases_cite_what_exists_and_make_tables_that_clean_up_finds() {
+fn cases_pass_the_lints() {
     let findings = lint::cases(&corpus());
     assert!(findings.is_empty(), "{}", listed(&findings));
 }
@@ -74,7 +74,7 @@ fn every_record_has_a_case_or_a_reason() {
 }
 
 #[test]
-fn what_is_built_in_is_what_is_checked_in() {
+fn the_embedded_corpus_matches_the_folder() {
     for folder in ["cases", "clauses", "records", "targets"] {
         let built_in = Source::BuiltIn.files(folder).unwrap();
         let checked_in = source().files(folder).unwrap();
@@ -93,7 +93,7 @@ fn what_is_built_in_is_what_is_checked_in() {
 }
 
 #[test]
-fn every_expectation_is_about_a_case_and_in_its_one_shape() {
+fn expectation_files_are_canonical_and_list_existing_cases() {
     let corpus = corpus();
     for name in Expectations::names(&source()).unwrap() {
         let file = Expectations::load(&source(), &name).unwrap().unwrap();
@@ -114,7 +114,7 @@ fn every_expectation_is_about_a_case_and_in_its_one_shape() {
 }
 
 #[test]
-fn every_verified_check_has_cases_or_a_reason_and_stands_once() {
+fn every_verified_check_is_listed_once_with_cases_or_a_reason() {
     let corpus = corpus();
     let is_case = |id: &str| corpus.cases.iter().any(|case| case.id == id);
     let folder = root().join("corpus/verified");
@@ -130,7 +130,7 @@ fn every_verified_check_has_cases_or_a_reason_and_stands_once() {
                 !cases.trim().is_empty(),
                 "{path:?}: {check} has neither cases nor a reason"
             );
-            // Only ids have a slash, and a row is either ids or words.
+            // A row has either case ids, which contain a slash, or a reason.
             let ids = cases.split(' ').filter(|word| word.contains('/')).count();
             assert!(
                 ids == 0 || ids == cases.split(' ').count(),
@@ -172,7 +172,7 @@ fn a_case_on_a_record_that_aws_has_verified_is_not_weak() {
     assert!(!corpus.strength(&corpus.cases[0]).is_weak());
 }
 
-/// A corpus with the clauses and records that exist and one case.
+/// The real clauses and records, with this single case.
 fn with(text: &str) -> Corpus {
     let case = load::parse("group/name", "name.json", text).unwrap();
     Corpus {
@@ -198,7 +198,7 @@ fn unknown_clauses_and_records_and_tables_without_the_prefix_are_found() {
 }
 
 #[test]
-fn items_that_no_service_has_are_found() {
+fn untyped_attribute_values_are_found() {
     let wrong = json!({ "pk": { "S": "${case}" }, "a": "x", "b": { "s": "x" }, "c": "${case}" });
     let each = json!({ "each": { "n": [1] }, "do": [{ "items": "t", "lack": [wrong] }] });
     let case = json!({
@@ -302,7 +302,7 @@ fn the_faults_of_the_track_record_are_still_expected() {
 }
 
 #[test]
-fn what_exploration_found_stands_on_its_page() {
+fn the_exploration_table_is_current() {
     let known = Known::all(&source()).unwrap();
     let page = page("docs/results.md");
     let current = placed(&page, table::MARKS, &table::markdown(&known)).expect("marks for it");
@@ -313,7 +313,7 @@ fn what_exploration_found_stands_on_its_page() {
 }
 
 #[test]
-fn what_exploration_judged_is_cited() {
+fn known_exploration_differences_are_exact_and_cite_evidence() {
     let corpus = corpus();
     for known in Known::all(&source()).unwrap() {
         Matchers::new(&known).unwrap();
@@ -339,7 +339,7 @@ fn what_exploration_judged_is_cited() {
 }
 
 #[test]
-fn programs_in_the_traces_are_cases_that_gate_nothing_unjudged() {
+fn programs_in_the_traces_are_valid_cases() {
     for (path, text) in source().files("traces").unwrap() {
         if path.ends_with(".verdict.json") {
             continue;

@@ -1,6 +1,6 @@
 //! Bindings: `${name}` in any string, and values that a `let` computes.
 //!
-//! - [`text`]: takes a string apart into text and names;
+//! - [`text`]: splits a string into literal text and names;
 //! - [`compute`]: `$add`, `$replace`, `$last`, `$first`; [`records`]: `$apply`, `$compose`.
 
 pub mod compute;
@@ -22,15 +22,15 @@ const REPEAT_BYTES_MAX: usize = 40 << 20;
 /// Why a value cannot be bound.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BindError {
-    /// Nothing has bound this name.
+    /// The name is not bound.
     #[error("nothing has bound ${{{0}}}")]
     Unknown(String),
-    /// A function of a `let` got what it cannot work with.
+    /// A function of a `let` got an invalid argument.
     #[error("{0}")]
     Compute(String),
 }
 
-/// What the names of a case stand for.
+/// The variables of a case.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Bindings {
@@ -38,12 +38,12 @@ pub struct Bindings {
 }
 
 impl Bindings {
-    /// Nothing is bound.
+    /// Creates empty bindings.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Binds a name, again if need be.
+    /// Binds a name, replacing any earlier value.
     pub fn set(&mut self, name: impl Into<String>, value: impl Into<Value>) {
         self.values.insert(name.into(), value.into());
     }
@@ -53,7 +53,7 @@ impl Bindings {
         self.values.remove(name)
     }
 
-    /// What a name stands for.
+    /// The value of a name, including the built-in `repeat:` and `base64:` forms.
     pub fn get(&self, name: &str) -> Option<Value> {
         if let Some((text, count)) = name
             .strip_prefix("repeat:")
@@ -71,10 +71,10 @@ impl Bindings {
         self.values.get(name).cloned()
     }
 
-    /// A text with every `${name}` replaced. A text that is nothing but one `${name}` becomes the bound value.
+    /// Substitutes every `${name}`. A text that is exactly one `${name}` becomes the bound value, with its own type.
     ///
     /// # Errors
-    /// A name that nothing has bound.
+    /// A name is not bound.
     pub fn text(&self, text: &str) -> Result<Value, BindError> {
         let parts = pieces(text);
         if let [Piece::Name(name)] = parts.as_slice() {
@@ -99,7 +99,7 @@ impl Bindings {
     /// As [`Bindings::text`], always as text.
     ///
     /// # Errors
-    /// A name that nothing has bound.
+    /// A name is not bound.
     pub fn string(&self, text: &str) -> Result<String, BindError> {
         self.text(text).map(|value| match value {
             Value::String(text) => text,
@@ -107,10 +107,10 @@ impl Bindings {
         })
     }
 
-    /// A value with every string in it replaced, names of members too.
+    /// Substitutes names in every string of a value, including object keys.
     ///
     /// # Errors
-    /// A name that nothing has bound.
+    /// A name is not bound.
     pub fn value(&self, value: &Value) -> Result<Value, BindError> {
         Ok(match value {
             Value::String(text) => self.text(text)?,
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mention_is_seen_in_depth() {
+    fn a_nested_mention_is_found() {
         assert!(mentions(&json!({ "a": [{ "b": "x${now}" }] }), "now"));
         assert!(!mentions(&json!({ "a": "now" }), "now"));
     }

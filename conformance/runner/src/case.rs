@@ -1,9 +1,9 @@
-//! A case file: one behaviour, told as calls and expectations. The format is specified in `docs/cases.md`.
+//! A case file tests one behaviour with calls and expectations. The format is specified in `docs/cases.md`.
 //!
-//! - the types here are the format: serde reads them, schemars prints `corpus/case.schema.json` from them;
-//! - [`load`]: from text to a checked [`Case`]; every error names the file, the line and what to do;
-//! - [`check`]: what the types cannot say (patterns, pointers, names that nothing binds);
-//! - [`lint`]: what only the whole corpus can say (unknown clauses, names without the prefix).
+//! - the types here define the format, and `corpus/case.schema.json` is generated from them;
+//! - [`load`]: parses and validates a [`Case`]; every error names the file, the line and the remedy;
+//! - [`check`]: validation beyond the types (patterns, pointers, unbound names);
+//! - [`lint`]: checks that need the whole corpus (unknown clauses, table names without the prefix).
 
 pub mod check;
 mod datasets;
@@ -32,12 +32,12 @@ pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
 pub use table::TableSpec;
 
-/// One behaviour: a title, the clauses it rests on, and what is done and expected.
+/// A test of one behaviour: a title, the clauses that require it, and the steps.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(title = "A Lookback case")]
 pub struct Case {
-    /// Path of the file without its ending, `<group>/<name>`.
+    /// The file's path without its extension, `<group>/<name>`.
     #[serde(skip)]
     #[schemars(skip)]
     pub id: String,
@@ -59,10 +59,10 @@ pub struct Case {
     /// What the target must have.
     #[serde(default)]
     pub needs: Vec<Need>,
-    /// Tables that stand ready before the first step.
+    /// Tables that are created before the first step.
     #[serde(default)]
     pub tables: BTreeMap<String, TableSpec>,
-    /// Buckets that stand ready, empty, before the first step.
+    /// Empty buckets that are created before the first step.
     #[serde(default)]
     pub buckets: Vec<String>,
     /// What is done and expected, in order. A mismatch ends the case only if later steps depend on it.
@@ -75,7 +75,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// The clause that a failure is reported under; empty only for a case that was never checked.
+    /// The clause that a failure is reported under; empty only if the case was not validated.
     pub fn clause(&self) -> &str {
         self.clauses.first().map_or("", String::as_str)
     }
@@ -85,7 +85,7 @@ impl Case {
         self.id.split('/').next().unwrap_or_default()
     }
 
-    /// The seconds that the case waits on purpose, polls not counted.
+    /// The sum of the case's `wait_s` steps, in seconds.
     pub fn waits_s(&self) -> f64 {
         waits_s(&self.steps)
     }

@@ -1,8 +1,9 @@
-//! The corpus: clauses, records, cases and expectations, from a folder or as it was when this was built.
+//! The corpus: clauses, records, cases and expectations, from a folder or embedded in the binary.
 //!
 //! - [`source`]: where the files come from; [`clause`] and [`record`]: what they hold.
 
 pub mod clause;
+pub mod coverage;
 pub mod record;
 pub mod source;
 
@@ -17,14 +18,14 @@ pub use clause::{Clause, Strength};
 pub use record::{Conflict, Record};
 pub use source::Source;
 
-/// Everything that cases rest on, and the cases.
+/// The cases and their evidence.
 #[derive(Clone, Debug, Default)]
 pub struct Corpus {
     /// Sorted by id.
     pub cases: Vec<Case>,
-    /// By id.
+    /// Requirements, by id.
     pub clauses: BTreeMap<String, Clause>,
-    /// By id.
+    /// Observations of the real service, by id.
     pub records: BTreeMap<String, Record>,
     /// Contradictions between records, by id.
     pub conflicts: BTreeMap<String, Conflict>,
@@ -40,20 +41,20 @@ pub enum CorpusError {
         "cannot read {path}: {reason}; give the folder with `cases/` and `clauses/` by --corpus"
     )]
     Unreadable {
-        /// Which one.
+        /// The path.
         path: String,
-        /// What the system said.
+        /// The operating system's error.
         reason: String,
     },
-    /// A data file is not what it should be.
+    /// A data file is malformed.
     #[error("{path}: {reason}; fix the file")]
     Malformed {
-        /// Which one.
+        /// The path.
         path: String,
-        /// What serde said, with line and column.
+        /// The parse error, with line and column.
         reason: String,
     },
-    /// Case files that cannot be used; each says where and what to do.
+    /// Invalid case files.
     #[error("{} case files cannot be used", .0.len())]
     Cases(Vec<CaseError>),
 }
@@ -78,10 +79,10 @@ struct Index {
 }
 
 impl Corpus {
-    /// Reads everything.
+    /// Loads the whole corpus.
     ///
     /// # Errors
-    /// What cannot be read, or every case file that cannot be used.
+    /// A file is unreadable or invalid. All invalid case files are reported together.
     pub fn load(source: &Source) -> Result<Self, CorpusError> {
         let mut corpus = Self::default();
         for (path, text) in source.files("clauses")? {

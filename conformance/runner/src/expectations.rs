@@ -1,4 +1,4 @@
-//! What a known target is known to do: the verdicts that are not a pass, in `corpus/targets/<name>.json`.
+//! Expectation files, such as `corpus/targets/<name>.json`: the cases that a target is known not to pass.
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 
@@ -20,25 +20,25 @@ pub use known::Known;
 pub use policy::Policy;
 pub use standing::Standing;
 
-/// How the ids of cases begin that are in files of a user's own, not in the catalogue.
+/// The id prefix of cases from users' own files.
 pub const OWN: &str = "file/";
 
 /// The expectations of one target.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expectations {
-    /// The target's name, also the file's.
+    /// The target's name. In the corpus it is also the file name.
     pub target: String,
-    /// What was measured, with exact versions.
+    /// The exact versions that were measured.
     #[serde(default)]
     pub versions: Vec<String>,
-    /// The day on which the verdicts were last found to differ, `YYYY-MM-DD`.
+    /// The date on which the verdicts last changed, `YYYY-MM-DD`.
     #[serde(default)]
     pub measured_on: String,
-    /// For the reader.
+    /// Free-text notes.
     #[serde(default)]
     pub notes: Vec<String>,
-    /// What the target does not have.
+    /// The requirements of cases that the target does not meet.
     #[serde(default)]
     pub lacks: BTreeSet<Need>,
     /// Case id -> the verdict that is expected instead of a pass.
@@ -53,7 +53,7 @@ pub struct Expectations {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expected {
-    /// Fail, unsupported or indeterminate; unspecified where the target never shows what a case is about.
+    /// Fail, unsupported or indeterminate. Earlier releases wrote unspecified if the tested state was never reached.
     pub verdict: Verdict,
     /// What the target does instead.
     #[serde(default)]
@@ -61,15 +61,15 @@ pub struct Expected {
 }
 
 impl Expectations {
-    /// The file of a target, below the corpus.
+    /// The path of a target's file, relative to the corpus.
     pub fn path(name: &str) -> String {
         format!("targets/{name}.json")
     }
 
-    /// Reads the file of a target; nothing if there is none.
+    /// Reads a target's file from the corpus; `None` if it does not exist.
     ///
     /// # Errors
-    /// The file cannot be read or is not what it should be.
+    /// The file is unreadable or malformed.
     pub fn load(source: &Source, name: &str) -> Result<Option<Self>, CorpusError> {
         let path = Self::path(name);
         let Some(text) = source.file(&path)? else {
@@ -78,10 +78,10 @@ impl Expectations {
         Self::parse(&source.display(&path), &text).map(Some)
     }
 
-    /// Reads a file wherever it is; nothing if there is none.
+    /// Reads the file at `path`; `None` if it does not exist.
     ///
     /// # Errors
-    /// The file cannot be read or is not what it should be.
+    /// The file is unreadable or malformed.
     pub fn read(path: &Path) -> Result<Option<Self>, CorpusError> {
         let shown = path.display().to_string();
         match lookback_command::read(path) {
@@ -105,8 +105,8 @@ impl Expectations {
         })
     }
 
-    /// The ids that are none of these cases: renamed or gone since the file was written. A user's own case is not
-    /// gone because a run was made without its file.
+    /// The listed ids that are not among `cases`, because they were renamed or removed. Users' own cases are exempt: their files
+    /// may just not be part of this run.
     pub fn unknown(&self, cases: &[Case]) -> Vec<&str> {
         let known: BTreeSet<&str> = cases.iter().map(|case| case.id.as_str()).collect();
         let ids = self.expectations.keys().map(String::as_str);
@@ -130,15 +130,15 @@ impl Expectations {
             .collect())
     }
 
-    /// The text of the file: sorted, one shape, so that a change is a readable diff.
+    /// Serialises the file in a canonical form, so that diffs are readable.
     pub fn text(&self) -> String {
         let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
         text.push('\n');
         text
     }
 
-    /// Takes over what a run found. Cases that were not run keep their expectation unless they are gone; a
-    /// reason that a person wrote stays as long as the verdict does.
+    /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its
+    /// verdict is unchanged.
     pub fn update(&mut self, runs: &[CaseRun], cases: &[Case], prefix: &str, today: &str) {
         let before = self.expectations.clone();
         self.expectations
@@ -203,9 +203,9 @@ impl Expectations {
                 .is_none_or(|known| known.explains(reason))
     }
 
-    /// Expects what a run found.
+    /// Records one result as expected.
     fn expect(&mut self, run: &CaseRun, prefix: &str) {
-        // A reason that was generated names a step, and is generated again; one that a person wrote stays.
+        // Generated reasons start with a step and are refreshed; hand-written ones are kept.
         let is_current = self.differences.contains_key(&run.id)
             && self.lists(&run.id, run.verdict, run.failure.as_ref());
         let stays = |known: &&Expected| {
@@ -222,7 +222,7 @@ impl Expectations {
     }
 }
 
-/// What happened, in one line that is the same in every run.
+/// A one-line reason that is the same in every run.
 fn reason(run: &CaseRun, prefix: &str) -> String {
     let told = match (&run.failure, &run.reason) {
         (Some(failure), _) => {

@@ -1,9 +1,9 @@
 //! A case as an AWS CLI script: to read, to change, and to run by hand against any endpoint.
 //!
-//! The script calls and prints; expectations are comments, so that a person compares. What the AWS CLI cannot
-//! word (a wrong header, a body that is no JSON) is sent by curl with a signature of its own.
+//! The script prints each answer, and has the expectations as comments. Requests that the AWS CLI cannot express, such as a wrong
+//! header or invalid JSON, are signed and sent by curl.
 //!
-//! - [`shell`]: texts as words of a shell; [`condition`]: an expectation as a jq condition; [`steps`]: the steps.
+//! - [`shell`]: shell quoting; [`condition`]: an expectation as a jq condition; [`steps`]: the commands of each step.
 
 mod condition;
 mod shell;
@@ -42,11 +42,11 @@ REMOVE_BUCKETS  for backup in $(call list-backups --backup-type USER --output te
 trap cleanup EXIT
 "#;
 
-/// What a case with buckets does at its end, too.
+/// The additional clean-up of a case with buckets.
 const REMOVE_BUCKETS: &str = r#"  for bucket in "${buckets[@]}"; do s3 rb --force "s3://$bucket" >/dev/null; done
 "#;
 
-/// The script of a case. `endpoint` is where it calls unless ENDPOINT says otherwise.
+/// The script of a case. `endpoint` is the default of the variable ENDPOINT.
 pub fn script(case: &Case, endpoint: Option<&str>) -> String {
     let mut script = Script::new();
     script.line("#!/usr/bin/env bash");

@@ -1,4 +1,7 @@
-//! Runs cases with evidence against whatever claims to be DynamoDB.
+//! Runs conformance cases against a DynamoDB-compatible service.
+//!
+//! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, [`run::run_case`] or [`run::run_many`] to
+//! run them on a [`target::Target`], and [`report::Report::new`] to report the results.
 //!
 //! ```text
 //! corpus ── case ─────────┐
@@ -6,21 +9,23 @@
 //! target ─────────────────┘
 //! ```
 //!
-//! - [`corpus`]: clauses, records, cases and expectations as data, from a folder or built in;
-//! - [`case`]: one behaviour as calls and expectations, with errors located in its file;
-//! - [`bind`]: `${...}` and computed values; [`pattern`]: what an answer must look like;
-//! - [`target`]: who is asked: the model in process, the reference server, any endpoint;
-//! - [`run`]: runs cases and gives verdicts; a throttle or a time-out is never behaviour;
+//! - [`corpus`]: loads clauses (documented requirements), records (observed behaviour) and cases;
+//! - [`case`]: the format of case files, and its validation;
+//! - [`bind`]: `${...}` substitution and computed values; [`pattern`]: matches answers against patterns;
+//! - [`target`]: the service under test: the in-process model, the reference server or any endpoint;
+//! - [`check`]: selects cases and manages the expectation file of a run;
+//! - [`run`]: runs cases and returns verdicts; a throttle or a time-out never fails a case;
 //! - [`tier`]: whether a difference is in data, behaviour or wording;
-//! - [`expectations`]: what a known target is known to do; [`report`]: the outcome for people and tools;
-//! - [`aws`]: what a run on real DynamoDB needs beyond that: consent, pace, clean-up;
-//! - [`resume`]: a run that takes days, spread over several starts;
-//! - [`explain`]: a case as an AWS CLI script;
-//! - [`traces`]: histories that were judged, and are judged again by every check.
+//! - [`expectations`]: known failures of a target; [`report`]: terminal, JSON, JUnit and HTML reports;
+//! - [`aws`]: cost consent, rate limits and clean-up for real DynamoDB;
+//! - [`resume`]: spreads a run that takes days over several invocations;
+//! - [`explain`]: prints a case as an AWS CLI script;
+//! - [`traces`]: rechecks recorded histories whose verdicts are known.
 
 pub mod aws;
 pub mod bind;
 pub mod case;
+pub mod check;
 mod compat;
 pub mod corpus;
 pub mod expectations;

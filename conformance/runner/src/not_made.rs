@@ -1,9 +1,11 @@
-//! Errors of the corpus and of `--resume` as the end of a command.
+//! Converts this crate's errors into the error that ends a command.
 
 use lookback_command::NotMade;
 
 use crate::case::error::CaseError;
+use crate::check::{ExpectationFileError, SelectionError};
 use crate::corpus::CorpusError;
+use crate::report::file::ReportFileError;
 use crate::resume::ResumeError;
 
 impl From<CorpusError> for NotMade {
@@ -29,7 +31,28 @@ impl From<ResumeError> for NotMade {
     }
 }
 
-/// An error with the lines of the file that it is about.
+impl From<SelectionError> for NotMade {
+    fn from(error: SelectionError) -> Self {
+        match error {
+            SelectionError::Invalid(error) => error.into(),
+            error => Self(error.to_string()),
+        }
+    }
+}
+
+impl From<ExpectationFileError> for NotMade {
+    fn from(error: ExpectationFileError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+impl From<ReportFileError> for NotMade {
+    fn from(error: ReportFileError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+/// Renders an error with an excerpt of its file.
 fn drawn(error: &CaseError) -> String {
     let mut text = String::new();
     match miette::GraphicalReportHandler::new().render_report(&mut text, error) {

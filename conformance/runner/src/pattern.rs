@@ -1,4 +1,4 @@
-//! Patterns: what an answer must look like, and precisely where it does not.
+//! Matches answers against patterns, and locates each difference.
 //!
 //! A pattern is JSON. Scalars must be equal, an object asks for at least its members, an array for the same
 //! length and order; an object with one member that starts with `$` is an operator (`docs/cases.md`).
@@ -15,20 +15,19 @@ use serde_json::Value;
 pub use check::{check, check_regex};
 pub use difference::Difference;
 
-/// Where `actual` does not hold what `pattern` asks for; nothing if it does. `None` is a value that is
-/// not there.
+/// The differences between `pattern` and `actual`; empty if it matches. `None` is an absent value.
 pub fn differences(pattern: &Value, actual: Option<&Value>) -> Vec<Difference> {
     let mut found = Vec::new();
     matching::compare(pattern, actual, "", &mut found);
     found
 }
 
-/// Whether `actual` holds what `pattern` asks for.
+/// Whether `actual` matches `pattern`.
 pub fn matches(pattern: &Value, actual: Option<&Value>) -> bool {
     differences(pattern, actual).is_empty()
 }
 
-/// The operator that this pattern is, and its argument.
+/// The name and the argument, if the pattern is an operator.
 fn operator(pattern: &Value) -> Option<(&str, &Value)> {
     let members = pattern.as_object().filter(|members| members.len() == 1)?;
     members

@@ -1,19 +1,19 @@
-//! The outcome of a run, for people and tools.
+//! The report of a run, and its output formats.
 //!
-//! Two figures that are never added: *divergence* is what fails of everything specified, *coverage* what was
-//! attempted of it. A share of passes would rise when a target withdraws what it gets wrong.
+//! *Divergence* is the share of specified cases that fail, and *coverage* the share that was attempted. They are kept separate,
+//! because a single pass rate would rise when a target removes a faulty feature.
 //!
-//! - [`Report`]: the data; [`figures`]: counts; [`terminal`]: for people; [`json`] and [`junit`]: for tools;
-//! - [`page`]: the same as one page of HTML; [`actions`]: what a job of GitHub Actions shows;
-//! - [`levels`]: what a target is good for; [`moved`]: what moved between two runs of one target;
-//! - [`outcome`]: how the run ended; [`causes`]: what to fix first; [`paths`]: where the data comes back right;
-//! - [`compare`]: several targets side by side, from their JSON reports.
+//! - [`Report`]: the data; [`figures`]: counts; [`outcome`]: the overall result;
+//! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
+//! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by recovery path;
+//! - [`moved`]: changes between two runs of one target; [`compare`]: tables of several targets.
 
 pub mod actions;
 pub mod causes;
 pub mod compare;
 mod evidence;
 pub mod figures;
+pub mod file;
 pub mod json;
 pub mod junit;
 pub mod levels;
@@ -36,7 +36,7 @@ pub use figures::Figures;
 pub use levels::LevelReport;
 pub use outcome::Outcome;
 
-/// What stands between a profile and the tier of a run that did not judge all tiers.
+/// Separates the profile from the tier in [`Report::profile`].
 const TIER_MARK: &str = ", tier ";
 
 /// A whole run.
@@ -44,33 +44,33 @@ const TIER_MARK: &str = ", tier ";
 pub struct Report {
     /// `lookback-report`.
     pub format: String,
-    /// Version of this shape: raised when a member changes its meaning or goes away.
+    /// The format version. It increases when a member is removed or changes its meaning.
     pub version: u32,
-    /// Name and version of what wrote this.
+    /// The name and version of the program that wrote the file.
     pub tool: String,
-    /// What was judged.
+    /// The service under test.
     pub target: TargetReport,
     /// `quick` or `full`, or `selection` where cases were picked; with `--tier`, followed by `, tier NAME`.
     pub profile: String,
     /// Real time that the run took, in seconds.
     pub took_s: f64,
-    /// Over all cases.
+    /// The totals.
     pub figures: Figures,
-    /// The same for each capability, the first part of a case's id.
+    /// The figures of each capability, which is the first part of a case's id.
     pub capabilities: Vec<Capability>,
-    /// What the target is good for.
+    /// The progress towards each conformance level.
     #[serde(default)]
     pub levels: Vec<LevelReport>,
     /// Every case, sorted by id.
     pub cases: Vec<CaseReport>,
 }
 
-/// What was judged.
+/// The service under test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TargetReport {
-    /// As given by --target, else how it was reached.
+    /// The value of `--target`, or else the kind of connection.
     pub name: String,
-    /// Where it listened.
+    /// Its URL.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Exact versions, as its expectations state them.
@@ -94,21 +94,21 @@ pub struct Capability {
 pub struct CaseReport {
     /// `<group>/<name>`.
     pub id: String,
-    /// The behaviour.
+    /// The title of the case.
     pub title: String,
     /// The clause it is reported under.
     pub clause: String,
     /// What that clause states.
     pub statement: String,
-    /// How well that is known.
+    /// The strength of its evidence.
     pub strength: Strength,
-    /// Where it is known from: sources of the clause, then records with their classes.
+    /// The sources of the clause, then the cited records with their classes.
     pub evidence: Vec<String>,
-    /// What is said about the case.
+    /// The verdict.
     pub verdict: Verdict,
-    /// How that stands against what was expected.
+    /// How the verdict compares with the expected one.
     pub standing: Standing,
-    /// Why another verdict than a pass was expected.
+    /// The reason given in the expectation file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<String>,
     /// Why there is neither pass nor fail; for a known failure, how it has changed.
@@ -120,19 +120,19 @@ pub struct CaseReport {
     /// Answers that were recorded and not judged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<crate::run::Observed>,
-    /// What clean-up could not take away.
+    /// Resources that clean-up could not delete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leftovers: Vec<String>,
-    /// Repeats just this case.
+    /// The command that repeats this case.
     pub repeat: String,
     /// Real time, in seconds.
     pub took_s: f64,
 }
 
-/// What a report says beside the cases.
+/// The header data of a report.
 #[derive(Clone, Debug)]
 pub struct About {
-    /// What was judged.
+    /// The service under test.
     pub target: TargetReport,
     /// `quick`, `full` or `selection`.
     pub profile: String,
@@ -143,7 +143,7 @@ pub struct About {
 }
 
 impl Report {
-    /// Puts a run together with what it rests on.
+    /// Builds a report from the results and the evidence of their cases.
     pub fn new(corpus: &Corpus, runs: Vec<CaseRun>, rules: &Rules, about: About) -> Self {
         Self::judged(
             corpus,
@@ -153,7 +153,7 @@ impl Report {
         )
     }
 
-    /// The same for the tiers of a policy. Levels always rest on all that the run found.
+    /// Like [`Self::new`], for the tiers of a policy. Levels always take all tiers into account.
     pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, about: About) -> Self {
         let reports = |policy: &Policy| -> Vec<CaseReport> {
             runs.iter()
@@ -197,7 +197,7 @@ impl Report {
         }
     }
 
-    /// A soak under faults, which belongs to this level, has held.
+    /// Records that the soak which this level requires has passed.
     pub fn has_soaked(&mut self, level: levels::Level) {
         let found = self.levels.iter_mut().find(|it| it.name == level.name);
         if let Some(level) = found {

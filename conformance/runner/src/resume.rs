@@ -1,25 +1,21 @@
-//! `--resume FILE`: a run that takes days, spread over several starts of the program.
+//! `--resume FILE`: spreads a run that takes days over several invocations of the program.
 //!
-//! ```text
-//! cli ── keeper ── file       written whole beside FILE, synced, renamed; one process at a time
-//!           └───── state      every case: open, begun, waiting, judged
-//! ```
+//! The state file is locked by one process at a time, and replaced atomically on each change.
 //!
-//! The loop of a case: *open* -> *begun* (before its first request that changes anything goes out) -> *waiting*
-//! (at a wait longer than `--max-wait`: position, bindings, what it made, when it falls due) -> *begun* again ->
-//! *judged*. What holds at each instant, whenever the power fails:
+//! A case moves from *open* to *begun* before its first mutating request, to *waiting* at a wait longer than `--max-wait`, back
+//! to *begun*, and finally to *judged*. These invariants hold even after a crash:
 //!
-//! - a table is in FILE before the request that makes it is sent;
-//! - a case that waits stays so until it sends something that changes anything: until then it can be continued again;
-//! - a case that was *begun* when the program ended is started afresh, under another prefix, once what it had made
-//!   is deleted;
-//! - a verdict is in FILE before clean-up begins.
+//! - a table is saved in the file before the request that creates it is sent;
+//! - a resumed case stays *waiting*, and can be resumed again, until it sends a mutating request;
+//! - a case that was *begun* when the program ended is cleaned up and restarted under a new prefix;
+//! - a verdict is saved before clean-up begins.
 //!
-//! - [`state`]: what FILE holds; [`file`](mod@file): how it is read, locked and written; [`keeper`]: the one who changes it;
-//! - [`error`]: why a FILE is not taken; it is then left as it is, byte for byte.
+//! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
+//! steps before and after the cases. A file that causes an [`error`] is never modified.
 
 pub mod error;
 pub mod file;
+pub mod invocation;
 pub mod keeper;
 pub mod state;
 

@@ -1,18 +1,18 @@
-//! Runs cases against a target and gives verdicts.
+//! Runs cases against a target and returns verdicts.
 //!
 //! ```text
-//! many ── case ──┬── prepare    the tables that stand ready
-//!                ├── suspend    where it is put aside for days, and continued (crate::resume)
-//!                ├── step ──┬── call, pages ── send ── judge ── moment   what the service needs a little time for
+//! many ── case ──┬── prepare    creates the case's tables
+//!                ├── suspend    saves and resumes a case that waits for days (crate::resume)
+//!                ├── step ──┬── call, pages ── send ── judge ── propagation   retries stale answers
 //!                │          ├── table, items, export ── poll
 //!                │          ├── put, objects, object ── files   the target's S3
 //!                │          └── wait, let, each
-//!                └── teardown   whatever the case has made
+//!                └── teardown   deletes the case's resources
 //! ```
 //!
-//! Cases have [`slots`], which they give up while they only wait; what may come from their neighbours is looked at
-//! [`again`]. A step that ends a case does so with a [`Stop`]. What is no behaviour (a throttle, a time-out, a broken
-//! connection) never becomes a *fail*. Nor does an accident: see [`attempt`], [`transient`], [`health`] and [`lacks`].
+//! [`slots`] limits concurrency, and [`rerun`] repeats cases that others may have disturbed. A step ends its case early by
+//! returning a `Stop`. Throttles, time-outs and broken connections never fail a case. For other causes of false failures, see
+//! [`attempt`], [`transient`], [`health`] and [`lacks`].
 
 mod again;
 pub mod answer;
@@ -69,29 +69,29 @@ use identity::Identity;
 /// How cases are run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// What names of this run start with: letters, digits and `-`.
+    /// The prefix of this run's resource names: letters, digits and `-`.
     pub prefix: String,
     /// The longest real wait of a case; waits on a movable clock take no time and have no bound.
     pub wait_s_max: f64,
-    /// The longest that a case asks again until something holds, where that is not `wait_s_max`, too.
+    /// The time limit of a poll, if it differs from `wait_s_max`.
     pub poll_s_max: Option<f64>,
-    /// The first of five pauses, each twice the one before it, after which an unreachable target is given up: 15.5 s in all.
-    /// The pauses after HTTP 500 and after throttles are in proportion to it.
+    /// The first of five doubling pauses before an unreachable target is given up: 15.5 s in all by default. The backoff after
+    /// HTTP 500 and throttles scales with it.
     pub reconnect_pause: Duration,
-    /// What the cases of one run find out for each other.
+    /// State that all cases of a run share.
     pub shared: Arc<Shared>,
-    /// Keeps cases whose waits are longer than that for a later run.
+    /// If set, cases that wait longer than `wait_s_max` are suspended and saved here.
     pub keeper: Option<Arc<Keeper>>,
-    /// Which verdicts were expected, where that is known: any other is looked at again.
+    /// If set, cases with unexpected verdicts run a second time.
     pub expecting: Option<Expecting>,
 }
 
-/// What the cases of one run find out for each other.
+/// State that all cases of a run share.
 #[derive(Debug, Default)]
 pub struct Shared {
     /// Set to end the run early: cases stop at their next step and clean up.
     pub interrupted: AtomicBool,
-    /// Waiting until backups can be taken leads nowhere here.
+    /// The target never reports that backups are available, so later cases do not wait for that.
     settle_is_hopeless: AtomicBool,
     identity: tokio::sync::OnceCell<Identity>,
     /// By how much the target's clock is ahead of this machine's, in seconds.
@@ -140,7 +140,7 @@ impl Options {
         self.poll_s_max.unwrap_or(self.wait_s_max)
     }
 
-    /// A run whose cases may be continued by later ones: its names say so, and no sweep takes them unasked.
+    /// Options for a resumable run. Its distinct prefix protects its resources from an ordinary `lookback sweep`.
     pub fn resumable(keeper: Arc<Keeper>, wait_s_max: f64) -> Self {
         Self {
             prefix: format!("lb-r{}", run_id()),
@@ -157,7 +157,7 @@ impl Default for Options {
     }
 }
 
-/// Milliseconds of this machine's clock in base 36: short, and in the order of the runs.
+/// The current time in milliseconds, in base 36: short, and sorted by start time.
 fn run_id() -> String {
     let mut rest = SystemTime::now()
         .duration_since(UNIX_EPOCH)

@@ -3,8 +3,8 @@
 //! A case does not declare tiers. They are derived from what a step compares, so they also apply to users' own cases.
 //!
 //! - `finding`: the differences of a failure, each with its step and tier;
-//! - `path`: the way that the compared items have taken;
-//! - `strength`: the evidence that a failure rests on.
+//! - `path`: the kind of backup, export or import that the compared items went through;
+//! - `strength`: the evidence for a failure.
 
 pub(crate) mod finding;
 mod outline;

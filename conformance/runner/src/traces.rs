@@ -1,25 +1,25 @@
-//! Histories that somebody has judged: each must get its verdict again, or the checker has changed its mind.
+//! Regression check of the history checker: recorded histories must keep their known verdicts.
 //!
-//! `corpus/traces/NAME.jsonl` is a history, `corpus/traces/NAME.verdict.json` what it was judged as ([`Expected`]).
+//! `corpus/traces/NAME.jsonl` is a history, and `corpus/traces/NAME.verdict.json` its [`Expected`] verdict.
 
 use lookback_checker::history;
 pub use lookback_checker::judged::{Expected, Judged, Promise};
 
 use crate::corpus::{CorpusError, Source};
 
-/// A history that was judged again.
+/// The result of rechecking one history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replayed {
-    /// The name of its file, without the ending.
+    /// Its file name without the extension.
     pub name: String,
-    /// How the verdict differs from the one it had; none where it is the same.
+    /// How the verdict differs from the expected one, if it does.
     pub difference: Option<String>,
 }
 
 /// Judges every trace of the corpus again, in the order of their names.
 ///
 /// # Errors
-/// A file that cannot be read, or that has no history beside it.
+/// A file is unreadable, or a verdict has no history.
 pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
     let mut replayed = Vec::new();
     for (path, text) in source.files("traces")? {
@@ -52,7 +52,7 @@ pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
     Ok(replayed)
 }
 
-/// The section of a report: one line where all is as it was, one more for each trace that is not.
+/// A summary line, and a line for each changed verdict.
 pub fn text(replayed: &[Replayed]) -> String {
     let same = replayed.iter().filter(|trace| trace.difference.is_none());
     let mut text = format!(
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_that_has_changed_is_told() {
+    fn a_changed_verdict_is_reported() {
         let expected =
             r#"{"about":"","contract":"dynamodb","outcome":"violation","rules":["item-order"]}"#;
         let (root, source) = source("changed", expected);
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_without_its_history_is_told() {
+    fn a_verdict_without_a_history_is_an_error() {
         let (root, source) = source(
             "alone",
             r#"{"about":"","contract":"dynamodb","outcome":"pass"}"#,

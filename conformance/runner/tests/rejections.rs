@@ -1,7 +1,7 @@
-//! The words with which the model rejects what the cases send. A case matches what carries the meaning, since messages vary by
-//! region and release; the model's own must not change unnoticed.
+//! A snapshot of the model's error messages. Cases match messages loosely, because they vary by region and release, so this test
+//! catches accidental changes.
 //!
-//! After a change that is meant: `INSTA_UPDATE=always cargo test -p lookback-runner --test rejections`.
+//! After an intended change: `INSTA_UPDATE=always cargo test -p lookback-runner --test rejections`.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, missing_docs)]
 
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ use serde_json::Value;
 
 type Messages = Arc<Mutex<BTreeSet<String>>>;
 
-/// The model, with a note of each message.
+/// Wraps the model and records each error message.
 struct Noted(Service, Messages);
 
 impl Backend for Noted {
@@ -72,7 +72,7 @@ async fn messages_stay_as_they_are() {
         };
         run_case(&model, case, 0, &options).await.unwrap();
     }
-    // Broken shapes and expressions are worded, and tested, in lookback-protocol.
+    // Messages about malformed requests and expressions are tested in lookback-protocol.
     let elsewhere =
         Regex::new(r"^Serialization|detected: Value ('|null)|Invalid \w+Expression: ").unwrap();
     let drawn = [

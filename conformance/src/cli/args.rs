@@ -1,4 +1,4 @@
-//! The options.
+//! The command-line options.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -44,7 +44,7 @@ const USAGE: &str = "lookback [OPTIONS]
 #[command(name = "lookback", version, after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
 #[command(max_term_width = 110)]
 pub struct Cli {
-    /// What to do; `check` if nothing is said.
+    /// The subcommand; `check` by default.
     #[command(subcommand)]
     pub command: Option<Command>,
     /// The options of `check`.
@@ -53,15 +53,14 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// What the program parses its arguments with. Its help lists the commands; the options of `check` stand in the help of
-    /// `check`.
+    /// The argument parser. The top-level help hides the options of `check`, which `check --help` lists.
     pub fn parser() -> clap::Command {
         let command = Self::command().override_usage(USAGE);
         with_short_help(command.mut_args(|option| option.hide(true)))
     }
 }
 
-/// What to do.
+/// The subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run the catalogue of cases on a service (the default)
@@ -147,7 +146,7 @@ Example:
 const HEALTH_STATUS: &str = "\
 For the health check of a container. Exit status: 0 the server answers, 2 it does not.";
 
-// What `-h` leaves to `--help`.
+// Headings of the options that `--help` shows and `-h` omits.
 const CASES: &str = "Choice of cases, and their time";
 const EXPECTED: &str = "Expectations";
 const REPORTS: &str = "Reports";
@@ -253,7 +252,7 @@ pub struct CheckArgs {
 }
 
 impl CheckArgs {
-    /// Whether the profile has time for a case. `is_virtual`: the clock can be moved, and nothing takes time.
+    /// Whether the profile includes a case. `is_virtual`: the target's clock is movable, so waits are free.
     pub fn has_time_for(&self, case: &Case, is_virtual: bool) -> bool {
         is_virtual
             || self.profile == Profile::Full
@@ -268,7 +267,7 @@ impl CheckArgs {
     /// The longest real wait of a case, in seconds.
     pub fn wait_s_max(&self) -> f64 {
         let default = match self.profile {
-            // Restores take minutes there, and half an hour where the service is busy.
+            // On AWS a restore takes minutes, and up to half an hour under load.
             _ if self.aws.aws => 1800.0,
             Profile::Quick => QUICK_WAITS_S,
             Profile::Full => 90.0,
@@ -276,8 +275,7 @@ impl CheckArgs {
         self.max_wait.as_ref().map_or(default, |seconds| seconds.0)
     }
 
-    /// The longest that a case waits for a status to change, in seconds, where that is less: on emulators a status changes
-    /// within moments or never.
+    /// A separate, shorter limit for polls, in seconds: on emulators a status changes either quickly or never.
     pub fn poll_s_max(&self) -> Option<f64> {
         let is_quick = self.profile == Profile::Quick && !self.aws.aws;
         (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)
@@ -327,14 +325,14 @@ pub struct SweepArgs {
     /// Print what would be deleted, and delete nothing
     #[arg(long)]
     pub dry_run: bool,
-    /// Delete only what runs have left that started at least so long ago, such as 90s, 30m or 12h: others may still be going
-    /// on. Runs with check --resume are kept at any age, unless --resume or --prefix names them
+    /// Delete only the leftovers of runs at least this old, such as 90s, 30m or 12h: newer runs may still be active. Runs with
+    /// check --resume are kept at any age, unless --resume or --prefix names them
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = age)]
     pub older_than: Duration,
-    /// Delete only names that start with this; names that no run has given are always kept
+    /// Delete only names with this prefix; names that Lookback did not generate are always kept
     #[arg(long, value_name = "TEXT", default_value = "lb-", value_parser = run_prefix)]
     pub prefix: String,
-    /// Delete also what the run with this FILE of check --resume has left, except what its waiting cases still need; may be
+    /// Also delete the leftovers of the run with this FILE of check --resume, except what its waiting cases still need; may be
     /// repeated
     #[arg(long, value_name = "FILE")]
     pub resume: Vec<PathBuf>,
@@ -343,18 +341,18 @@ pub struct SweepArgs {
     pub max_wait: Seconds,
 }
 
-/// The most seconds that a case of the quick profile waits on purpose: a backup or an export may hold what was written
-/// within a minute of its request (CONSISTENCY-001), so that no check can show sooner whether it changes later.
+/// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a minute of
+/// its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
 const QUICK_WAITS_S: f64 = 61.0;
-/// The most seconds that one of them waits for a status to change.
+/// The quick profile's limit for polls, in seconds.
 const QUICK_POLLS_S: f64 = 15.0;
 
-/// Which cases a run holds.
+/// The set of cases to run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Profile {
-    /// Those that wait a minute at most, without the largest datasets; all where the clock can be moved.
+    /// Cases that wait a minute at most, without the largest datasets; all cases on a movable clock.
     Quick,
-    /// All.
+    /// All cases.
     #[default]
     Full,
 }
@@ -393,7 +391,7 @@ pub struct SchemaArgs {
     pub of: SchemaOf,
 }
 
-/// What has a schema.
+/// The file formats that have a JSON Schema.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum SchemaOf {
     /// A case file.

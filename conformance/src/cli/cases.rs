@@ -1,7 +1,9 @@
-//! `lookback cases`: lists them.
+//! `lookback cases`: lists the cases.
+
+use lookback_runner::check::Selection;
 
 use super::args::CasesArgs;
-use super::select::matches;
+
 use super::{NotMade, load, print};
 
 /// Prints id, clause and title of each case.
@@ -10,12 +12,12 @@ use super::{NotMade, load, print};
 /// The corpus cannot be read.
 pub fn run(args: &CasesArgs) -> Result<(), NotMade> {
     let (_, corpus) = load(args.corpus.as_deref())?;
-    let wanted =
-        |id: &str| args.filters.is_empty() || args.filters.iter().any(|filter| matches(filter, id));
+    let mut selection = Selection::default();
+    selection.filters.clone_from(&args.filters);
     let chosen: Vec<_> = corpus
         .cases
         .iter()
-        .filter(|case| wanted(&case.id))
+        .filter(|case| selection.includes(case))
         .collect();
     let width = chosen
         .iter()

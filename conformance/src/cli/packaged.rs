@@ -1,4 +1,4 @@
-//! What packages need of the program: completions, a manual page, a health check.
+//! Commands for packagers: shell completions, the manual page and a health check.
 
 use clap::CommandFactory;
 use clap_complete::Shell;
@@ -17,7 +17,7 @@ pub fn completions(shell: Shell) {
 /// Prints the manual page.
 ///
 /// # Errors
-/// It cannot be made.
+/// Rendering fails.
 pub fn man() -> Result<(), NotMade> {
     let mut text = Vec::new();
     let page = clap_mangen::Man::new(Cli::command());
@@ -27,10 +27,10 @@ pub fn man() -> Result<(), NotMade> {
     Ok(())
 }
 
-/// Asks a reference server whether it answers.
+/// Checks the health endpoint of a reference server.
 ///
 /// # Errors
-/// It does not.
+/// The server is unreachable or unhealthy.
 pub async fn health(args: &HealthArgs) -> Result<(), NotMade> {
     let url = format!("{}/_lookback/health", args.endpoint.trim_end_matches('/'));
     let answer = HttpClient::default().send(&url, None).await;

@@ -24,7 +24,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// For so many cases.
+    /// Starts the display for a run of `cases` cases.
     pub fn new(cases: usize, options: &Options) -> Self {
         let is_terminal = std::io::stderr().is_terminal();
         let target = if is_terminal {
@@ -50,7 +50,7 @@ impl Progress {
         }
     }
 
-    /// One more case is done.
+    /// Counts a finished case.
     pub fn done(&mut self, run: &CaseRun) {
         self.failed += usize::from(run.verdict == Verdict::Fail);
         self.bar
@@ -64,7 +64,7 @@ impl Progress {
         {
             return;
         }
-        // At once: on a real clock, each case may wait a minute for the capability.
+        // The hint is printed early, because on a real clock each case may wait a minute for the missing capability.
         for (name, suggestion) in self.options.shared.lacks().suggestions(REJECTIONS_MIN) {
             if self.suggested.insert(name) {
                 self.bar.suspend(|| eprintln!("hint: so far {suggestion}"));
@@ -72,14 +72,14 @@ impl Progress {
         }
     }
 
-    /// Takes the bar away.
+    /// Removes the bar.
     pub fn finish(&self) {
         self.log.iter().for_each(JoinHandle::abort);
         self.bar.finish_and_clear();
     }
 }
 
-/// Writes a line at intervals, also while every case waits: a CI job that is silent for long is ended.
+/// Writes a line at intervals, even while every case waits: CI systems kill jobs that are silent for too long.
 async fn log(bar: ProgressBar, every: Duration, write: impl Fn(String)) {
     loop {
         tokio::time::sleep(every).await;

@@ -1,4 +1,4 @@
-//! `lookback simulate` and `lookback report`: the program `lookback-simulate`, which alone needs madsim.
+//! `lookback simulate` and `lookback report` delegate to `lookback-simulate`, a separate program because it needs madsim.
 
 use std::env::{consts::EXE_SUFFIX, current_exe};
 use std::ffi::OsString;
@@ -13,10 +13,10 @@ use super::NotMade;
 /// The program's name.
 const PROGRAM: &str = "lookback-simulate";
 
-/// What is handed on as it is, help included.
+/// Arguments that are forwarded unchanged, including `--help`.
 #[derive(Clone, Debug, Args)]
 pub struct Words {
-    /// The options; see `--help` behind the command
+    /// The options; add `--help` to the command to list them
     #[arg(
         value_name = "OPTIONS",
         trailing_var_arg = true,
@@ -25,10 +25,10 @@ pub struct Words {
     pub words: Vec<OsString>,
 }
 
-/// Runs a command of the program; gives its exit status.
+/// Runs a subcommand of `lookback-simulate` and returns its exit status.
 ///
 /// # Errors
-/// The program is not there, or does not start.
+/// The program is missing or does not start.
 pub fn run(command: &str, words: &[OsString]) -> Result<u8, NotMade> {
     let here = current_exe().unwrap_or_default();
     let mut process = program(&here);
@@ -48,14 +48,14 @@ pub fn run(command: &str, words: &[OsString]) -> Result<u8, NotMade> {
     }))
 }
 
-/// The program beside this one, that of this checkout, or whatever the PATH has.
+/// Looks for the program next to this executable, then in the enclosing checkout, then on the PATH.
 fn program(here: &Path) -> Command {
     let name = format!("{PROGRAM}{EXE_SUFFIX}");
     let beside = here.with_file_name(&name);
     if beside.is_file() {
         return named(Command::new(beside));
     }
-    // target/release/lookback stands three folders below its checkout.
+    // target/release/lookback is three levels below the checkout.
     match here.ancestors().nth(3) {
         Some(root) if root.join("sim/command/Cargo.toml").is_file() => built(root),
         _ => named(Command::new(name)),
@@ -75,7 +75,7 @@ fn named(process: Command) -> Command {
     process
 }
 
-/// The program, built first where the checkout has changed.
+/// Runs the program through Cargo, which rebuilds it if necessary.
 fn built(root: &Path) -> Command {
     let mut cargo = Command::new("cargo");
     cargo
@@ -89,7 +89,7 @@ fn built(root: &Path) -> Command {
     cargo
 }
 
-/// Becomes the program: signals and the exit status are its own.
+/// Replaces this process, so that signals and the exit status need no forwarding.
 #[cfg(unix)]
 fn replace(process: &mut Command) -> io::Result<u8> {
     Err(std::os::unix::process::CommandExt::exec(process))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::args::SweepArgs;
-use super::{NotMade, print, resume, setup};
+use super::{NotMade, print, setup};
 use crate::aws::clean::{CleanupReport, clean, dry_run};
 use crate::aws::names::{ResourceFilter, now_ms};
 use crate::target::Target;
@@ -28,7 +28,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, NotMade> {
     let (mut resumable, mut held) = (BTreeSet::new(), BTreeSet::new());
     let mut locks = Vec::new();
     for path in &args.resume {
-        let (lock, state) = resume::read(path)?;
+        let (lock, state) = crate::resume::invocation::read(path)?;
         held.extend(state.held());
         resumable.extend(state.runs);
         locks.push(lock);

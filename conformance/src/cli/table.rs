@@ -1,20 +1,21 @@
-//! `lookback table`: several targets side by side.
+//! `lookback table`: compares several targets.
 
 use super::args::TableArgs;
-use super::{NotMade, compare, load, print};
+use super::{NotMade, load, print};
 use crate::expectations::Expectations;
 use crate::report::compare::{Column, MARKS, markdown, placed, totals};
+use crate::report::file::ReportFile;
 use crate::report::paths::{self, Row};
 
 /// Prints the Markdown tables of the reports, or of all targets that the corpus knows; or writes them into a file.
 ///
 /// # Errors
-/// A file that cannot be read, is no report, or has no place for a table.
+/// A file is unreadable or not a report, or the output file has no table markers.
 pub fn run(args: &TableArgs) -> Result<(), NotMade> {
     let (source, corpus) = load(args.corpus.as_deref())?;
     let (mut columns, mut rows) = (Vec::new(), Vec::new());
     for path in &args.reports {
-        let report = compare::without_partial_failures(path)?;
+        let report = ReportFile::read(path)?.without_partial_failures();
         columns.push(Column::from(&report));
         rows.push(Row::of_report(&corpus, &report));
     }

@@ -1,17 +1,18 @@
-//! `lookback triage`: unexpected verdicts by cause, each group marked as known with a reason, or left.
+//! `lookback triage`: shows unexpected verdicts by cause, and lets the user mark each group as known.
 
-use std::collections::{BTreeMap, VecDeque};
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 
 use clap::Args;
 
-use super::{NotMade, compare, print, written};
+use super::check::output::columns;
+use super::{NotMade, print};
 use crate::expectations::{Expectations, Expected, Standing};
+use crate::report::file::ReportFile;
 use crate::report::{CaseReport, causes, terminal};
 use crate::run::Verdict;
 
-/// What follows the help.
+/// The end of the help text.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json --json report.json
@@ -27,17 +28,21 @@ pub struct TriageArgs {
     /// The report, as `lookback check --json` wrote it
     #[arg(value_name = "REPORT")]
     pub report: PathBuf,
-    /// The file of known verdicts that is added to; made where there is none
+    /// The file of known verdicts to update; created if missing
     #[arg(long, value_name = "FILE")]
     pub expectations: PathBuf,
 }
 
-/// Asks about each group of unexpected verdicts; gives the exit status. What was answered is written after each answer.
+/// Prompts for each group of unexpected verdicts and returns the exit status. The file is saved after each answer.
 ///
 /// # Errors
 /// A file cannot be read or written.
 pub fn run(args: &TriageArgs) -> Result<u8, NotMade> {
-    let (report, is_complete) = compare::with_completeness(&args.report)?;
+    let ReportFile {
+        report,
+        is_complete,
+        ..
+    } = ReportFile::read(&args.report)?;
     let mut known = Expectations::read(&args.expectations)?.unwrap_or_else(|| Expectations {
         target: report.target.name.clone(),
         ..Expectations::default()
@@ -56,12 +61,12 @@ pub fn run(args: &TriageArgs) -> Result<u8, NotMade> {
         .collect();
     let mut answers = std::io::stdin().lock().lines();
     let mut left = unexpected.len();
-    let mut groups = grouped(&unexpected);
+    let mut groups = causes::triage_groups(&unexpected);
     let mut place = 0;
     while let Some((title, cases)) = groups.pop_front() {
         let Some(case) = cases.first() else { continue };
         place += 1;
-        let shown = terminal::one(case, written::columns());
+        let shown = terminal::one(case, columns());
         print(&format!(
             "\n[{place} of {}] {title}\n{shown}",
             place + groups.len()
@@ -117,30 +122,4 @@ pub fn run(args: &TriageArgs) -> Result<u8, NotMade> {
         args.expectations.display()
     ));
     Ok(u8::from(left > 0))
-}
-
-/// Failures by cause, then other verdicts by reason; each group with its title.
-fn grouped<'a>(cases: &[&'a CaseReport]) -> VecDeque<(String, Vec<&'a CaseReport>)> {
-    let mut rest: BTreeMap<&String, &CaseReport> =
-        cases.iter().map(|case| (&case.id, *case)).collect();
-    let mut groups = VecDeque::new();
-    let causes = causes::of(cases.iter().copied());
-    for cause in &causes {
-        let members = cause.cases.iter().filter_map(|id| rest.remove(id));
-        groups.push_back((
-            format!("{}: {}", cause.tier.word(), cause.title),
-            members.collect(),
-        ));
-    }
-    let mut others: BTreeMap<String, Vec<&CaseReport>> = BTreeMap::new();
-    for case in rest.into_values() {
-        let title = match (case.verdict, &case.reason) {
-            (Verdict::Pass, _) => "passes now".to_owned(),
-            (verdict, Some(reason)) => format!("{}: {reason}", verdict.word()),
-            (verdict, None) => verdict.word().to_owned(),
-        };
-        others.entry(title).or_default().push(case);
-    }
-    groups.extend(others);
-    groups
 }

@@ -2,7 +2,7 @@
 
 use std::process::{Child, Command, Output};
 
-/// A process; it is killed where it still runs when nobody holds it any more.
+/// A child process that is killed on drop.
 pub struct Guarded(Option<Child>);
 
 impl Guarded {
@@ -19,13 +19,13 @@ impl Guarded {
     /// Sends SIGINT.
     pub fn interrupt(&mut self) {
         let id = self.child().id();
-        // The shell's own: not every machine has a program of that name.
+        // Uses the shell's built-in, because some machines have no `kill` program.
         let words = format!("kill -s INT {id}");
         let sent = Command::new("sh").args(["-c", &words]).status();
         assert!(sent.unwrap().success());
     }
 
-    /// Waits for its end.
+    /// Waits for the process to exit.
     pub fn output(mut self) -> Output {
         self.0.take().unwrap().wait_with_output().unwrap()
     }

@@ -1,10 +1,10 @@
-//! An address at which nobody answers, and nobody else can listen.
+//! A reserved loopback address that refuses connections.
 
 use std::sync::OnceLock;
 
 use tokio::net::TcpSocket;
 
-/// Its URL. Where a test goes wrong, the program asks here and not AWS.
+/// Its URL. As the default endpoint, it keeps a faulty test from reaching AWS.
 pub fn url() -> String {
     // Bound and never listening, until the test's process ends.
     static HELD: OnceLock<TcpSocket> = OnceLock::new();

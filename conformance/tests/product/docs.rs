@@ -1,5 +1,4 @@
-//! What the README and docs/ show: commands that the program takes, and links that lead somewhere. Short help that fits a
-//! screen.
+//! Checks the commands, links and figures in the README and docs/, and the length of the short help.
 
 use std::path::{Path, PathBuf};
 
@@ -7,10 +6,10 @@ use clap::Parser as _;
 use lookback_bench::table;
 use lookback_conformance::cli::args::Cli;
 
-/// Words that end a command of the shell.
+/// Shell tokens that end a command.
 const ENDS: [&str; 5] = ["&&", "||", "|", ">", ";"];
 
-/// What writes the tables again.
+/// The hint for regenerating the tables.
 const AGAIN: &str =
     "run `lookback bench --report docs/benchmarks.json --into docs/benchmarks.md --into README.md`";
 
@@ -24,7 +23,7 @@ fn pages() -> Vec<(PathBuf, String)> {
     pages.collect()
 }
 
-/// The lines of a page's shell blocks, those that go on below in one.
+/// The lines of a page's shell blocks, with continuation lines joined.
 fn shell_lines(page: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut in_shell = false;
@@ -57,7 +56,7 @@ fn arguments(line: &str) -> Option<Vec<String>> {
 }
 
 #[test]
-fn the_program_takes_every_command_of_the_pages() {
+fn every_documented_command_parses() {
     let mut count = 0;
     for (path, page) in pages() {
         for line in shell_lines(&page) {
@@ -75,7 +74,7 @@ fn the_program_takes_every_command_of_the_pages() {
 }
 
 #[test]
-fn every_link_to_a_file_leads_to_one() {
+fn every_linked_file_exists() {
     let mut count = 0;
     for (path, page) in pages() {
         let links = page
@@ -106,7 +105,7 @@ fn short_help_fits_a_screen() {
     }
 }
 
-/// What stands between two marks of a page.
+/// The text between two markers of a page.
 fn between<'p>(page: &'p str, name: &str) -> Option<&'p str> {
     let (_, rest) = page.split_once(&format!("<!-- {name}:begin -->\n"))?;
     rest.split_once(&format!("<!-- {name}:end -->"))
@@ -125,7 +124,7 @@ fn figures_of_speed_are_those_that_were_measured() {
     let report = measured.map(|text| lookback_bench::report::Report::read(&text).unwrap());
     let (short, whole) = match &report {
         Ok(report) => (table::headline(report), table::markdown(report)),
-        // Every page says the same even then.
+        // Without measurements, every page must say so.
         Err(_) => ["Nothing was measured yet.\n"; 2].map(str::to_owned).into(),
     };
     assert!(places("speed").count() > 0 && places("bench").count() > 0);

@@ -1,4 +1,4 @@
-//! The program and its library as users meet them: pages, commands, exports and imports, exploration, recorded cases.
+//! End-to-end tests of the program, its library and its documentation.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

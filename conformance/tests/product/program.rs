@@ -1,22 +1,22 @@
-//! The program `lookback`, run to its end.
+//! Runs the program `lookback` and captures its output.
 
 use std::process::{Command, Output};
 
 use crate::nowhere;
 
-/// How it ended, and what it printed.
+/// The exit status and the output of a process.
 pub struct Ended {
     pub status: Option<i32>,
     pub out: String,
     pub err: String,
 }
 
-/// Runs `lookback` with these words.
+/// Runs `lookback` with these arguments.
 pub fn lookback(words: &[&str]) -> Ended {
     ended(program().args(words))
 }
 
-/// `lookback`, which sees no profile and no machine role of whoever tests, and knows no way to AWS.
+/// A `lookback` command with dummy credentials, no AWS profile, and an unreachable default endpoint.
 pub fn program() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
     command

@@ -19,7 +19,7 @@ pub fn corpus() -> Corpus {
     Corpus::load(&Source::Folder(folder)).unwrap()
 }
 
-/// Runs cases; they leave nothing behind.
+/// Runs cases, and asserts that they leave no resources behind.
 pub async fn run(choices: Choices, cases: &[&Case]) -> Vec<CaseRun> {
     let settings = Settings {
         choices,
@@ -88,14 +88,14 @@ async fn one_http_500_fails_no_case_however_strong_its_evidence() {
 }
 
 #[test]
-fn a_baseline_that_cannot_be_read_is_told_before_the_run() {
+fn an_unreadable_baseline_is_reported_before_the_run() {
     let ended = lookback(&["check", "--in-process", "--baseline", "nowhere.json"]);
     assert_eq!((ended.status, ended.out.as_str()), (Some(2), ""));
     assert!(ended.err.contains("nowhere.json"), "{}", ended.err);
 }
 
 #[test]
-fn a_report_that_cannot_be_written_is_told_before_the_run() {
+fn an_unwritable_report_is_reported_before_the_run() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().to_string_lossy();
     for option in ["--json", "--junit", "--html", "--badge"] {
@@ -107,7 +107,7 @@ fn a_report_that_cannot_be_written_is_told_before_the_run() {
 }
 
 #[test]
-fn an_own_case_that_cites_no_clause_there_is_gets_a_warning() {
+fn an_unknown_clause_in_a_case_file_gets_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("nightly.json");
     let case =
@@ -121,7 +121,7 @@ fn an_own_case_that_cites_no_clause_there_is_gets_a_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_endpoint_where_no_dynamodb_is_passes_for_none() {
+async fn an_endpoint_that_is_not_dynamodb_is_rejected() {
     let started = reference::start(Settings::default(), Identities::default());
     let running = started.await.unwrap().running;
     let url = format!("{}/nowhere", running.url());

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use crate::program::{Ended, ended};
 
-/// `lookback` in a folder of its own.
+/// Copies `lookback` into an empty folder.
 fn alone(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let _gone = fs::remove_dir_all(&folder);
@@ -22,7 +22,7 @@ fn run(folder: &Path, words: &[&str]) -> Ended {
 }
 
 #[test]
-fn every_word_is_handed_on_and_the_status_comes_back() {
+fn arguments_and_exit_status_are_forwarded() {
     let folder = alone("sibling");
     let program = folder.join("lookback-simulate");
     fs::write(&program, "#!/bin/sh\necho \"$@\"\nexit 7\n").unwrap();
@@ -38,7 +38,7 @@ fn every_word_is_handed_on_and_the_status_comes_back() {
 }
 
 #[test]
-fn without_it_the_error_says_how_to_get_it() {
+fn a_missing_program_gets_installation_advice() {
     let ended = run(&alone("no-sibling"), &["simulate", "--seeds", "2"]);
     assert_eq!(ended.status, Some(2));
     assert!(ended.err.contains("--path sim/command"), "{}", ended.err);

@@ -1,4 +1,4 @@
-//! The command `lookback`, started again and again with one FILE.
+//! Invokes `lookback` repeatedly with one state file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,19 +8,19 @@ use serde_json::Value;
 
 use crate::service::Service;
 
-/// A folder with the FILE of a run.
+/// A run with its own folder and state file.
 pub struct Run {
     pub folder: PathBuf,
     words: Vec<String>,
 }
 
-/// How a start of the program ended.
+/// The result of one invocation.
 pub struct Ended {
-    /// -1 where a signal ended it.
+    /// The exit status; -1 after a signal.
     pub status: i32,
     /// Standard output, then standard error.
     pub text: String,
-    /// What --json wrote; null where nothing was.
+    /// The JSON report, or null.
     pub report: Value,
 }
 
@@ -48,7 +48,7 @@ impl Run {
         self.folder.join("run.json")
     }
 
-    /// What FILE holds.
+    /// The content of the state file.
     pub fn state(&self) -> Value {
         let text = std::fs::read_to_string(self.file()).unwrap();
         serde_json::from_str::<Value>(&text).unwrap()["state"].clone()
@@ -62,7 +62,7 @@ impl Run {
         due.min_by(f64::total_cmp)
     }
 
-    /// Every table that FILE knows of.
+    /// The tables in the state file.
     pub fn tables(&self) -> Vec<String> {
         let state = self.state();
         let cases = state["cases"].as_object().unwrap().values();
@@ -76,7 +76,7 @@ impl Run {
             .collect()
     }
 
-    /// Starts it as on AWS, where no clock is looked for.
+    /// Invokes the program with `--aws`, which does not probe for a movable clock.
     pub fn start(&self, service: &Service) -> Ended {
         let file = self.file().display().to_string();
         let url = service.url();
@@ -93,7 +93,7 @@ impl Run {
         self.start_with(service, &words)
     }
 
-    /// Starts it on the same service as one whose clock can be moved.
+    /// Invokes the program so that it uses the service's movable clock.
     pub fn start_on_a_movable_clock(&self, service: &Service) -> Ended {
         self.start_with(service, &["--endpoint", &service.url()])
     }
@@ -113,7 +113,7 @@ impl Run {
     }
 }
 
-/// A corpus of these cases alone: it is read many times.
+/// Creates a corpus of only these cases, which loads quickly.
 fn only(corpus: &Path, cases: &[&str]) {
     let whole = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     std::fs::create_dir_all(corpus.join("cases")).unwrap();
@@ -127,7 +127,7 @@ fn only(corpus: &Path, cases: &[&str]) {
     }
 }
 
-/// `lookback` with these words and credentials; it sees no profile and no machine role of whoever tests.
+/// Runs `lookback` with dummy credentials, isolated from the developer's AWS profiles and instance role.
 pub fn lookback(service: &Service, words: &[&str]) -> Ended {
     let child = Command::new(env!("CARGO_BIN_EXE_lookback"))
         .args(words)

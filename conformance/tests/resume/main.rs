@@ -1,5 +1,5 @@
-//! `lookback check --resume FILE` as a process, on a service whose clock only the test can move: started, killed at many
-//! points, started again when something falls due. The verdicts must be those of a run on a movable clock.
+//! End-to-end tests of `lookback check --resume FILE`, on a service whose clock only the test moves. The process is killed at
+//! many points and restarted. The verdicts must equal those of a run on a movable clock.
 #![cfg(unix)]
 #![allow(
     clippy::unwrap_used,
@@ -15,7 +15,7 @@ mod service;
 use command::{Ended, Run, lookback};
 use service::Service;
 
-/// Cases that wait for weeks, one that waits for nothing; none asks what time it is.
+/// Three cases that wait for weeks and one that does not wait. None uses `${now}`.
 const CASES: [&str; 4] = [
     "survival/forty-days-later",
     "system-backup/there-after-34-days",
@@ -23,7 +23,7 @@ const CASES: [&str; 4] = [
     "backup-create/answers-with-backup-details-alone",
 ];
 
-/// Starts it again and again, each time when something falls due, until nothing is left; gives the last report.
+/// Invokes the program whenever a case is due, until the run is complete. Returns the last result.
 async fn to_its_end(run: &Run, service: &Service) -> Ended {
     for _ in 0..20 {
         let ended = run.start(service);
@@ -37,7 +37,7 @@ async fn to_its_end(run: &Run, service: &Service) -> Ended {
     panic!("there is always something left: {}", run.state());
 }
 
-/// Each in a thread and a runtime of its own: a start of the program blocks the one that waits for it.
+/// Runs each test in its own thread and runtime, because invoking the program blocks.
 fn side_by_side<T: Future<Output = ()> + Send + 'static>(tests: impl IntoIterator<Item = T>) {
     let threads = tests.into_iter().map(|test| {
         let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -99,7 +99,7 @@ async fn the_verdicts_are_those_of_a_movable_clock() {
             forgetful
         );
         assert_eq!(last.status, i32::from(forgetful), "{}", last.text);
-        // Nothing is left, and no request is sent: the verdicts are told again.
+        // A complete run reports its verdicts again without sending a request.
         let requests = service.requests();
         let again = run.start(&service);
         assert_eq!(
@@ -154,7 +154,7 @@ async fn killed_at(number: u64) {
 }
 
 #[test]
-fn killed_after_its_wait_it_goes_on_where_it_stood_or_begins_afresh() {
+fn a_case_killed_after_its_wait_resumes_or_restarts() {
     side_by_side([2, 4, 6, 8].map(killed_late_at));
 }
 
@@ -177,7 +177,7 @@ async fn killed_late_at(number: u64) {
         killed.text
     );
     let untouched = run.first_due_s() == Some(due_s);
-    // The first requests only look: nothing of forty days is lost by them.
+    // The first requests are read-only, so the case stays suspended.
     assert!(untouched || number > 3, "request {number}");
     let last = to_its_end(&run, &service).await;
     assert_eq!(
@@ -190,9 +190,9 @@ async fn killed_late_at(number: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failure_seen_too_late_is_no_verdict() {
+async fn a_failure_after_a_late_resumption_is_indeterminate() {
     let service = Service::start().await;
-    // Within the 35 days there is a backup, long after them there is none.
+    // The backup expires after 35 days.
     let run = Run::of("late", &["system-backup/there-after-34-days"]);
     let first = run.start(&service);
     let due_s = run.first_due_s().expect(&first.text);
@@ -235,7 +235,7 @@ async fn a_mismatch_before_the_wait_still_fails_the_case() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cases_wait_for_is_swept_by_nobody() {
+async fn sweep_keeps_the_resources_of_suspended_cases() {
     let service = Service::start().await;
     let run = Run::of("sweep", &["survival/forty-days-later"]);
     run.start(&service);
@@ -259,11 +259,11 @@ async fn what_cases_wait_for_is_swept_by_nobody() {
     let ended = sweep(&["--resume", &file]);
     assert!(ended.text.contains("0 deleted, 0 left"), "{}", ended.text);
     assert_eq!(service.tables().await, tables);
-    // Naming the run gives it up.
+    // An explicit prefix deletes them.
     let ended = sweep(&["--prefix", "lb-r"]);
     assert!(ended.text.contains("1 deleted, 0 left"), "{}", ended.text);
     assert_clean(&service).await;
-    // All that the cases had made is gone: the file is of another place.
+    // With all its tables gone, the file appears to belong to another service.
     let before = std::fs::read(run.file()).unwrap();
     let ended = run.start(&service);
     assert_eq!(ended.status, 2, "{}", ended.text);
@@ -278,7 +278,7 @@ async fn what_cases_wait_for_is_swept_by_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_case_that_lost_its_table_begins_afresh() {
+async fn a_case_that_lost_its_table_restarts() {
     let service = Service::start().await;
     let run = Run::of(
         "lost",
@@ -360,7 +360,7 @@ async fn a_file_that_is_damaged_or_foreign_stays_as_it_is() {
     refused(&whole[..whole.len() / 2], &home, "damaged");
     refused(b"", &home, "damaged");
     refused(b"{\"my\": \"file\"}", &home, "no file of --resume");
-    // The holder of the lock keeps it.
+    // A locked file is rejected.
     let lock = std::fs::File::open(run.folder.join("run.json.lock")).unwrap();
     lock.lock().unwrap();
     refused(&whole, &home, "in use by another lookback process");
@@ -369,7 +369,7 @@ async fn a_file_that_is_damaged_or_foreign_stays_as_it_is() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_case_that_has_changed_since_is_told() {
+async fn an_edited_case_is_reported() {
     let service = Service::start().await;
     let run = Run::of("changed", &[]);
     let corpus = run.corpus();
@@ -387,7 +387,7 @@ async fn a_case_that_has_changed_since_is_told() {
     }
     let case = corpus.join("cases/own/waits.json");
     std::fs::write(&case, text(3600)).unwrap();
-    // A known target that lacks a movable clock is asked by its keys, and its clock is left alone.
+    // The expectation file declares that the clock is not movable, so the program does not move it.
     let lacks = r#"{ "target": "still", "lacks": ["movable-clock"] }"#;
     std::fs::write(corpus.join("targets/still.json"), lacks).unwrap();
     let (url, file) = (service.url(), run.file().display().to_string());
@@ -419,7 +419,7 @@ async fn a_case_that_has_changed_since_is_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_is_refused_where_no_case_has_to_wait() {
+async fn resume_is_rejected_on_a_movable_clock() {
     let service = Service::start().await;
     let run = Run::of("refused", &["survival/forty-days-later"]);
     let file = run.file().display().to_string();

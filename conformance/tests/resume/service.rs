@@ -1,4 +1,4 @@
-//! A service whose clock `lookback` cannot move, and the test can, behind its back.
+//! A service whose clock the test moves between invocations of `lookback`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
@@ -15,20 +15,20 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Caller, Service as Model, Settings};
 use serde_json::{Value, json};
 
-/// What tests see of the service and do to it.
+/// State shared between the test and the server.
 #[derive(Default)]
 struct Shared {
     requests: AtomicU64,
-    /// The request whose arrival ends the process that sends it; 0 for none.
+    /// The number of the request at which the client is killed; 0 for none.
     kill_at: AtomicU64,
-    /// The process that sends; 0 between two of them.
+    /// The client's process id; 0 between invocations.
     process: AtomicU32,
-    /// From then on no backup is found to restore.
+    /// Makes every restore fail with BackupNotFoundException.
     forgetful: AtomicBool,
 }
 
 impl Shared {
-    /// The process that sends: its first requests may come before the test knows its number.
+    /// Waits for the client's process id: its first requests may arrive before the test has stored it.
     fn process(&self) -> u32 {
         let begun = Instant::now();
         loop {
@@ -79,7 +79,7 @@ fn kill(process: u32) {
     assert!(sent.unwrap().success());
 }
 
-/// A service under way.
+/// A running service.
 pub struct Service {
     server: Running,
     shared: Arc<Shared>,
@@ -126,25 +126,25 @@ impl Service {
         self.shared.requests.load(Ordering::SeqCst)
     }
 
-    /// The process that sends the `number`th request from now on ends before it sees the answer.
+    /// Kills the client at its `number`th request from now, before it gets the answer.
     pub fn kill_at(&self, number: u64) {
         self.shared
             .kill_at
             .store(self.requests() + number, Ordering::SeqCst);
     }
 
-    /// Which process that will be; 0 once it has ended.
+    /// Sets the client's process id; 0 after it has ended.
     pub fn watch(&self, process: u32) {
         self.shared.process.store(process, Ordering::SeqCst);
     }
 
-    /// Lets time pass until this instant, in seconds since the Unix epoch.
+    /// Advances the clock to this time, in seconds since the Unix epoch.
     pub async fn let_pass_until(&self, instant_s: f64) {
         let left_s = instant_s - self.clock.now().await.unwrap();
         self.let_pass_s(left_s.max(0.0)).await;
     }
 
-    /// Lets so many seconds pass: what is being deleted is gone then.
+    /// Advances the clock.
     pub async fn let_pass_s(&self, seconds: f64) {
         self.clock.advance(seconds).await.unwrap();
     }

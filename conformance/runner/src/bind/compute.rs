@@ -38,7 +38,7 @@ pub fn check(value: &Value) -> Result<(), (String, String)> {
 /// The value of an expression: names replaced, functions applied from the inside out.
 ///
 /// # Errors
-/// A name that nothing has bound, or an argument that the function cannot work with.
+/// A name is not bound, or an argument is invalid.
 pub fn value(bindings: &Bindings, expression: &Value) -> Result<Value, BindError> {
     match expression {
         Value::Array(values) => Ok(Value::Array(
@@ -101,8 +101,7 @@ fn apply(name: &str, arguments: &Value) -> Result<Value, BindError> {
     }
 }
 
-/// Adds integers exactly and everything else to the microsecond: times have milliseconds, and binary
-/// fractions must not show in what is sent.
+/// Adds integers exactly, and rounds other sums to six decimals, so that no floating-point error appears in timestamps.
 fn add(one: &Value, other: &Value) -> Result<Value, BindError> {
     if let Some(sum) = one
         .as_i64()
@@ -145,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_added_without_binary_dust() {
+    fn sums_have_no_floating_point_error() {
         assert_eq!(
             value(&bindings(), &json!({ "$add": ["${created}", -0.1] })).unwrap(),
             json!(1_700_000_000.023)
@@ -166,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn last_and_first_take_a_text_apart() {
+    fn last_and_first_split_a_text() {
         assert_eq!(
             value(&bindings(), &json!({ "$last": ["${arn}", "/"] })).unwrap(),
             json!("0170-ab")
@@ -176,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_that_is_not_there_is_an_error() {
+    fn a_missing_separator_is_an_error() {
         assert!(
             value(&bindings(), &json!({ "$last": ["${arn}", "#"] }))
                 .unwrap_err()
@@ -186,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_function_is_told_with_its_place() {
+    fn an_invalid_function_is_located() {
         assert_eq!(
             check(&json!({ "a": { "$sub": [1, 2] } })).unwrap_err().0,
             "/a/$sub"

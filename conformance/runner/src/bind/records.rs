@@ -1,4 +1,4 @@
-//! Records of incremental exports as values of a case: `{"keys", "old", "new"}`, images absent where there are none.
+//! Records of incremental exports in cases: `{"keys", "old", "new"}`, where both images are optional.
 
 use lookback_protocol::export::apply_changes;
 use serde_json::{Map, Value, json};
@@ -7,7 +7,7 @@ use crate::pattern::difference::shown;
 use crate::pattern::item::same;
 use crate::pattern::{Difference, item};
 
-/// The items that come of applying records to items: a new image is put, a record without one deletes (EXPORT-INCR-024).
+/// Applies records to items: a new image is put, and a record without one deletes the item (EXPORT-INCR-024).
 pub fn apply(items: &[Value], records: &[Value]) -> Value {
     let keys: Vec<&Value> = records
         .iter()
@@ -27,8 +27,8 @@ pub fn apply(items: &[Value], records: &[Value]) -> Value {
         .collect()
 }
 
-/// The records of two windows that follow each other, as one window has them: the old image of the first, the new one of
-/// the second; a key that neither has at its ends has no record.
+/// Merges the records of two consecutive periods, keeping the first old image and the last new one. An item that exists at
+/// neither end has no record.
 pub fn compose(first: &[Value], second: &[Value]) -> Value {
     let keys = |record: &Value| record.get("keys").cloned().unwrap_or_default();
     let mut composed = Vec::new();
@@ -58,7 +58,7 @@ pub fn compose(first: &[Value], second: &[Value]) -> Value {
     Value::Array(composed)
 }
 
-/// Where records are not those that were wanted, as sets; times and records with two equal images are left out.
+/// Compares records as sets, ignoring timestamps and records whose two images are equal.
 pub fn differences(wanted: &Value, found: Option<&Value>) -> Vec<Difference> {
     let (missing, extra) = unmatched(wanted, found);
     let missing = missing.iter().map(|record| missing_record(record, found));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn two_windows_are_one() {
+    fn consecutive_periods_are_merged() {
         let first = [
             record("a", None, Some("1")),
             record("b", Some("1"), Some("2")),

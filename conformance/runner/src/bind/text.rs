@@ -1,15 +1,15 @@
-//! Takes a string apart into plain text and `${names}`.
+//! Splits a string into literal text and `${names}`.
 
 /// A part of a string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Piece<'a> {
-    /// Taken as it is.
+    /// Literal text.
     Text(&'a str),
-    /// What stands between `${` and the next `}`.
+    /// The text between `${` and the next `}`.
     Name(&'a str),
 }
 
-/// The parts of `text` in order. A `${` that nothing closes is plain text.
+/// The parts of `text` in order. An unclosed `${` is literal text.
 pub fn pieces(text: &str) -> Vec<Piece<'_>> {
     let mut parts = Vec::new();
     let mut rest = text;

@@ -1,4 +1,4 @@
-//! What the types of a case cannot say.
+//! Validates the rules of the case format that its types cannot express.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::{
 use super::{generated, names, operations};
 use crate::{bind, pattern};
 
-/// Everything that is wrong with a case, in the order of the file as far as it is known.
+/// All problems of a case, roughly in file order.
 pub fn problems(case: &Case) -> Vec<Problem> {
     let mut found = Vec::new();
     if case.title.trim().is_empty() {
@@ -198,7 +198,7 @@ fn put(place: &str, step: &PutStep, found: &mut Vec<Problem>) {
     }
 }
 
-/// What is expected and bound of something that was read.
+/// Validates `expect` and `bind` of a step that reads from S3.
 fn read(
     place: &str,
     given: Option<&Expectation>,
@@ -307,7 +307,7 @@ fn expectation(at: &str, expectation_given: Option<&Expectation>, found: &mut Ve
         return;
     };
     pointers(at, "absent", &given.absent, found);
-    // "400" would be the name of a value, and demand nothing.
+    // A quoted "400" would be treated as a binding, and check nothing.
     if matches!(&given.status, Some(Quantity::Binding(text)) if !text.starts_with("${")) {
         found.push(Problem::new(
             format!("{at}/status"),

@@ -5,19 +5,19 @@ use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode};
 use super::locate::Places;
 use super::walk::Problem;
 
-/// A case that cannot be used.
+/// An invalid case file.
 #[derive(Debug, thiserror::Error)]
 #[error("{file}:{line}:{column}: {message}")]
 pub struct CaseError {
     /// The file, as given.
     pub file: String,
-    /// From 1.
+    /// The line, starting at 1.
     pub line: usize,
-    /// From 1, in characters.
+    /// The column in characters, starting at 1.
     pub column: usize,
     /// What is wrong.
     pub message: String,
-    /// What to do.
+    /// How to fix it.
     pub help: String,
     source_code: NamedSource<String>,
     offset: usize,

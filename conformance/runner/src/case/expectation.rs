@@ -1,4 +1,4 @@
-//! What must come back.
+//! The expected answer of a step.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ pub struct Expectation {
     /// `true`: the raw body has no bytes; `false`: it has some.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty: Option<bool>,
-    /// Documented variants: one of these must hold, besides what stands next to it.
+    /// Documented alternatives: one of them must hold, in addition to the other members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub any_of: Vec<Expectation>,
 }
@@ -59,7 +59,7 @@ impl Expectation {
             || (!self.any_of.is_empty() && self.any_of.iter().all(Self::wants_error))
     }
 
-    /// Whether this looks at what only HTTP carries.
+    /// Whether this checks HTTP headers.
     pub fn looks_at_http(&self) -> bool {
         !self.headers.is_empty()
             || self.crc.is_some()
@@ -92,14 +92,14 @@ impl OneOrMany {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Quantity {
-    /// Written out.
+    /// A literal number.
     Number(f64),
     /// `${name}`.
     Binding(String),
 }
 
 impl Quantity {
-    /// The number, if it is written out.
+    /// The number, if it is a literal.
     pub fn number(&self) -> Option<f64> {
         match self {
             Self::Number(number) => Some(*number),
@@ -118,7 +118,7 @@ pub enum Crc {
     Named(CrcMode),
 }
 
-/// The named way to judge x-amz-crc32.
+/// The string values of `crc`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CrcMode {

@@ -1,4 +1,4 @@
-//! The steps that look at objects: what is put for an import, and what an export wrote.
+//! The steps that write the sources of imports and read the files of exports.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ pub struct PutStep {
     pub text: Option<String>,
     /// How it is compressed. Default: not at all.
     pub compress: Option<Compress>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -42,14 +42,14 @@ pub enum Compress {
 pub struct ObjectsStep {
     /// The bucket's name.
     pub objects: String,
-    /// What keys begin with.
+    /// The key prefix.
     pub prefix: Option<String>,
     /// What the listing must look like: `body` is `{"keys": [...], "sizes": {key: bytes}}`.
     pub expect: Option<Expectation>,
     /// Name -> JSON pointer into the listing.
     #[serde(default)]
     pub bind: BTreeMap<String, String>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -63,10 +63,10 @@ pub struct ObjectStep {
     pub bucket: String,
     /// What it must look like: `body` is `{"size", "md5", "etag", "gzip", "text", "json", "lines"}`.
     pub expect: Option<Expectation>,
-    /// Name -> JSON pointer into that.
+    /// Name -> JSON pointer into the `body` of `expect`.
     #[serde(default)]
     pub bind: BTreeMap<String, String>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -86,12 +86,12 @@ pub struct ExportStep {
     pub changes: Option<Value>,
     /// What the export must look like: `body` is what docs/cases.md lists.
     pub expect: Option<Expectation>,
-    /// Name -> JSON pointer into that.
+    /// Name -> JSON pointer into the `body` of `expect`.
     #[serde(default)]
     pub bind: BTreeMap<String, String>,
-    /// For how long at most it may be IN_PROGRESS, in seconds. Default: 1800.
+    /// How long the export may stay IN_PROGRESS, in seconds. Default: 1800.
     pub within_s: Option<Quantity>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -113,7 +113,7 @@ impl ExportStep {
 mod tests {
     use crate::case::load;
 
-    /// What is wrong with a case of one step, as a user reads it.
+    /// The error message for a case with this single step.
     fn wrong(step: &str) -> String {
         let text = format!(
             r#"{{ "title": "t", "clauses": ["IMPORT-001"], "buckets": ["files"], "steps": [ {step} ] }}"#
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_that_look_at_objects_are_read() {
+    fn s3_steps_are_parsed() {
         let text = r#"{ "title": "t", "clauses": ["IMPORT-001"], "buckets": ["files"], "steps": [
             { "put": "in/a", "bucket": "${files}", "lines": [{ "Item": {} }, "text"], "compress": "ZSTD" },
             { "put": "in/b", "bucket": "${files}", "text": "" },
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_them_is_told_where_it_stands() {
+    fn errors_in_s3_steps_are_located() {
         for (step, told) in [
             (
                 r#"{ "put": "a", "bucket": "${files}" }"#,

@@ -4,7 +4,7 @@
 
 use std::num::NonZeroU16;
 
-use lookback_traffic::dataset::{Dataset, Index};
+use lookback_traffic::dataset::{Dataset, Index, Kind};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -108,12 +108,12 @@ pub enum SourceFormat {
 /// Why a dataset cannot be written as CSV.
 pub const NOT_FLAT: &str = r#"CSV holds only the first round of a dataset with "flat": true"#;
 
-/// The `{"$data": ...}` that stands in a list.
+/// The `{"$data": ...}` element of a list, if any.
 pub fn reference(list: Option<&Vec<Value>>) -> Option<&Value> {
     list?.iter().find(|element| element.get("$data").is_some())
 }
 
-/// Reads a dataset whose names are replaced.
+/// Parses a dataset after substitution.
 pub fn dataset(value: &Value) -> Result<Dataset, String> {
     if !value.is_object() {
         return Err(format!("{value} is no dataset"));
@@ -126,6 +126,21 @@ impl Case {
     /// Whether its dataset is marked as too slow for the quick profile.
     pub fn is_slow(&self) -> bool {
         self.source.get(super::datasets::QUICK) == Some(&Value::Bool(false))
+    }
+
+    /// Whether the case uses a dataset of many or large items, which needs far more memory than any other.
+    pub(crate) fn has_bulk_data(&self) -> bool {
+        fn contains_bulk(value: &Value) -> bool {
+            match value {
+                Value::Array(values) => values.iter().any(contains_bulk),
+                Value::Object(members) if members.contains_key("kind") => {
+                    dataset(value).is_ok_and(|it| matches!(it.kind(), Kind::Many | Kind::Large))
+                }
+                Value::Object(members) => members.values().any(contains_bulk),
+                _ => false,
+            }
+        }
+        contains_bulk(&self.source)
     }
 
     /// Whether the case writes or compares generated data.

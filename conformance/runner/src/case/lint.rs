@@ -1,4 +1,4 @@
-//! What only the whole corpus can say about its cases.
+//! Checks of cases that need the whole corpus.
 
 use std::collections::BTreeSet;
 
@@ -8,10 +8,10 @@ use super::typed::untyped;
 use super::{CallStep, Case, Step};
 use crate::corpus::Corpus;
 
-/// One complaint about one case, or about the corpus.
+/// A lint warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// The case's id, or the clause's or record's where no case is to blame.
+    /// The id of the affected case, clause or record.
     pub about: String,
     /// What is wrong and what to do.
     pub text: String,
@@ -26,7 +26,7 @@ impl Finding {
     }
 }
 
-/// Cases that cite what does not exist, write items as no service has them, or make tables that clean-up would not find.
+/// Finds unknown citations, attribute values without a type, and table names that clean-up would miss.
 pub fn cases(corpus: &Corpus) -> Vec<Finding> {
     let mut found = Vec::new();
     for case in &corpus.cases {
@@ -87,7 +87,7 @@ pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
         .collect()
 }
 
-/// Records that no case cites and that carry no `later`.
+/// Finds records that no case cites and that have no reason for it in `later`.
 pub fn idle_records(corpus: &Corpus) -> Vec<Finding> {
     let cited: BTreeSet<&str> = corpus
         .cases
@@ -102,7 +102,7 @@ pub fn idle_records(corpus: &Corpus) -> Vec<Finding> {
         .collect()
 }
 
-/// Every table that a case makes with success starts with `${case}`.
+/// Checks that the name of every created table starts with `${case}`.
 fn names(case: &Case, steps: &[Step], free: &mut BTreeSet<String>, found: &mut Vec<Finding>) {
     for step in steps {
         match step {
@@ -153,7 +153,7 @@ fn prefixed(case: &Case, name: &str, free: &BTreeSet<String>) -> bool {
         })
 }
 
-/// The name of the table that a successful call would make.
+/// The name of the table that a call is expected to create.
 fn made(call: &CallStep) -> Option<&str> {
     let refused = call
         .expect

@@ -1,4 +1,4 @@
-//! From text to a checked case.
+//! Parses and validates case files.
 
 use serde_json::Value;
 use serde_json::error::Category;
@@ -35,7 +35,7 @@ pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<Case
     let located = |problem: Problem| Box::new(CaseError::at_pointer(file, text, &problem));
     let mut value: Value =
         lookback_files::read(text, VERSION).map_err(|error| match error.classify() {
-            // Any JSON is a value, so that only the version can be wrong with it.
+            // Any JSON fits `Value`, so a data error can only concern the version.
             Category::Data => located(Problem::new(
                 "/version",
                 error.to_string(),
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_version_is_located_and_not_called_broken() {
+    fn a_newer_format_version_gets_its_own_error() {
         let text = format!("{HEAD}{{\"call\": \"ListTables\"}}],\n \"version\": 2}}");
         let error = error(&text);
         assert!(
@@ -182,13 +182,13 @@ mod tests {
     }
 
     #[test]
-    fn a_doubled_member_is_refused() {
+    fn a_duplicate_member_is_rejected() {
         let text = format!("{HEAD}{{\"call\": \"ListTables\", \"call\": \"ListTables\"}}]}}");
         assert!(error(&text).contains("written twice"));
     }
 
     #[test]
-    fn a_name_that_nothing_binds_is_located() {
+    fn an_unbound_name_is_located() {
         let text = format!(
             "{HEAD}{{\"call\": \"DescribeBackup\",\n\"in\": {{\"BackupArn\": \"${{arn}}\"}}}}]}}"
         );

@@ -1,7 +1,6 @@
-//! Where in a JSON text each value stands, and which member is written twice: asked once something is wrong.
+//! Finds the source spans of JSON values, and duplicate members, for error messages.
 //!
-//! serde_json says where a text stops being JSON, and nothing about places once it is read; an error in
-//! a case must still point at the line that a person wrote.
+//! serde_json locates only syntax errors, but a validation error must also point to a line.
 
 use std::collections::BTreeSet;
 use std::{fmt, iter};
@@ -10,7 +9,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-/// The places of one JSON text.
+/// The span of each value in a JSON text.
 #[derive(Clone, Debug, Default)]
 pub struct Places {
     entries: Vec<(String, usize, usize)>,
@@ -19,7 +18,7 @@ pub struct Places {
 }
 
 impl Places {
-    /// Looks through a text that serde_json has accepted. Any other text has no places.
+    /// Indexes a text. Invalid JSON gives an empty index.
     pub fn of(text: &str) -> Self {
         let mut places = Self::default();
         if let Ok(whole) = serde_json::from_str::<&RawValue>(text) {
@@ -28,11 +27,11 @@ impl Places {
         places
     }
 
-    /// Notes a value, which is a part of the text, and what it holds.
+    /// Adds `value`, a slice of `text`, and its descendants.
     fn add(&mut self, text: &str, pointer: String, value: &str) {
         let offset = value.as_ptr().addr() - text.as_ptr().addr();
         self.entries.push((pointer.clone(), offset, value.len()));
-        // What is neither an object nor a list holds nothing.
+        // A scalar has no children.
         let Parts(parts) = serde_json::from_str(value).unwrap_or_default();
         let mut names = BTreeSet::new();
         for (name, part) in parts {
@@ -68,7 +67,7 @@ impl Places {
     }
 }
 
-/// Whether some member is written twice. `value` was read from the text, and has the last of them alone.
+/// Whether any object has a duplicate member. `value` was parsed from `text`, and kept only the last one.
 pub(super) fn has_duplicates(text: &str, value: &Value) -> bool {
     fn members(value: &Value) -> usize {
         match value {
@@ -77,7 +76,7 @@ pub(super) fn has_duplicates(text: &str, value: &Value) -> bool {
             _ => 0,
         }
     }
-    // Each member has a colon outside of strings: in every other piece between quotes that are not escaped.
+    // Each member has one colon outside strings, that is, in every second piece between unescaped quotes.
     let plain = text.replace(r"\\", "").replace(r#"\""#, "");
     let outside = plain.split('"').step_by(2);
     let colons = outside.map(|piece| piece.bytes().filter(|byte| *byte == b':').count());
@@ -127,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_value_falls_back_to_what_holds_it() {
+    fn a_missing_value_falls_back_to_its_parent() {
         let text = r#"{"a": {"b": 1}}"#;
         let (from, length) = Places::of(text).find("/a/zzz").unwrap();
         assert_eq!(&text[from..from + length], r#"{"b": 1}"#);
@@ -141,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_written_twice_is_told() {
+    fn a_duplicate_member_is_detected() {
         let doubled = r#"{"a": {"b": 1, "b": 2}}"#;
         assert_eq!(Places::of(doubled).duplicates, ["/a/b"]);
         for (text, expected) in [

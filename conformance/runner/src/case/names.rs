@@ -1,4 +1,4 @@
-//! Which names the `${...}` of a case mention, and which are bound at each point.
+//! Checks that every `${name}` in a case is bound before it is used.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::Case;
 use super::walk::Problem;
 use crate::bind::text::{Piece, pieces};
 
-/// What is bound in every case.
+/// The predefined names.
 pub const ALWAYS: [&str; 7] = [
     "case",
     "account",
@@ -22,7 +22,7 @@ pub const ALWAYS: [&str; 7] = [
 /// The members of a prepared table that are bound beside its name.
 pub const TABLE_MEMBERS: [&str; 3] = ["arn", "id", "created"];
 
-/// What is in a step for its readers, or stands for itself. The steps inside an `each` come after it.
+/// The members of a step in which no names are substituted. `do` is visited separately.
 const WITHOUT_NAMES: [&str; 10] = [
     "as_input",
     "becomes",
@@ -36,7 +36,7 @@ const WITHOUT_NAMES: [&str; 10] = [
     "why",
 ];
 
-/// The mentions of names that nothing has bound before them, of each step.
+/// Finds every use of a name that is not yet bound.
 pub fn unbound(case: &Case) -> Vec<Problem> {
     let mut names = Names {
         known: ALWAYS.map(str::to_owned).into(),
@@ -60,7 +60,7 @@ pub fn unbound(case: &Case) -> Vec<Problem> {
     names.problems
 }
 
-/// Goes through a case in the order in which it is run.
+/// Visits a case in execution order.
 struct Names {
     known: BTreeSet<String>,
     problems: Vec<Problem>,

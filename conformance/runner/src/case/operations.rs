@@ -12,7 +12,7 @@ pub fn nearest(name: &str) -> &'static str {
         .unwrap_or_default()
 }
 
-/// How many characters must be added, left out or replaced to come from one name to the other.
+/// The Levenshtein distance between two names.
 pub fn distance(one: &str, other: &str) -> usize {
     strsim::levenshtein(one, other)
 }
@@ -20,7 +20,7 @@ pub fn distance(one: &str, other: &str) -> usize {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_misspelt_name_is_told_from_a_real_one() {
+    fn a_misspelt_name_gets_a_suggestion() {
         assert!(!super::is_known("CreateBakcup"));
         assert_eq!(super::nearest("CreateBakcup"), "CreateBackup");
     }

@@ -51,14 +51,14 @@ pub struct CallStep {
     /// Name -> JSON pointer into the answer. A missing pointer fails the case.
     #[serde(default)]
     pub bind: BTreeMap<String, String>,
-    /// Who calls. Default: the run's own account and region.
+    /// The caller. Default: the run's own account and region.
     #[serde(rename = "as")]
     pub caller: Option<OtherCaller>,
     /// Replaces parts of the HTTP request.
     pub raw: Option<Raw>,
     /// Like `expect`, but the call is repeated until it holds.
     pub until: Option<Expectation>,
-    /// For how long at most, in seconds. Default: 60.
+    /// The time limit, in seconds. Default: 60.
     pub within_s: Option<Quantity>,
     /// The pause between two calls, in seconds. Default: 0.25, growing.
     pub every_s: Option<Quantity>,
@@ -67,13 +67,11 @@ pub struct CallStep {
     /// `true`: the answer is recorded, not judged.
     #[serde(default)]
     pub observe: bool,
-    /// Why there is nothing to judge where `expect`, or `until` within its time, does not hold: the case ends as
-    /// unspecified.
+    /// A reason. If `expect` or `until` does not hold, the target never reached the tested state, and the case is unsupported.
     pub else_unspecified: Option<String>,
-    /// Why no target fails where `expect`, or `until` within its time, does not hold: it was recorded and is not
-    /// promised. The case ends as unspecified, and that is unexpected on no target.
+    /// A reason. If `expect` or `until` does not hold, the case is unspecified: the behaviour was observed, but is not promised.
     pub not_promised: Option<String>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -81,7 +79,7 @@ fn empty_object() -> Value {
     Value::Object(Map::new())
 }
 
-/// Somebody else than the run's own account and region.
+/// A caller in another account or region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OtherCaller {
@@ -109,7 +107,7 @@ pub struct Raw {
     pub target: Option<Option<String>>,
 }
 
-/// Tells `null` from absent.
+/// Distinguishes `null` from an absent member.
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<String>>, D::Error> {
     Option::deserialize(deserializer).map(Some)
 }
@@ -122,7 +120,7 @@ pub struct WaitStep {
     pub wait_s: Quantity,
     /// Why the case must wait.
     pub why: Option<String>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -134,9 +132,9 @@ pub struct TableStep {
     pub table: String,
     /// A TableStatus, or `GONE` for ResourceNotFoundException.
     pub becomes: String,
-    /// For how long at most, in seconds. Default: 60.
+    /// The time limit, in seconds. Default: 60.
     pub within_s: Option<Quantity>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -146,7 +144,7 @@ pub struct TableStep {
 pub struct ItemsStep {
     /// The table's name.
     pub items: String,
-    /// An index to scan instead (eventually).
+    /// An index to scan instead, with eventual consistency.
     pub index: Option<String>,
     /// Exactly these items.
     pub are: Option<Vec<Value>>,
@@ -154,9 +152,9 @@ pub struct ItemsStep {
     pub contain: Option<Vec<Value>>,
     /// No item has at least these attributes.
     pub lack: Option<Vec<Value>>,
-    /// With `index`: for how long at most, in seconds. Default: 30.
+    /// With `index`: the time limit, in seconds. Default: 30.
     pub within_s: Option<Quantity>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -180,7 +178,7 @@ pub struct PagesStep {
     /// Name -> JSON pointer into the concatenated array.
     #[serde(default)]
     pub bind: BTreeMap<String, String>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -191,7 +189,7 @@ pub struct LetStep {
     /// Name -> value, with `$add`, `$replace`, `$last`, `$first`.
     #[serde(rename = "let")]
     pub values: BTreeMap<String, Value>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 
@@ -199,12 +197,12 @@ pub struct LetStep {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EachStep {
-    /// Name -> values; several names are taken in step.
+    /// Name -> values; several lists advance together.
     pub each: BTreeMap<String, Vec<Value>>,
     /// The steps.
     #[serde(rename = "do")]
     pub steps: Vec<Step>,
-    /// For the reader.
+    /// A comment; it has no effect.
     pub note: Option<String>,
 }
 

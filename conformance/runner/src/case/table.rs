@@ -1,4 +1,4 @@
-//! A table that stands ready before the first step of a case.
+//! A table that is created before the first step of a case.
 
 use schemars::JsonSchema;
 use serde::Deserialize;

@@ -1,4 +1,4 @@
-//! Whether items that a case writes out are in DynamoDB's JSON: no service has one without types.
+//! Finds attribute values in a case that lack a DynamoDB type descriptor.
 
 use lookback_protocol::value::AttributeValue;
 use serde_json::{Map, Value};
@@ -36,7 +36,7 @@ fn names(item: &Map<String, Value>) -> impl Iterator<Item = &str> {
     untyped.map(|(name, _)| name.as_str())
 }
 
-/// Names and patterns stand for anything.
+/// Bindings and pattern operators are accepted, because their value is not known yet.
 fn is_typed(value: &Value) -> bool {
     match value {
         Value::Object(members) => members.keys().all(|name| {

@@ -1,18 +1,18 @@
-//! From JSON to steps, remembering where in the file each one stands.
+//! Deserialises steps, and tracks the JSON pointer of each for error messages.
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::step::{EachStep, Step, VERBS};
 
-/// Something wrong at a JSON pointer of the file.
+/// A validation error in a case file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// Where.
+    /// The JSON pointer of the invalid value.
     pub pointer: String,
     /// What is wrong.
     pub message: String,
-    /// What to do.
+    /// How to fix it.
     pub help: String,
 }
 
@@ -31,7 +31,7 @@ impl Problem {
     }
 }
 
-/// Reads the step that stands at `pointer`.
+/// Deserialises the step at `pointer`.
 pub fn step_at(pointer: &str, value: Value) -> Result<Step, Problem> {
     let Value::Object(members) = &value else {
         return Err(Problem::new(pointer, "a step is an object", one_verb()));
@@ -87,7 +87,7 @@ fn each_at(pointer: &str, mut value: Value) -> Result<EachStep, Problem> {
     Ok(each)
 }
 
-/// Reads the list of steps that stands at `pointer`.
+/// Deserialises the list of steps at `pointer`.
 pub fn steps_at(pointer: &str, values: Vec<Value>) -> Result<Vec<Step>, Problem> {
     values
         .into_iter()
@@ -96,7 +96,7 @@ pub fn steps_at(pointer: &str, values: Vec<Value>) -> Result<Vec<Step>, Problem>
         .collect()
 }
 
-/// Reads one type; serde's words become a problem at this pointer, or at the member they name.
+/// Deserialises a value. An error is located at `pointer`, or at the unknown member that serde names.
 pub fn typed<T: DeserializeOwned>(pointer: &str, value: Value) -> Result<T, Problem> {
     serde_json::from_value(value).map_err(|error| {
         let text = error.to_string();

@@ -16,12 +16,12 @@ pub struct Clause {
     /// Numbers, member names and wire texts.
     #[serde(default)]
     pub facts: Option<String>,
-    /// How well it is known.
+    /// The strength of its evidence.
     pub strength: Strength,
-    /// Where it is known from.
+    /// The sources of that evidence.
     #[serde(default)]
     pub sources: Vec<String>,
-    /// How a client sees it.
+    /// How a client can observe it.
     pub observe: Observe,
     /// Why this observable clause has no case.
     #[serde(default)]
@@ -31,11 +31,11 @@ pub struct Clause {
 /// How a client can see whether a clause holds.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Observe {
-    /// When.
+    /// How long it takes to observe the clause.
     pub how: How,
 }
 
-/// How long it takes until a clause can be seen.
+/// How long it takes to observe the clause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum How {
@@ -45,46 +45,46 @@ pub enum How {
     Minutes,
     /// After days, or with a movable clock.
     Days,
-    /// Not from outside.
+    /// A client cannot observe it.
     Never,
 }
 
 impl Clause {
-    /// Whether a client can see it at all.
+    /// Whether a client can observe it.
     pub fn observable(&self) -> bool {
         self.observe.how != How::Never
     }
 }
 
-/// How well a clause is known, the best first.
+/// The strength of evidence, strongest first.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Strength {
-    /// AWS itself verified it on real accounts: what a case cites such a record for.
+    /// The case cites a record that AWS verified on real accounts.
     VerifiedByAws,
-    /// The vendor says so and others measured it.
+    /// Documented by AWS, and measured by others.
     DocumentedAndObserved,
-    /// The vendor says so.
+    /// Documented by AWS.
     Documented,
     /// Two or more independent sources measured it.
     Observed,
     /// One source measured it.
     ObservedByOne,
-    /// It follows from others.
+    /// Inferred from other clauses.
     Inferred,
     /// Sources disagree or are silent.
     Ambiguous,
 }
 
 impl Strength {
-    /// Whether failures that rest on it are counted apart.
+    /// Whether failures based on it are counted separately.
     pub fn is_weak(self) -> bool {
         self >= Self::ObservedByOne
     }
 
-    /// In words.
+    /// Its name in reports.
     pub fn words(self) -> &'static str {
         match self {
             Self::VerifiedByAws => "verified by AWS",

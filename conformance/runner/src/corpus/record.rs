@@ -1,4 +1,4 @@
-//! A record: what the live service was recorded to answer.
+//! A record: an observation of real DynamoDB.
 
 use serde::Deserialize;
 
@@ -12,7 +12,7 @@ pub struct Record {
     pub class: String,
     /// The behaviour in words.
     pub fact: String,
-    /// Wire texts and values as they came.
+    /// The verbatim messages and values.
     #[serde(default)]
     pub exact: Option<String>,
     /// Where it was recorded.
@@ -30,13 +30,13 @@ impl Record {
     }
 }
 
-/// Records that contradict each other or the documentation, and which of them counts here.
+/// A contradiction between records, or with the documentation, and its resolution.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Conflict {
     /// The id that cases cite, `C1`.
     pub id: String,
     /// What is contested.
     pub question: String,
-    /// What counts, and what cases do about it.
+    /// The resolution, and its consequence for cases.
     pub verdict: String,
 }

@@ -10,10 +10,10 @@ use flate2::read::GzDecoder;
 
 use super::CorpusError;
 
-/// The files as they were when this was built: texts by their path below `corpus/`.
+/// The embedded files, by their path relative to `corpus/`.
 static BUILT_IN: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let packed: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/corpus.json.gz"));
-    // Whether it can be read was settled by the build; a test compares it with the folder.
+    // The build script wrote this data, and a test compares it with the folder.
     let text = io::read_to_string(GzDecoder::new(packed)).unwrap_or_default();
     serde_json::from_str(&text).unwrap_or_default()
 });
@@ -23,13 +23,12 @@ static BUILT_IN: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
 pub enum Source {
     /// This folder, which holds `cases/` and `clauses/`.
     Folder(PathBuf),
-    /// As it was when this was built.
+    /// The copy embedded at build time.
     BuiltIn,
 }
 
 impl Source {
-    /// The folder that was asked for; else `corpus/` in the current folder or one above it; else what is
-    /// built in.
+    /// The requested folder; else `corpus/` in the current folder or an ancestor; else the embedded copy.
     ///
     /// # Errors
     /// The folder asked for does not hold a corpus.
@@ -49,10 +48,10 @@ impl Source {
         Ok(found.map_or(Self::BuiltIn, Self::Folder))
     }
 
-    /// The JSON files of one folder of the corpus, also below it: (path below `corpus/`, text), sorted.
+    /// The JSON files under a folder of the corpus, recursively, as sorted pairs of relative path and content.
     ///
     /// # Errors
-    /// What cannot be read.
+    /// A file or folder is unreadable.
     pub fn files(&self, folder: &str) -> Result<Vec<(String, String)>, CorpusError> {
         let mut files = Vec::new();
         match self {
@@ -72,10 +71,10 @@ impl Source {
         Ok(files)
     }
 
-    /// One file, if it is there.
+    /// The content of a file, if it exists.
     ///
     /// # Errors
-    /// It is there and cannot be read.
+    /// The file is unreadable.
     pub fn file(&self, path: &str) -> Result<Option<String>, CorpusError> {
         match self {
             Self::BuiltIn => Ok(BUILT_IN.get(path).cloned()),

@@ -1,7 +1,7 @@
-//! What is known to fail in a case, in a form that is the same in every run.
+//! The known differences of a failing case, in a form that is the same in every run.
 //!
-//! An entry is `TIER | STEP | PLACE`, with how often it occurs at most. An outcome adds the error type that came, and
-//! wrong items add a checksum of what differs, so that another loss in the same step is another entry.
+//! An entry is `TIER | STEP | PLACE`, with its maximum count. A wrong status adds the returned error type, and wrong items add a
+//! checksum of the difference, so that a new loss in the same step is a new entry.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -20,7 +20,7 @@ use crate::tier::path::Path;
 /// Up to so many missing items of a table are recorded exactly. More can depend on timing, as when a table is ACTIVE while
 /// it is still being filled, and are rounded up to a power of ten.
 const EXACT_COUNT_MAX: u64 = 100;
-/// What stands in place of a tier for something that was not judged.
+/// Replaces the tier in the entry of a check that could not be made.
 const UNJUDGED: &str = "unjudged";
 const IDS_START: &str = " [id ";
 
@@ -123,7 +123,7 @@ impl Known {
         reason.starts_with(CUT_SHORT) && self.entries().any(is_named)
     }
 
-    /// How a failure stands against these differences, judged down to `tier`, and what has changed.
+    /// Compares a failure with the known differences, down to `tier`. Also returns a line for each change.
     pub(crate) fn compare(&self, failure: &Failure, tier: Tier) -> (Standing, Vec<String>) {
         let found = Self::of(failure);
         let findings = finding::all(failure);
@@ -182,7 +182,7 @@ impl Known {
             && (self.entries().any(is_same_answer) || findings.iter().any(ended_early))
     }
 
-    /// Replaces the entries by those of a failure. What a longer or slower run has seen is kept.
+    /// Replaces the entries with those of a failure, but keeps entries that only a longer or slower run can observe.
     pub(crate) fn update(&mut self, failure: &Failure) {
         let mut found = Self::of(failure);
         for (text, count) in found
@@ -274,9 +274,9 @@ fn is_rounded(entry: &str, count: u64) -> bool {
     count > EXACT_COUNT_MAX && entry.contains(" items of ") && entry.contains(" | /Items/missing")
 }
 
-/// A checksum of what was expected and what came. It ignores order, which is free in sets and scans.
+/// A checksum of the expected and the actual text. It ignores order, which is undefined in sets and scans.
 fn checksum(finding: &Finding<'_>) -> String {
-    // Of a shortened answer, the part that is left depends on that order. Of an error, the message is wording.
+    // A truncated answer is omitted, because its remaining part depends on that order. So is the message of an error.
     let got = match finding.got {
         got if got.ends_with(" characters)") => "",
         got if got.starts_with("HTTP ") => finding.outcome(),

@@ -1,15 +1,19 @@
 //! The rules of a run together with its tier and the evidence of each case.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::Standing;
 use super::standing::Rules;
 use crate::corpus::Corpus;
-use crate::run::{CaseRun, Verdict};
+use crate::run::{CaseRun, Expecting, Verdict};
 use crate::tier::strength::Grounds;
 use crate::tier::{Tier, finding};
 
-/// Decides how the run of a case stands.
+/// After so many verdicts were unexpected twice, the run has failed anyway and no further case is rerun.
+const CONFIRMATIONS_MAX: usize = 10;
+
+/// Decides whether the result of a case is expected.
 #[derive(Clone, Debug)]
 pub struct Policy {
     pub(crate) rules: Rules,
@@ -27,6 +31,27 @@ impl Policy {
             grounds: cases
                 .map(|case| (case.id.clone(), Grounds::of(corpus, case)))
                 .collect(),
+        }
+    }
+
+    /// Decides which cases run a second time. With `confirm_all` there is no limit, for verdicts that are to be recorded.
+    pub fn into_rerun_policy(self, confirm_all: bool) -> Expecting {
+        // An expectation file cannot describe an intermittent failure, so a CI gate needs the second run even for wrong data.
+        let is_gate = self.rules.expectations.is_some();
+        Expecting {
+            expects: Arc::new(move |run| match self.standing(run) {
+                Standing::Expected => true,
+                // Wrong data is a failure even if a second run passes.
+                _ if !is_gate && has_returned_wrong_data(run) => true,
+                // A server error may be transient, however weak the case's evidence is.
+                Standing::Weak => !run.is_server_error(),
+                Standing::Unexpected | Standing::Unsettled => false,
+            }),
+            proofs: if confirm_all {
+                usize::MAX
+            } else {
+                CONFIRMATIONS_MAX
+            },
         }
     }
 
@@ -48,7 +73,7 @@ impl Policy {
         }
     }
 
-    /// How a run stands against what was expected.
+    /// How a verdict compares with the expected one.
     pub fn standing(&self, run: &CaseRun) -> Standing {
         let grounds = self.grounds.get(&run.id);
         let is_weak = grounds.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
@@ -63,6 +88,34 @@ impl Policy {
         match run.verdict {
             Verdict::Pass if is_outside && self.tier < Tier::Wording => Standing::Expected,
             _ => self.rules.standing_in(self.tier, run, is_weak),
+        }
+    }
+}
+
+fn has_returned_wrong_data(run: &CaseRun) -> bool {
+    run.failure.as_ref().is_some_and(|failure| {
+        let was_accepted = failure.answer.iter().all(|it| it.starts_with("HTTP 200"));
+        was_accepted && Tier::of_failure(failure) == Tier::Data
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::corpus::Source;
+
+    #[test]
+    fn wrong_items_get_no_second_run_and_a_server_error_does() {
+        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let policy = Policy::new(&corpus, &Rules::default(), Tier::Wording);
+        let is_accepted = policy.into_rerun_policy(false).expects;
+        for (answer, is_final) in [("HTTP 200 {}", true), ("HTTP 500", false)] {
+            let difference = json!({ "at": "", "expected": "the item a", "got": "no items" });
+            let failure = json!({ "step": "steps/4 items of t", "differences": [difference], "answer": answer });
+            let run = json!({ "id": "restore/all-items", "verdict": "fail", "failure": failure, "took_s": 0 });
+            assert_eq!(is_accepted(&serde_json::from_value(run).unwrap()), is_final);
         }
     }
 }

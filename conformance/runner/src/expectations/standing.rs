@@ -1,4 +1,4 @@
-//! How a verdict stands against what was expected.
+//! How a verdict compares with the expected one.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use crate::run::verdict::MISSED;
 use crate::run::{CaseRun, Verdict};
 use crate::tier::Tier;
 
-/// How a verdict stands against what was expected.
+/// How a verdict compares with the expected one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Standing {
@@ -16,30 +16,30 @@ pub enum Standing {
     Expected,
     /// Not as expected: the run fails.
     Unexpected,
-    /// A failure that rests on weak evidence: counted apart.
+    /// A failure based on weak evidence, which is counted separately.
     Weak,
     /// A verdict was expected and none was reached.
     Unsettled,
 }
 
-/// What a run is judged by.
+/// The rules for comparing verdicts with expectations.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
     /// The target's expectations, if it is a known one.
     pub expectations: Option<Expectations>,
-    /// Whether a case that the target does not support is unexpected where nothing says otherwise.
+    /// Whether an unsupported case is unexpected unless it is listed.
     pub wants_everything: bool,
     /// Whether failures on weak evidence fail the run.
     pub strict: bool,
 }
 
 impl Rules {
-    /// How this run of a case stands. `is_weak`: its evidence is.
+    /// Compares a result with the expected one. `is_weak`: the case is based on weak evidence.
     pub fn standing(&self, run: &CaseRun, is_weak: bool) -> Standing {
         self.standing_in(Tier::Wording, run, is_weak)
     }
 
-    /// The same where differences below `tier` do not count.
+    /// Like [`Self::standing`], but ignores differences in tiers less important than `tier`.
     pub(crate) fn standing_in(&self, tier: Tier, run: &CaseRun, is_weak: bool) -> Standing {
         if let Some((known, failure)) = self.known(&run.id).zip(run.failure.as_ref()) {
             return match known.compare(failure, tier).0 {
@@ -56,19 +56,19 @@ impl Rules {
             (Verdict::Pass, _) if known.is_some_and(|known| known.reason.starts_with(MISSED)) => {
                 Standing::Expected
             }
-            // Its time has not come.
+            // The case is not due yet.
             (Verdict::Pending, _) => Standing::Expected,
             (verdict, wanted) if verdict == wanted => Standing::Expected,
-            // Latency decides that, not the target.
+            // A transient status is missed because of latency, not because of the target.
             _ if run.has_missed_a_status() => Standing::Expected,
             // Earlier releases wrote such cases as unspecified.
             (_, Verdict::Unspecified) if run.is_not_shown() => Standing::Expected,
-            // What was judged once is not to go unseen unnoticed.
+            // A case that used to be judged must not silently stop being judged.
             (Verdict::Unspecified, _) if run.is_not_shown() && self.wants_everything => {
                 Standing::Unexpected
             }
             (Verdict::Unspecified, _) => Standing::Expected,
-            // A shorter run cannot see again what a longer one has seen.
+            // A run with a shorter time limit cannot reproduce this known failure.
             (Verdict::Indeterminate, Verdict::Fail)
                 if self
                     .expectations

@@ -42,7 +42,7 @@ fn rules(verdict: Verdict) -> Rules {
 }
 
 #[test]
-fn an_expected_failure_stands_as_expected() {
+fn a_listed_failure_is_expected() {
     assert_eq!(
         rules(Verdict::Fail).standing(&run("a/b", Verdict::Fail), false),
         Standing::Expected
@@ -135,7 +135,7 @@ fn an_update_drops_passes_and_cases_that_are_gone() {
 }
 
 #[test]
-fn an_update_keeps_reasons_that_people_wrote() {
+fn an_update_keeps_hand_written_reasons() {
     let mut file = rules(Verdict::Fail).expectations.unwrap();
     file.measured_on = "2025-01-01".to_owned();
     file.update(
@@ -164,7 +164,7 @@ fn a_reason_is_the_same_in_every_run() {
 }
 
 #[test]
-fn a_failure_that_a_shorter_run_cannot_see_again_stands() {
+fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
     let mut cut = run("a/b", Verdict::Indeterminate);
     assert_eq!(
         rules(Verdict::Fail).standing(&cut, false),

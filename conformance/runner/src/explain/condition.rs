@@ -1,4 +1,4 @@
-//! An expectation as a jq condition, as far as it is made of plain values.
+//! Translates the literal values of an expectation into a jq condition.
 
 use serde_json::Value;
 

@@ -1,4 +1,4 @@
-//! Texts of a case as words of a shell.
+//! Quotes the texts of a case for a shell.
 
 use std::collections::BTreeSet;
 
@@ -12,17 +12,17 @@ use crate::bind::text::{Piece, pieces};
 
 /// The longest repeated text that is written out, in characters.
 const WRITTEN_OUT: usize = 80;
-/// Stands around a number that takes the place of a whole string.
+/// Marks a numeric binding whose enclosing quotes must be removed.
 const BARE: char = '\u{1}';
 
-/// Which bindings are numbers: as the whole of a string they lose its quotes.
+/// Tracks the numeric bindings, which are not quoted in JSON.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     numbers: BTreeSet<String>,
 }
 
 impl Names {
-    /// This binding is a number.
+    /// Marks a binding as numeric.
     pub fn number(&mut self, name: &str) {
         self.numbers.insert(name.to_owned());
     }
@@ -60,7 +60,7 @@ fn escaped(letter: char) -> String {
     format!("\\u{:04x}", u32::from(letter))
 }
 
-/// The value with a mark around each string that is nothing but the name of a number.
+/// Puts markers around each string that is exactly one numeric binding.
 fn bare(value: &Value, names: &Names) -> Value {
     match value {
         Value::String(text) => match pieces(text).as_slice() {

@@ -13,7 +13,7 @@ use crate::case::{
     Raw, Step, TableStep,
 };
 
-/// Lines being written.
+/// A script under construction.
 pub(super) struct Script {
     lines: Vec<String>,
 }
@@ -357,7 +357,7 @@ fn curl(step: &CallStep, raw: &Raw, body: &str) -> String {
         headers.push((name.clone(), value.clone()));
     }
     for (name, value) in headers {
-        // curl takes a header out where its name stands alone.
+        // curl removes a header that is given without a value.
         words.push(format!(
             "-H {}",
             text_word(&value.map_or_else(|| format!("{name}:"), |text| format!("{name}: {text}")))

@@ -8,7 +8,7 @@ fn explained(text: &str) -> String {
     script(&load::parse("group/name", "name.json", text).unwrap(), None)
 }
 
-/// The script without its head, which is the same for all.
+/// The script without the common preamble.
 fn body(text: &str) -> String {
     explained(text)
         .split("trap cleanup EXIT\n")
@@ -48,14 +48,14 @@ fn every_kind_of_step() {
 }
 
 #[test]
-fn a_word_survives_quotes() {
+fn quotes_are_escaped() {
     assert_eq!(quote("plain-1"), "plain-1");
     assert_eq!(quote("it's"), r"'it'\''s'");
     assert_eq!(text_word("a ${b.c}"), r#"'a '"${b_c}""#);
 }
 
 #[test]
-fn a_number_loses_the_quotes_of_its_string() {
+fn a_numeric_binding_is_not_quoted() {
     let mut names = Names::default();
     names.number("at");
     let value = json!({ "From": "${at}", "Name": "${name}" });

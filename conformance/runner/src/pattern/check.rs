@@ -1,4 +1,4 @@
-//! Whether a pattern is one at all.
+//! Validates the syntax of patterns.
 
 use regex::Regex;
 use serde_json::Value;
@@ -61,7 +61,7 @@ fn operator_is_right(name: &str, argument: &Value) -> Result<(), (String, String
         ("$members", Value::Array(names)) if names.iter().all(Value::is_string) => Ok(()),
         ("$length" | "$at_least" | "$at_most", Value::Number(_)) => Ok(()),
         ("$near", Value::Array(pair)) if pair.len() == 2 => Ok(()),
-        // A bound value keeps its own type, which only the run can tell.
+        // The type of a bound value is known only at run time.
         (known, _) if bound && (NAMES.contains(&known) || known == "$item") => Ok(()),
         (known, _) if NAMES.contains(&known) || known == "$item" => {
             here(format!("this is no argument for {known}"))
@@ -70,10 +70,10 @@ fn operator_is_right(name: &str, argument: &Value) -> Result<(), (String, String
     }
 }
 
-/// Whether a regular expression is one, whatever its `${...}` become.
+/// Validates a regular expression, with a placeholder for each `${...}`.
 ///
 /// # Errors
-/// What is wrong with it.
+/// The syntax error.
 pub fn check_regex(text: &str) -> Result<(), String> {
     let plain: String = crate::bind::text::pieces(text)
         .into_iter()

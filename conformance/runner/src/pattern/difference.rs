@@ -16,12 +16,12 @@ pub struct Difference {
     pub at: String,
     /// What was expected, in words or as JSON.
     pub expected: String,
-    /// What was there.
+    /// What was found.
     pub got: String,
 }
 
 impl Difference {
-    /// A difference between words and a value; `None` is a value that is not there.
+    /// A difference whose actual side is a JSON value; `None` is an absent value.
     pub fn new(at: &str, expected: impl Into<String>, got: Option<&Value>) -> Self {
         Self {
             at: at.to_owned(),
@@ -30,7 +30,7 @@ impl Difference {
         }
     }
 
-    /// A difference in words only.
+    /// A difference whose two sides are descriptions.
     pub fn words(at: &str, expected: impl Into<String>, got: impl Into<String>) -> Self {
         Self {
             at: at.to_owned(),
@@ -39,7 +39,7 @@ impl Difference {
         }
     }
 
-    /// The same difference, seen from further out.
+    /// Prepends `prefix` to the location.
     #[must_use]
     pub fn below(mut self, prefix: &str) -> Self {
         self.at.insert_str(0, prefix);
@@ -56,7 +56,7 @@ impl fmt::Display for Difference {
     }
 }
 
-/// A value as JSON text, shortened in its middle where it is long.
+/// A value as JSON text, truncated if it is long.
 pub fn shown(value: &Value) -> String {
     shortened(&value.to_string(), SHOWN_CHARS)
 }

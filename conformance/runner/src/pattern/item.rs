@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::difference::shown;
 
-/// One attribute value in a form in which equal values are equal.
+/// The canonical form of an attribute value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Form {
     Text(String),
@@ -18,11 +18,11 @@ enum Form {
     Map(Vec<(String, Form)>),
     Bool(bool),
     Null,
-    /// What is no attribute value is equal to itself only.
+    /// An invalid attribute value, compared as text.
     Other(String),
 }
 
-/// Why `actual` is not the item `wanted`; nothing if it is.
+/// Describes the first difference between two items; `None` if they are equal.
 pub fn differs(wanted: &Value, actual: &Value) -> Option<String> {
     let (Some(wanted), Some(members)) = (wanted.as_object(), actual.as_object()) else {
         return (wanted != actual).then(|| shown(actual));
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn types_are_told_apart() {
+    fn types_are_distinguished() {
         assert!(!equal(&json!({ "S": "1" }), &json!({ "N": "1" })));
         assert!(!equal(&json!({ "S": "AA==" }), &json!({ "B": "AA==" })));
         assert!(!equal(&json!({ "SS": ["1"] }), &json!({ "NS": ["1"] })));

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::difference::{Difference, shown};
 use super::{operator, operators};
 
-/// Adds to `found` where `actual`, which stands at `at`, differs from `pattern`.
+/// Appends the differences between `pattern` and `actual`, which is at the pointer `at`, to `found`.
 pub(super) fn compare(
     pattern: &Value,
     actual: Option<&Value>,
@@ -53,7 +53,7 @@ pub(super) fn scalars_equal(one: &Value, other: &Value) -> bool {
     }
 }
 
-/// The pointer to the member `name` of what stands at `at`.
+/// The pointer to the member `name` of the value at `at`.
 pub(super) fn below(at: &str, name: &str) -> String {
     format!("{at}/{}", name.replace('~', "~0").replace('/', "~1"))
 }

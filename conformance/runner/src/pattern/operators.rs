@@ -8,7 +8,7 @@ use super::matching::{below, compare as compare_pattern};
 use super::{item, matches, pairing};
 use crate::tier::NO_SUCH_MEMBER;
 
-/// Every operator there is.
+/// The names of the operators, except `$item`.
 pub(super) const NAMES: [&str; 15] = [
     "$any",
     "$type",
@@ -27,7 +27,7 @@ pub(super) const NAMES: [&str; 15] = [
     "$near",
 ];
 
-/// Adds to `found` where `actual` does not hold what the operator asks for.
+/// Appends the differences between an operator pattern and `actual` to `found`.
 pub(super) fn compare(
     name: &str,
     argument: &Value,
@@ -35,7 +35,7 @@ pub(super) fn compare(
     at: &str,
     found: &mut Vec<Difference>,
 ) {
-    // These three can also speak about a value that is not there.
+    // These three can also match an absent value.
     match name {
         "$not" if !matches(argument, actual) => return,
         "$not" => {
@@ -190,7 +190,7 @@ fn numbers(argument: &Value, value: &Value) -> Option<(f64, f64)> {
 fn near(argument: &Value, value: &Value) -> bool {
     let parts: Vec<f64> = elements(argument).filter_map(Value::as_f64).collect();
     match (parts.as_slice(), value.as_f64()) {
-        // A thousandth of a millisecond of slack: the bounds are sums of binary fractions.
+        // The extra microsecond absorbs floating-point error.
         ([middle, tolerance], Some(number)) => (number - middle).abs() <= tolerance + 1e-6,
         _ => false,
     }

@@ -1,4 +1,4 @@
-//! Arrays whose order is not promised: which element belongs to which pattern.
+//! Matches arrays whose order is undefined.
 
 use serde_json::Value;
 
@@ -51,7 +51,7 @@ pub(super) fn contains(argument: &Value, value: &Value, at: &str, found: &mut Ve
     }
 }
 
-/// A largest pairing of patterns with elements: for each pattern the index of its element.
+/// A maximum bipartite matching: for each pattern, the index of its element.
 ///
 /// Taking the first element that matches is not enough: a loose pattern would take the only element that
 /// a strict one matches. Augmenting paths, at most patterns times elements steps for each pattern.

@@ -47,7 +47,7 @@ fn null_is_not_absence() {
 }
 
 #[test]
-fn any_is_for_what_is_present() {
+fn any_matches_a_present_value() {
     assert!(matches(
         &json!({ "a": { "$any": true } }),
         Some(&json!({ "a": null }))
@@ -59,7 +59,7 @@ fn any_is_for_what_is_present() {
 }
 
 #[test]
-fn not_any_is_for_what_is_absent() {
+fn not_any_matches_an_absent_value() {
     let pattern = json!({ "a": { "$not": { "$any": true } } });
     assert!(matches(&pattern, Some(&json!({}))));
     assert_eq!(
@@ -69,7 +69,7 @@ fn not_any_is_for_what_is_absent() {
 }
 
 #[test]
-fn types_are_told_apart() {
+fn types_are_distinguished() {
     for (kind, value) in [
         ("string", json!("")),
         ("number", json!(1.5)),
@@ -178,7 +178,7 @@ fn an_item_is_equal_by_value() {
 }
 
 #[test]
-fn a_wrong_operator_is_told_with_its_place() {
+fn an_invalid_operator_is_located() {
     assert_eq!(
         check(&json!({ "a": [{ "$regx": "x" }] })).unwrap_err().0,
         "/a/0/$regx"

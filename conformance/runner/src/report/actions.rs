@@ -1,4 +1,4 @@
-//! What a job of GitHub Actions shows of a run: folded groups in its log, annotations, and a summary in Markdown.
+//! Output for GitHub Actions: collapsible log groups, annotations, and a job summary in Markdown.
 
 use lookback_command::sanitised;
 
@@ -10,11 +10,11 @@ use crate::run::Verdict;
 
 /// How many annotations a step may have; GitHub drops the rest silently.
 const ANNOTATIONS_MAX: usize = 10;
-/// How long a summary may be, in bytes: GitHub takes 1 MiB from a step, or nothing of it.
+/// The size limit of a summary, in bytes: GitHub drops a summary above 1 MiB.
 const SUMMARY_BYTES_MAX: usize = 900 << 10;
-/// How much of one case the summary has, in characters.
+/// The length limit of one case's details, in characters.
 const CASE_CHARS_MAX: usize = 2_000;
-/// How many cases that moved the summary lists.
+/// How many changed cases the summary lists.
 const MOVED_MAX: usize = 50;
 /// How many causes the summary lists.
 const CAUSES_MAX: usize = 10;
@@ -68,13 +68,12 @@ fn escaped(text: &str) -> String {
         .replace('\n', "%0A")
 }
 
-/// The summary of a job: levels, figures, what moved since the baseline, and each unexpected verdict with the command that
-/// repeats it.
+/// The job summary: levels, figures, changes since the baseline, and each unexpected verdict with its repeat command.
 pub fn summary(report: &Report, moved: Option<&[Move]>) -> String {
     summary_with_outcome(report, moved, &Outcome::of(report))
 }
 
-/// The same for a run that had more parts than its cases.
+/// Renders the report with a given outcome, which may cover more than the cases, such as a soak.
 pub fn summary_with_outcome(report: &Report, moved: Option<&[Move]>, outcome: &Outcome) -> String {
     let (name, figures) = (&report.target.name, &report.figures);
     let unexpected: Vec<&CaseReport> = unexpected(report).collect();
@@ -173,7 +172,7 @@ mod tests {
     use crate::report::tests::report;
 
     #[test]
-    fn an_annotation_is_one_line_with_its_marks_escaped() {
+    fn an_annotation_is_one_escaped_line() {
         let text = annotations(&report(&Rules::default()));
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines.len(), 2, "{text}");
@@ -184,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn the_summary_says_where_the_target_stands_what_moved_and_what_to_paste() {
+    fn the_summary_shows_results_changes_and_repeat_commands() {
         let now = report(&Rules::default());
         let mut before = now.clone();
         before.cases[0].verdict = Verdict::Pass;
@@ -192,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_is_never_longer_than_github_takes() {
+    fn a_summary_stays_within_the_limit_of_github() {
         let mut report = report(&Rules::default());
         let one = report.cases[0].clone();
         report.cases = vec![one; 10_000];

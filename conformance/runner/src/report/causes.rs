@@ -1,7 +1,7 @@
 //! Failures grouped by cause, in the order in which to fix them: data first, then by the cases gained.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::terminal::counted;
 use super::{CaseReport, Report};
 use crate::expectations::known::stable;
+use crate::run::Verdict;
 use crate::tier::{Tier, finding};
 
 /// The failing cases whose most important difference is the same.
@@ -87,4 +88,30 @@ pub(super) fn by_tier(report: &Report) -> String {
         )
     });
     counts.collect::<Vec<_>>().join(", ")
+}
+
+/// Failures by cause, then other verdicts by reason; each group with its title.
+pub fn triage_groups<'a>(cases: &[&'a CaseReport]) -> VecDeque<(String, Vec<&'a CaseReport>)> {
+    let mut rest: BTreeMap<&String, &CaseReport> =
+        cases.iter().map(|case| (&case.id, *case)).collect();
+    let mut groups = VecDeque::new();
+    let causes = of(cases.iter().copied());
+    for cause in &causes {
+        let members = cause.cases.iter().filter_map(|id| rest.remove(id));
+        groups.push_back((
+            format!("{}: {}", cause.tier.word(), cause.title),
+            members.collect(),
+        ));
+    }
+    let mut others: BTreeMap<String, Vec<&CaseReport>> = BTreeMap::new();
+    for case in rest.into_values() {
+        let title = match (case.verdict, &case.reason) {
+            (Verdict::Pass, _) => "passes now".to_owned(),
+            (verdict, Some(reason)) => format!("{}: {reason}", verdict.word()),
+            (verdict, None) => verdict.word().to_owned(),
+        };
+        others.entry(title).or_default().push(case);
+    }
+    groups.extend(others);
+    groups
 }

@@ -1,4 +1,4 @@
-//! Several targets side by side: a Markdown table for a README, from what is known of them or from JSON reports.
+//! Markdown tables that compare targets, from expectation files or JSON reports.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::corpus::Corpus;
 use crate::expectations::Expectations;
 use crate::run::Verdict;
 
-/// What stands before and after a table in a file that is kept up to date.
+/// The markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- table:begin -->\n", "<!-- table:end -->");
 
 /// One target's figures.
@@ -15,9 +15,9 @@ pub const MARKS: (&str, &str) = ("<!-- table:begin -->\n", "<!-- table:end -->")
 pub struct Column {
     /// The target, with its version where that is known.
     pub title: String,
-    /// The same for each capability.
+    /// The figures of each capability.
     pub capabilities: Vec<Capability>,
-    /// Over all cases.
+    /// The totals.
     pub figures: Figures,
 }
 
@@ -32,7 +32,7 @@ impl From<&Report> for Column {
 }
 
 impl Column {
-    /// The figures of the whole catalogue that the expectations of a target amount to: what they do not list passes.
+    /// The figures that an expectation file implies for the whole catalogue. Unlisted cases count as passes.
     pub fn of_expectations(corpus: &Corpus, known: &Expectations) -> Self {
         let judged: Vec<_> = corpus
             .cases
@@ -70,7 +70,7 @@ impl Column {
 
 /// A Markdown table: a row for each capability, a column for each target.
 ///
-/// A cell says `pass/cases`, and in words what else there is.
+/// A cell shows `pass/cases`, followed by the counts of other verdicts.
 pub fn markdown(columns: &[Column]) -> String {
     let names: BTreeSet<&str> = columns
         .iter()
@@ -101,7 +101,7 @@ pub fn markdown(columns: &[Column]) -> String {
     lines.join("\n")
 }
 
-/// A Markdown table of the two figures alone: a row for each target.
+/// A Markdown table with only the divergence and the coverage of each target.
 pub fn totals(columns: &[Column]) -> String {
     let mut lines = vec![
         "| service | divergence | coverage |".to_owned(),
@@ -120,7 +120,7 @@ pub fn totals(columns: &[Column]) -> String {
     lines.join("\n")
 }
 
-/// `text` with a section between these marks; nothing if it has no such marks.
+/// Replaces the part of `text` between two markers; `None` if they are missing.
 pub fn placed(text: &str, (begin, end): (&str, &str), section: &str) -> Option<String> {
     let (before, rest) = text.split_once(begin)?;
     let (_, after) = rest.split_once(end)?;

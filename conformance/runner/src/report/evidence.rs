@@ -1,9 +1,9 @@
-//! What a case rests on, in words: the sources of its clause, then its records.
+//! Describes the evidence of a case: the sources of its clause, then its records.
 
 use super::links;
 use crate::corpus::Corpus;
 
-/// Sources as clauses write them, and what a reader knows them as.
+/// The tags of sources in clauses, and their full names.
 const SOURCES: [(&str, &str); 12] = [
     (
         "ACK",
@@ -34,7 +34,7 @@ const CLASSES: [(char, &str); 5] = [
     ('D', "documented"),
 ];
 
-/// What a case rests on, one line for each source and record, each followed by its link.
+/// One line for each source and record, each followed by its link.
 pub(super) fn of(corpus: &Corpus, clause: &str, records: &[String]) -> Vec<String> {
     let clause = corpus.clauses.get(clause).into_iter();
     let of_record = |id: &str| links::of(corpus.records.get(id)?.source.as_deref()?);
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_source_has_its_name_and_its_place() {
+    fn a_source_tag_is_expanded() {
         assert_eq!(named("DOC"), "API Reference");
         assert_eq!(
             named("DG Restore.Tutorial"),

@@ -7,24 +7,24 @@ use super::CaseReport;
 use crate::corpus::Strength;
 use crate::run::Verdict;
 
-/// Counts over some cases.
+/// The counts of verdicts in a set of cases.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Figures {
-    /// All of them.
+    /// The number of cases.
     pub cases: usize,
     /// Every expectation held.
     pub pass: usize,
     /// Failures on strong evidence.
     pub fail: usize,
-    /// Failures on weak evidence, counted apart.
+    /// Failures on weak evidence, counted separately.
     pub fail_weak: usize,
     /// The target does not offer it.
     pub unsupported: usize,
-    /// Not behaviour.
+    /// No verdict because of a throttle, a time-out or a connection failure.
     pub indeterminate: usize,
-    /// Nobody knows the right answer.
+    /// The correct answer is unknown.
     pub unspecified: usize,
-    /// Begun, and waiting for their time (`--resume`).
+    /// Suspended until they are due (`--resume`).
     #[serde(default)]
     pub pending: usize,
     /// Every case but the unspecified ones.
@@ -66,7 +66,7 @@ impl Figures {
     }
 }
 
-/// A share, rounded to a ten-thousandth so that reports are the same everywhere; 0 of nothing.
+/// A ratio, rounded to four decimals for reproducible reports; 0 if `whole` is 0.
 fn share(part: usize, whole: usize) -> f64 {
     if whole == 0 {
         0.0

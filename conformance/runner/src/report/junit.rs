@@ -1,4 +1,4 @@
-//! The report as JUnit XML: a suite for each capability; what is expected not to pass is skipped.
+//! The report as JUnit XML, with a suite for each capability. Known failures appear as skipped.
 
 use std::time::Duration;
 
@@ -11,15 +11,15 @@ use crate::run::Verdict;
 /// The whole report.
 ///
 /// # Errors
-/// A text that XML cannot hold.
+/// Serialisation fails.
 pub fn text(report: &Report) -> Result<String, quick_junit::SerializeError> {
     with_outcome(report, &Outcome::of(report))
 }
 
-/// The same for a run that had more parts than its cases.
+/// Renders the report with a given outcome, which may cover more than the cases, such as a soak.
 ///
 /// # Errors
-/// A text that XML cannot hold.
+/// Serialisation fails.
 pub fn with_outcome(
     report: &Report,
     outcome: &Outcome,
@@ -37,7 +37,7 @@ pub fn with_outcome(
         );
         document.add_test_suite(suite);
     }
-    // A reader of JUnit takes a file without failures for a pass.
+    // JUnit consumers treat a file without failures as a pass.
     if outcome.status != 0 && document.failures + document.errors == 0 {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_message(outcome.text.as_str());

@@ -1,4 +1,4 @@
-//! What a target is good for: levels, each a set of cases, reached or so many cases away.
+//! Conformance levels: named sets of cases, and a target's progress towards each.
 
 mod essential;
 
@@ -18,15 +18,15 @@ use crate::tier::path::calls;
 pub struct Level {
     /// Its name on the command line.
     pub name: &'static str,
-    /// What a target on it can be used for.
+    /// What a target at this level can be used for.
     pub about: &'static str,
     /// The capabilities whose cases belong to it.
     pub capabilities: &'static [&'static str],
-    /// Whether a soak with faults belongs to it.
+    /// Whether the level also requires a soak with faults.
     pub soak: bool,
 }
 
-/// All of them.
+/// All levels.
 pub const LEVELS: [Level; 5] = [
     Level {
         name: "accepts",
@@ -114,12 +114,12 @@ impl Level {
     }
 }
 
-/// How far a target is on the way to a level.
+/// A target's progress towards a level.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LevelReport {
     /// The level.
     pub name: String,
-    /// What a target on it can be used for.
+    /// What a target at this level can be used for.
     pub about: String,
     /// The cases of the whole catalogue that count for it, run or not.
     pub cases: usize,
@@ -127,13 +127,13 @@ pub struct LevelReport {
     pub passed: usize,
     /// Those in which they were wrong, on strong evidence.
     pub failed: usize,
-    /// Whether a soak under faults belongs to it and has not held in this run.
+    /// Whether the level requires a soak with faults that has not passed in this run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_soak: bool,
 }
 
 impl LevelReport {
-    /// Whether all of it was shown: a case that was left out or is unsupported shows nothing.
+    /// Whether every case passed. Omitted and unsupported cases do not count as passes.
     pub fn is_reached(&self) -> bool {
         self.cases > 0 && self.passed == self.cases && !self.needs_soak
     }
@@ -143,7 +143,7 @@ impl LevelReport {
         self.passed + self.failed > 0
     }
 
-    /// Whether it is reached, or its distance.
+    /// Describes the progress, such as `reached` or `2 fail`.
     pub fn distance(&self) -> String {
         let open = self.cases.saturating_sub(self.passed + self.failed);
         match (self.failed, open) {
@@ -193,7 +193,7 @@ pub fn badge(levels: &[LevelReport]) -> String {
         .filter(|level| level.is_reached())
         .map(|level| level.name.as_str())
         .collect();
-    // A soak is a run of its own: what it lacks is no shortcoming of this one.
+    // A soak is a separate run, so its absence does not affect the colour.
     let lacks_soak = |level: &&LevelReport| level.needs_soak && level.failed == 0;
     let measured = levels.iter().filter(|level| level.is_measured());
     let measured = measured.filter(|level| !lacks_soak(level)).count();
@@ -206,7 +206,7 @@ pub fn badge(levels: &[LevelReport]) -> String {
     };
     let message = match reached.len() {
         0 if fails => "no level reached".to_owned(),
-        // What was left out is no fault of the service.
+        // Omitted cases are not the service's fault.
         0 => "no level run in full".to_owned(),
         _ => reached.join(", "),
     };
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_level_is_reached_when_all_of_it_was_shown() {
+    fn a_level_is_reached_when_all_its_cases_pass() {
         let said = |level: LevelReport| (level.is_reached(), level.distance());
         let away = |words: &str| (false, words.to_owned());
         assert_eq!(said(level("restores", 0, 0, 0)), away("not measured"));
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_badge_blames_no_service_for_what_was_left_out() {
+    fn omitted_cases_do_not_turn_a_badge_red() {
         let unsoaked = LevelReport {
             needs_soak: true,
             ..level("survives", 9, 9, 0)

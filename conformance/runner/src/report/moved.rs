@@ -1,4 +1,4 @@
-//! What moved between two runs of the same target.
+//! The changes between two runs of the same target.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,12 @@ use crate::run::Verdict;
 use crate::run::verdict::MISSED;
 use crate::tier::Tier;
 
-/// A case whose verdict is another one, that still fails but has a new difference in its data, or that only one of the runs has.
+/// A case whose verdict changed, that still fails but has a new data difference, or that only one run has.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Move {
     /// The case.
     pub id: String,
-    /// Its behaviour.
+    /// The title of the case.
     pub title: String,
     /// The verdict before.
     pub from: Option<Verdict>,
@@ -24,7 +24,7 @@ pub struct Move {
 }
 
 impl Move {
-    /// Whether something that worked works no more. A case without a verdict, or that was not run, shows nothing.
+    /// Whether this is a regression. An indeterminate or omitted case is not one.
     pub fn is_loss(&self) -> bool {
         matches!(
             (self.from, self.to),
@@ -35,13 +35,13 @@ impl Move {
         )
     }
 
-    /// Whether something works that did not.
+    /// Whether the case passes now and did not before.
     pub fn is_gain(&self) -> bool {
         self.to == Some(Verdict::Pass) && self.from.is_some()
     }
 }
 
-/// Every case that moved, by id.
+/// Every changed case, sorted by id.
 pub fn moves(before: &Report, now: &Report) -> Vec<Move> {
     let mut cases: BTreeMap<&str, (Option<&CaseReport>, Option<&CaseReport>)> = BTreeMap::new();
     for case in &before.cases {
@@ -128,7 +128,7 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
     )
 }
 
-/// What moved, in a few lines: losses first, one line each; then gains; the rest as counts.
+/// The changes as text: regressions, new passes, other changes, and totals.
 pub fn text(before: &Report, now: &Report) -> String {
     let moves = moves(before, now);
     let mut lines = Vec::new();

@@ -41,7 +41,7 @@ impl Outcome {
         };
         let known = with(Standing::Expected)
             .filter(|case| case.expected.is_some() && case.verdict != Verdict::Pass);
-        // A start of `--resume` is a part of a run that has not ended; scripts continue it after status 0.
+        // An unfinished `--resume` run exits with 0, so that scripts continue it.
         let pending = report.figures.pending;
         let mut outcome = Self::good(&match known.count() {
             _ if pending > 0 => format!(
@@ -124,6 +124,24 @@ impl Outcome {
         }
     }
 
+    /// Adds the exit status of a level's soak.
+    #[must_use]
+    pub fn and_soak(self, status: u8) -> Self {
+        match status {
+            FAILED => self.and(status, "the soak found a violation"),
+            _ => self.and(status, "the soak has no verdict"),
+        }
+    }
+
+    /// Adds the exit status of an interruption or of the final clean-up.
+    #[must_use]
+    pub fn and_ending(self, status: u8) -> Self {
+        match status {
+            INTERRUPTED => self.and(status, "the run was interrupted"),
+            _ => self.and(status, "the clean-up is incomplete"),
+        }
+    }
+
     pub(super) fn and_if(self, applies: bool, status: u8, text: &str) -> Self {
         if applies {
             self.and(status, text)
@@ -132,7 +150,7 @@ impl Outcome {
         }
     }
 
-    /// Whether the run has ended, and ended well.
+    /// Whether the run is complete and successful.
     pub(super) fn is_good(&self) -> bool {
         self.status == 0 && !self.is_pending
     }

@@ -1,8 +1,8 @@
-//! The report as one page that opens without a network: where a target stands, what moved, what to do next.
+//! The report as a self-contained HTML page.
 //!
-//! Everything is in the markup; the script filters, copies, and keeps only the cases in the document that are looked at.
+//! All content is in the markup. The script adds filters and copy buttons, and detaches hidden cases from the document.
 //!
-//! - [`head`]: target, figures, levels, what moved; [`matrix`]: capabilities by verdict;
+//! - [`head`]: target, figures, levels and changes; [`matrix`]: capabilities by verdict;
 //! - [`cases`]: every case with its evidence; [`answer`]: an answer with its differences marked.
 
 mod answer;
@@ -17,7 +17,7 @@ use super::moved::moves;
 use super::{Outcome, Report, causes};
 use crate::corpus::Corpus;
 
-/// What every page of the command looks like.
+/// The style sheet that all HTML reports share.
 const STYLE: &str = include_str!("page/page.css");
 
 /// The page; `before` is an earlier report of the same target.
@@ -25,7 +25,7 @@ pub fn text(report: &Report, corpus: &Corpus, before: Option<&Report>) -> String
     with_outcome(report, corpus, before, &Outcome::of(report))
 }
 
-/// The same with the outcome of a comparison, or of a run that had more parts than its cases.
+/// Renders the report with a given outcome, which may cover more than the cases, such as a soak.
 pub fn with_outcome(
     report: &Report,
     corpus: &Corpus,
@@ -53,7 +53,7 @@ pub fn with_outcome(
     document(&title, "", &body)
 }
 
-/// A page that needs nothing but itself; `style` adds to what every page looks like.
+/// A self-contained page. `style` extends the shared style sheet.
 pub fn document(title: &str, style: &str, body: &Markup) -> String {
     let body = PreEscaped(lookback_command::sanitised(&body.0));
     picture::document(title, &format!("{STYLE}{style}"), &body).into_string()

@@ -1,4 +1,4 @@
-//! Services by paths: whether the data comes back right.
+//! A table that shows, for each service and recovery path, whether the right data comes back.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::tier::finding::{self, NOT_COMPARED, NOT_RETURNED};
 use crate::tier::path::{Path, has_hard_data};
 use crate::tier::strength::Grounds;
 
-/// What stands before and after the table in a file that is kept up to date.
+/// The markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
 
 /// What one case shows about its path.
@@ -54,7 +54,7 @@ fn belongs(case: &Case, column: Option<Path>) -> bool {
 }
 
 impl Row {
-    /// What a run has found.
+    /// The row for a report.
     pub fn of_report(corpus: &Corpus, report: &Report) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
         Self::new(
@@ -75,7 +75,7 @@ impl Row {
         )
     }
 
-    /// What the expectations of a target amount to: a case that they do not list passes.
+    /// The row for an expectation file. Unlisted cases count as passes.
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
         Self::new(title(&file.target, &file.versions), corpus, |case| {
             file.expectations
@@ -172,7 +172,7 @@ fn shown(
     }
 }
 
-/// The cell of a path from its cases, each with whether it has hard data. Right data needs those with hard data.
+/// Combines the results of a path's cases. The flag marks `data-*` cases, which "right data" requires.
 fn cell(cases: &[(bool, Shown)]) -> &'static str {
     let any = |wanted| cases.iter().any(|(_, shown)| *shown == wanted);
     let has_hard = cases.iter().any(|(is_hard, _)| *is_hard);

@@ -1,4 +1,4 @@
-//! The report for people. [`case`]: one case in full; [`lines`]: names and texts in columns.
+//! The terminal report. [`case`]: the details of one case; [`lines`]: two-column layout.
 
 mod case;
 mod lines;
@@ -13,9 +13,9 @@ use crate::tier::Tier;
 pub use case::{details, headline};
 use lines::Lines;
 
-/// How much of a request or an answer a person sees; the reports for machines have more.
+/// The length limit of requests and answers, in characters. The other formats show more.
 const SHOWN_CHARS_MAX: usize = 240;
-/// How many ids of cases with one word for them stand at the end.
+/// How many ids of unexpected cases, and of unsettled ones, are listed at the end.
 const IDS_MAX: usize = 20;
 /// How many causes are listed, unless more are about data or the report is verbose.
 const CAUSES_MAX: usize = 15;
@@ -23,15 +23,15 @@ const CAUSES_MAX: usize = 15;
 /// How a report is laid out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Layout {
-    /// Expected failures in full, too.
+    /// Whether expected failures are also shown in full.
     pub verbose: bool,
-    /// Lines are broken there; none where they go to another program. Commands stay in one line, to be copied.
+    /// The width at which lines wrap, if any. Commands never wrap, so that they can be copied.
     pub columns: Option<usize>,
     /// Each case is a group that GitHub Actions folds.
     pub groups: bool,
 }
 
-/// What a person sees at the end of a run. `verbose` tells expected failures in full, too.
+/// Renders the report without wrapping. `verbose` also shows expected failures in full.
 pub fn text(report: &Report, verbose: bool) -> String {
     let layout = Layout {
         verbose,
@@ -40,12 +40,12 @@ pub fn text(report: &Report, verbose: bool) -> String {
     laid_out(report, layout)
 }
 
-/// What a person sees at the end of a run.
+/// Renders the report with a layout.
 pub fn laid_out(report: &Report, layout: Layout) -> String {
     with_outcome(report, layout, &Outcome::of(report))
 }
 
-/// The same for a run that had more parts than its cases.
+/// Renders the report with a given outcome, which may cover more than the cases, such as a soak.
 pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> String {
     let mut parts = Vec::new();
     let told = causes::ordered(report).into_iter().filter(|case| {
@@ -67,13 +67,13 @@ pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> Strin
     parts.join("\n") + &sanitised(&ids(report))
 }
 
-/// One case, with long requests and answers cut.
+/// One case, with long requests and answers truncated.
 pub fn one(case: &CaseReport, columns: Option<usize>) -> String {
     let shown = case::shown(case, SHOWN_CHARS_MAX, columns);
     lines::wrapped(&headline(case), 6, columns) + &shown
 }
 
-/// Capability x verdicts, in less than 80 columns: what no case came to has none.
+/// The table of capabilities by verdict, within 80 columns. Verdicts that do not occur are omitted.
 pub fn table(report: &Report) -> Table {
     let counts = |figures: &Figures| {
         [
@@ -93,7 +93,7 @@ pub fn table(report: &Report) -> Table {
         let name = std::iter::once(name.to_owned());
         name.chain(cells).chain([last]).collect::<Vec<_>>()
     };
-    // A nought is the absence of something: leaving it out lets the rest be seen.
+    // Zeros are blank, so that the other numbers stand out.
     let shown = |count: usize| match count {
         0 => String::new(),
         _ => count.to_string(),
@@ -164,7 +164,7 @@ fn summary(report: &Report, outcome: &Outcome, columns: Option<usize>) -> String
             report.took_s, report.profile
         ),
     );
-    // What was picked says nothing about a level.
+    // A hand-picked selection says nothing about a level.
     if !report.profile.starts_with("selection") {
         let levels = report.levels.iter().filter(|level| level.is_measured());
         for (place, level) in levels.enumerate() {
@@ -214,7 +214,7 @@ pub(super) fn counted(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }
 
-/// The ids of whatever decides about the exit status, below the line that says so.
+/// Lists the cases that caused a non-zero exit status.
 fn ids(report: &Report) -> String {
     let mut lines = Vec::new();
     for standing in [Standing::Unexpected, Standing::Unsettled] {

@@ -1,11 +1,11 @@
-//! Why a FILE of `--resume` is not taken. Nothing of it has been changed then.
+//! Errors of the state file of `--resume`.
 
 use std::path::PathBuf;
 
-/// Why a FILE of `--resume` is not taken: one line that says where, what, and what to do.
+/// Why a state file cannot be used. The file is left unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum ResumeError {
-    /// Another process has it.
+    /// Another process holds its lock.
     #[error(
         "{path} is in use by another lookback process{who}; wait for its end, or give another FILE"
     )]
@@ -20,10 +20,10 @@ pub enum ResumeError {
     Io {
         /// The file that could not be used.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         reason: String,
     },
-    /// It was written by --resume, and something happened to it since.
+    /// It is a state file, but truncated or corrupted.
     #[error(
         "{path}:{place}: damaged: {reason}; it was left as it is: put a copy of it back, or give another FILE and delete what \
          the run has made (lookback sweep --prefix lb-r)"
@@ -36,7 +36,7 @@ pub enum ResumeError {
         /// What is wrong there.
         reason: String,
     },
-    /// It is something else.
+    /// It is not a state file.
     #[error("{path}:1: this is no file of --resume; it was left as it is: give another FILE")]
     NotOurs {
         /// The file.
@@ -50,14 +50,14 @@ pub enum ResumeError {
     Newer {
         /// The file.
         path: PathBuf,
-        /// Of the format.
+        /// The file's format version.
         version: u64,
-        /// Name and version of what wrote it.
+        /// The name and version of the program that wrote the file.
         tool: String,
-        /// The version that is known here.
+        /// The newest version that this program reads.
         known: u64,
     },
-    /// It is about another target.
+    /// It belongs to another target.
     #[error(
         "{path}: /state/about/{member} is {theirs}, and this run's is {ours}; give the options of the run that began it, or \
          another FILE"
@@ -65,14 +65,14 @@ pub enum ResumeError {
     Foreign {
         /// The file.
         path: PathBuf,
-        /// What differs.
+        /// The member that differs.
         member: &'static str,
-        /// There.
+        /// The value in the file.
         theirs: String,
-        /// Here.
+        /// The value of this run.
         ours: String,
     },
-    /// A case is not what it was when it was begun.
+    /// A case was edited or removed after it had started.
     #[error(
         "{path}: /state/cases/{id}: the case {what} since it was begun; use the corpus of then (--corpus), or give another \
          FILE and delete what the run has made (lookback sweep --prefix {prefix}- --older-than 0s)"
@@ -84,7 +84,7 @@ pub enum ResumeError {
         id: String,
         /// What happened to it.
         what: &'static str,
-        /// What the names of its run start with.
+        /// The name prefix of its run.
         prefix: String,
     },
 }

@@ -1,8 +1,7 @@
-//! The FILE of `--resume`: one process at a time, each change written whole.
+//! Locks, reads and atomically replaces the state file of `--resume`.
 //!
-//! A change goes into `FILE.new`, is synced, takes the place of FILE, and the folder is synced: a reader finds the state
-//! before or after it, never one in between. `FILE.lock` stays where it is: what counts is the lock that a living process
-//! holds on it, which the system takes away with the process.
+//! A change is written to `FILE.new`, synced and renamed, and then the folder is synced. `FILE.lock` is never deleted: only the
+//! operating system's lock on it matters, which is released when the process ends.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read, Seek, Write};
@@ -15,12 +14,12 @@ use serde::{Deserialize, Serialize};
 use super::error::ResumeError;
 use super::state::State;
 
-/// The version of the format: raised when a member changes its meaning or goes away.
+/// The format version. It increases when a member is removed or changes its meaning.
 pub const VERSION: u64 = 3;
-/// What each file begins with.
+/// The first bytes of every state file.
 const HEAD: &[u8] = b"{\n  \"format\": \"lookback-resume\",\n";
 
-/// A FILE that is ours until this is dropped.
+/// A state file that is locked until this value is dropped.
 #[derive(Debug)]
 pub struct StateFile {
     path: PathBuf,
@@ -37,12 +36,12 @@ struct Written<S> {
 }
 
 impl StateFile {
-    /// Takes a FILE, whether it is there or not.
+    /// Locks a state file, which need not exist yet.
     ///
     /// # Errors
-    /// Another process has it, or nothing can be written beside it.
+    /// Another process holds the lock, or the lock file cannot be written.
     pub fn lock(path: &Path) -> Result<Self, ResumeError> {
-        // A link is followed now: what takes the place of FILE must not take that of the link.
+        // Resolves symbolic links, so that the rename replaces the file and not the link.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let lock_path = beside(&path, ".lock");
         let failed = |error: io::Error| ResumeError::Io {
@@ -70,7 +69,7 @@ impl StateFile {
                 return Err(ResumeError::InUse { path, who });
             }
         }
-        // Only for the words of the process that is refused.
+        // The process id is only used in the error message of a second process.
         let noted = lock
             .set_len(0)
             .and_then(|()| lock.rewind())
@@ -79,15 +78,15 @@ impl StateFile {
         Ok(Self { path, _lock: lock })
     }
 
-    /// Where it is.
+    /// The path of the file.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// What it holds; nothing if there is no such file.
+    /// Reads the state; `None` if the file does not exist.
     ///
     /// # Errors
-    /// It cannot be read, is damaged, is something else, or was written by a later version.
+    /// The file is unreadable, damaged, not a state file, or of a newer version.
     pub fn read(&self) -> Result<Option<State>, ResumeError> {
         match fs::read(&self.path) {
             Ok(bytes) => parse(&self.path, &bytes).map(Some),
@@ -96,10 +95,10 @@ impl StateFile {
         }
     }
 
-    /// Writes it whole: after this, and not before, the new state is what a reader finds.
+    /// Replaces the state atomically.
     ///
     /// # Errors
-    /// It cannot be written; the state before is still there.
+    /// The write fails; the previous state remains.
     pub fn write(&self, state: &State) -> Result<(), ResumeError> {
         let text = text(state).map_err(|error| self.failed(&error.into()))?;
         self.replace(text.as_bytes())
@@ -123,7 +122,7 @@ impl StateFile {
     }
 }
 
-/// A rename is on disk once its folder is.
+/// A rename is durable only after its folder is synced.
 #[cfg(unix)]
 fn sync_folder(path: &Path) -> io::Result<()> {
     let folder = path
@@ -132,7 +131,7 @@ fn sync_folder(path: &Path) -> io::Result<()> {
     File::open(folder.unwrap_or(Path::new(".")))?.sync_all()
 }
 
-/// Folders cannot be opened here; the rename is written through by the system.
+/// Folders cannot be opened for syncing on this platform.
 #[cfg(not(unix))]
 fn sync_folder(_: &Path) -> io::Result<()> {
     Ok(())
@@ -144,7 +143,7 @@ fn beside(path: &Path, ending: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// The text of a file.
+/// Serialises the state.
 fn text(state: &State) -> Result<String, serde_json::Error> {
     serde_json::to_string_pretty(&Written {
         format: "lookback-resume".to_owned(),
@@ -154,11 +153,11 @@ fn text(state: &State) -> Result<String, serde_json::Error> {
     })
 }
 
-/// Reads a file's bytes. Up to version 2 a checksum stood at their end.
+/// Parses a file. The checksum of versions 1 and 2 is ignored.
 fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
     let path = path.to_owned();
     let bytes = lookback_files::text_begin(bytes).map_or(bytes, |begin| bytes.split_at(begin).1);
-    // One that was cut off early is ours as well.
+    // A file that is truncated within the header counts as damaged.
     if !bytes.starts_with(HEAD) && !HEAD.starts_with(bytes) {
         return Err(ResumeError::NotOurs { path });
     }

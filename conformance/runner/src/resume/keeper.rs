@@ -1,4 +1,4 @@
-//! Keeps the FILE of `--resume` true while cases are run.
+//! Updates the state file of `--resume` while cases run.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::case::Case;
 use crate::run::{CaseRun, Made, Verdict};
 use crate::target::Request;
 
-/// Changes the FILE of a run, one change after the other. Whoever is told that a change failed must send nothing more.
+/// Serialises the updates of a state file. After a failed update the caller must send no further request.
 #[derive(Debug)]
 pub struct Keeper {
     file: StateFile,
@@ -21,17 +21,17 @@ pub struct Keeper {
 #[derive(Debug, Default)]
 struct Inner {
     state: State,
-    /// Why the file can no longer be written: from then on nothing is.
+    /// The first write error. All later updates fail with it.
     failure: Option<String>,
-    /// The cases whose wait this process has seen the end of.
+    /// The cases that this process has resumed.
     continued: BTreeSet<String>,
 }
 
 impl Keeper {
-    /// Takes a FILE that a run with this target may continue, or that is not there yet.
+    /// Locks and reads the state file of a run on this target, or starts with an empty state.
     ///
     /// # Errors
-    /// It is in use, damaged, of something else, or of another target.
+    /// The file is locked, damaged, not a state file, or belongs to another target.
     pub fn open(path: &Path, about: &About) -> Result<Self, ResumeError> {
         let file = StateFile::lock(path)?;
         let state = file.read()?;
@@ -59,21 +59,21 @@ impl Keeper {
         })
     }
 
-    /// Where the file is.
+    /// The path of the file.
     pub fn path(&self) -> &Path {
         self.file.path()
     }
 
-    /// Whether the cases that were begun are still what they were; `find` gives the case of an id.
+    /// Checks that suspended and finished cases are unchanged. `find` looks up a case by id.
     ///
     /// # Errors
-    /// One of them has changed or is gone.
+    /// Such a case was edited or removed.
     pub fn check_cases<'c>(
         &self,
         find: impl Fn(&str) -> Option<&'c Case>,
     ) -> Result<(), ResumeError> {
         for (id, entry) in &self.inner().state.cases {
-            // What is begun again anyway may be begun as it is now.
+            // These cases restart anyway, so edits do not matter.
             if matches!(entry.stage, Stage::Open | Stage::Begun) {
                 continue;
             }
@@ -93,10 +93,10 @@ impl Keeper {
         Ok(())
     }
 
-    /// Takes the cases of this process into the file, which is written from here on. `run`: what its names begin with.
+    /// Registers the cases of this invocation and its name prefix `run`. This is the first write.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The file cannot be written.
     pub fn begin_run(&self, run: &str, cases: &[&Case]) -> Result<(), String> {
         self.change(|state| {
             state.runs.push(run.to_owned());
@@ -110,7 +110,7 @@ impl Keeper {
         })
     }
 
-    /// The state as it is.
+    /// A copy of the current state.
     pub fn state(&self) -> State {
         self.inner().state.clone()
     }
@@ -120,7 +120,7 @@ impl Keeper {
         self.inner().failure.clone()
     }
 
-    /// Where a case waits, with its prefix and what it has made.
+    /// The prefix, resources and saved position of a suspended case.
     pub fn waiting(&self, id: &str) -> Option<(String, Made, Waiting)> {
         let inner = self.inner();
         let entry = inner.state.cases.get(id)?;
@@ -132,21 +132,20 @@ impl Keeper {
         }
     }
 
-    /// Notes that a case goes on after its wait.
+    /// Notes that a case has been resumed.
     pub fn note_continued(&self, id: &str) {
         self.inner().continued.insert(id.to_owned());
     }
 
-    /// Whether this process has seen the end of the case's wait: it cannot simply be run again.
+    /// Whether this process has resumed the case, which is then too slow to rerun.
     pub fn was_continued(&self, id: &str) -> bool {
         self.inner().continued.contains(id)
     }
 
-    /// Before a request of a case goes out: what may change anything makes the case *begun*, and the table that it may
-    /// make belongs to it from now on.
+    /// Call before sending a request. A mutating request marks the case as *begun*, and the table that it may create is saved.
     ///
     /// # Errors
-    /// That could not be written: the request must not be sent.
+    /// The file cannot be written; the request must not be sent.
     pub fn before(&self, id: &str, prefix: &str, request: &Request) -> Result<(), String> {
         if is_read(&request.operation) {
             return Ok(());
@@ -161,10 +160,10 @@ impl Keeper {
         })
     }
 
-    /// A case waits for its time from now on.
+    /// Saves a case as suspended.
     ///
     /// # Errors
-    /// That could not be written.
+    /// The file cannot be written.
     pub fn put_aside(
         &self,
         id: &str,
@@ -179,10 +178,10 @@ impl Keeper {
         })
     }
 
-    /// A case has its verdict; `made` is still to be deleted.
+    /// Saves the verdict of a case, and the resources that are still to be deleted.
     ///
     /// # Errors
-    /// That could not be written.
+    /// The file cannot be written.
     pub fn judged(&self, run: &CaseRun, made: &Made) -> Result<(), String> {
         self.entry(&run.id, |entry| {
             entry.made = made.clone();
@@ -190,10 +189,10 @@ impl Keeper {
         })
     }
 
-    /// A case that came to no verdict is begun afresh by the next run; what it had made is deleted.
+    /// Resets a case without a verdict after its clean-up, so that the next invocation restarts it.
     ///
     /// # Errors
-    /// That could not be written.
+    /// The file cannot be written.
     pub fn reopen(&self, id: &str) -> Result<(), String> {
         self.entry(id, |entry| {
             entry.made = Made::default();
@@ -201,15 +200,15 @@ impl Keeper {
         })
     }
 
-    /// A case that waited lost what it had made: it is begun afresh once the rest is deleted.
+    /// Marks a suspended case that has lost a table for clean-up and restart.
     ///
     /// # Errors
-    /// That could not be written.
+    /// The file cannot be written.
     pub fn give_up_waiting(&self, id: &str) -> Result<(), String> {
         self.entry(id, |entry| entry.stage = Stage::Begun)
     }
 
-    /// What must be deleted before cases are run: what ended cases have left, by case.
+    /// The resources that finished or interrupted cases have left, by case id.
     pub fn leftovers(&self) -> Vec<(String, Made)> {
         let inner = self.inner();
         let left = inner
@@ -225,10 +224,10 @@ impl Keeper {
             .collect()
     }
 
-    /// What a case had left is deleted.
+    /// Records that the resources of a case were deleted.
     ///
     /// # Errors
-    /// That could not be written.
+    /// The file cannot be written.
     pub fn cleaned(&self, id: &str) -> Result<(), String> {
         self.entry(id, |entry| {
             entry.made = Made::default();
@@ -252,15 +251,15 @@ impl Keeper {
         judged.collect()
     }
 
-    /// What the names of cases that wait begin with: no clean-up may touch them.
+    /// The name prefixes of suspended cases, whose resources must not be deleted.
     pub fn held(&self) -> BTreeSet<String> {
         self.inner().state.held()
     }
 
-    /// The run has been reported; if everything is judged, that was all.
+    /// Marks the run as finished if every case has a verdict, and returns whether it did.
     ///
     /// # Errors
-    /// That could not be written.
+    /// The file cannot be written.
     pub fn reported(&self) -> Result<bool, String> {
         let all = self.inner().state.cases.values().all(
             |entry| matches!(&entry.stage, Stage::Judged(run) if run.verdict != Verdict::Pending),
@@ -275,7 +274,7 @@ impl Keeper {
         self.change(|state| change(state.cases.entry(id.to_owned()).or_default()))
     }
 
-    /// Changes the state and writes it, if that made a difference.
+    /// Applies a change, and writes the file if the state differs.
     fn change(&self, change: impl FnOnce(&mut State)) -> Result<(), String> {
         let mut inner = self.inner();
         if let Some(failure) = &inner.failure {
@@ -301,7 +300,7 @@ impl Keeper {
 }
 
 impl State {
-    /// What the names of cases that wait begin with.
+    /// The name prefixes of suspended cases, whose resources must not be deleted.
     pub fn held(&self) -> BTreeSet<String> {
         let waiting = self
             .cases
@@ -311,7 +310,7 @@ impl State {
     }
 }
 
-/// Whether an operation changes nothing: it can be asked again after an interruption.
+/// Whether an operation is read-only, and so safe to repeat.
 pub(crate) fn is_read(operation: &str) -> bool {
     [
         "Describe",

@@ -1,4 +1,4 @@
-//! What a FILE of `--resume` holds.
+//! The content of the state file of `--resume`.
 
 use std::collections::BTreeMap;
 
@@ -10,29 +10,29 @@ use crate::case::Case;
 use crate::run::{CaseRun, Made, Observed};
 use crate::target::Caller;
 
-/// A run, as far as it has come.
+/// The progress of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct State {
-    /// What is judged.
+    /// The service under test.
     pub about: About,
-    /// What the names of each start of the program begin with: `lb-r<run id>`.
+    /// The name prefix of each invocation: `lb-r<run id>`.
     pub runs: Vec<String>,
     /// Everything is judged, and has been reported.
     pub finished: bool,
-    /// Case id -> how far it has come.
+    /// The progress of each case, by id.
     pub cases: BTreeMap<String, Entry>,
 }
 
-/// What a run judges: another one cannot continue it.
+/// Identifies the target of a run. Only the same target can resume it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct About {
-    /// `--target`, or how it was reached.
+    /// The value of `--target`, or else the kind of connection.
     pub target: String,
     /// `--endpoint`; empty where the SDK finds it.
     pub endpoint: String,
     /// `--region`.
     pub region: String,
-    /// The access key, which emulators read as the account; empty with `--aws`, where the ARNs of tables tell.
+    /// The access key, which emulators read as the account. Empty with `--aws`, where table ARNs identify the account.
     pub access_key: String,
 }
 
@@ -51,74 +51,74 @@ impl About {
 /// A case of the run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
-    /// The case as it was: [`hash`] of its file.
+    /// The [`hash`] of the case when it started.
     pub hash: String,
-    /// What `${case}` stands for; empty before it is begun.
+    /// The value of `${case}`; empty before the case starts.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub prefix: String,
-    /// What it may have made and has not deleted.
+    /// The resources that it may have created and has not deleted.
     #[serde(default, skip_serializing_if = "Made::is_empty")]
     pub made: Made,
-    /// How far it has come.
+    /// The progress of a case.
     pub stage: Stage,
 }
 
-/// How far a case has come.
+/// The progress of a case.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Stage {
-    /// Nothing was sent that changes anything.
+    /// No mutating request was sent.
     #[default]
     Open,
-    /// It is being run; or was, when the program ended.
+    /// It is running, or was when the program ended.
     Begun,
-    /// It waits for its time.
+    /// It is suspended.
     Waiting(Waiting),
     /// It has its verdict.
     Judged(CaseRun),
 }
 
-/// Where a case that waits goes on.
+/// The saved state of a suspended case.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Waiting {
-    /// The step that takes so long: indices into `steps`, of `each` the round and then the index into `do`.
+    /// The suspended step, as indices into `steps`. An `each` adds its round and the index into `do`.
     pub path: Vec<usize>,
-    /// The same in words.
+    /// The same step for messages.
     pub step: String,
-    /// When it was put aside, on the service's clock, in seconds since the Unix epoch (as all times here).
+    /// The time of suspension. All times here are seconds since the Unix epoch on the service's clock.
     pub since_s: f64,
-    /// When the wait is over; for a poll, when it may be looked at again.
+    /// The end of the wait, or the earliest time to poll again.
     pub due_s: f64,
-    /// Until when it is to be continued: a failure seen later may come from that.
+    /// The deadline for resuming. A later failure may be caused by the delay.
     pub until_s: f64,
-    /// By how much it was continued too late before, in seconds.
+    /// The largest delay of an earlier resumption, in seconds.
     pub late_s: f64,
     /// How long a poll has lasted already, in seconds.
     pub polled_s: f64,
-    /// What names stand for.
+    /// The variables of the case.
     pub bindings: Bindings,
-    /// What was recorded so far.
+    /// The answers recorded so far.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<Observed>,
-    /// The tables that stood then: they must stand when it goes on.
+    /// The tables that existed at suspension, and must still exist at resumption.
     pub stands: Vec<Stands>,
 }
 
-/// A table that stood when its case was put aside.
+/// A table that existed when its case was suspended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stands {
-    /// Who sees it.
+    /// Its owner.
     pub caller: Caller,
     /// Its name.
     pub table: String,
-    /// Its ARN, which tells region and account.
+    /// Its ARN, which identifies region and account.
     pub arn: String,
 }
 
-/// What is in a case for its readers: it may change while a run lasts.
+/// The descriptive members of a case, which may be edited during a run.
 const WORDS: [&str; 5] = ["$schema", "title", "clauses", "records", "why"];
 
-/// What a case does, in eight digits.
+/// A checksum of the executable parts of a case, in eight hexadecimal digits.
 pub fn hash(case: &Case) -> String {
     let mut executed = case.source.clone();
     if let Value::Object(members) = &mut executed {
@@ -127,7 +127,7 @@ pub fn hash(case: &Case) -> String {
     digits(&executed)
 }
 
-/// Whether a case still does what it did when this was noted. Version 1 of the format noted the whole case.
+/// Whether a case matches a saved checksum. Version 1 of the format hashed the whole case.
 pub fn is_unchanged(case: &Case, noted: &str) -> bool {
     hash(case) == noted || digits(&case.source) == noted
 }
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn words_may_change_and_steps_may_not() {
+    fn descriptions_may_change_and_steps_may_not() {
         let noted = hash(&case("one", "ListTables"));
         assert!(is_unchanged(&case("another", "ListTables"), &noted));
         assert!(!is_unchanged(&case("one", "ListBackups"), &noted));

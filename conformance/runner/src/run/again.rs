@@ -1,8 +1,7 @@
-//! A second look at verdicts that may come from other cases, and not from the case itself.
+//! Reruns cases whose verdict may have been caused by other cases.
 //!
-//! A failure of the target itself (HTTP 5xx) is no verdict on the case that happened to ask; a target may close a connection
-//! after what another case sent on it; and one that mixes up what cases have made side by side is unlike itself from run to
-//! run. Such cases are run again, one at a time, and that counts.
+//! Another case can cause an HTTP 5xx or a closed connection, and a target may confuse resources that were created concurrently.
+//! Suspect cases therefore run again, one at a time, and the second verdict counts.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,17 +14,17 @@ use super::{CaseRun, Lost, Options, Verdict};
 use crate::case::Case;
 use crate::target::Target;
 
-/// Cases that wait longer than this are run again together, in seconds: each alone would take too long.
+/// Cases that wait longer than this many seconds are rerun concurrently, to save time.
 const ALONE_S_MAX: f64 = 10.0;
-/// The least time that second looks may take in all, in seconds.
+/// The minimum time budget for all reruns, in seconds.
 const LOOKS_S_MIN: f64 = 120.0;
 
-/// Which verdicts were expected. Any other is looked at again.
+/// Decides which cases run a second time.
 #[derive(Clone)]
 pub struct Expecting {
-    /// Whether this one was.
+    /// Returns true for a result that needs no rerun.
     pub expects: Arc<dyn Fn(&CaseRun) -> bool + Send + Sync>,
-    /// How many verdicts have to be unexpected twice before the others are taken as they are: the run has failed by then.
+    /// Reruns stop after this many verdicts were unexpected twice, because the run has failed anyway.
     pub proofs: usize,
 }
 
@@ -42,13 +41,13 @@ impl Options {
         expecting.is_none_or(|expecting| (expecting.expects)(run))
     }
 
-    /// Whether a verdict may come from something else than the case.
+    /// Whether a verdict may have a cause outside its case.
     fn doubts(&self, run: &CaseRun) -> bool {
         let was_disturbed = run.is_server_error() || run.lost_its_connection();
-        // What took days is not begun again for that.
+        // A resumed case would take days to repeat.
         let keeper = self.keeper.as_ref();
         let was_continued = keeper.is_some_and(|keeper| keeper.was_continued(&run.id));
-        // A target that does not settle in time does not do so alone either.
+        // A poll that timed out would also time out alone.
         let is_doubtful = match &self.expecting {
             Some(_) => !self.expects(run) && !run.is_cut_short(),
             None => was_disturbed,
@@ -57,7 +56,7 @@ impl Options {
     }
 }
 
-/// Runs again what is doubtful, the shortest cases first; replaces their results.
+/// Reruns the suspect cases, shortest first, and replaces their results.
 pub(super) async fn look(
     target: &impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],
@@ -114,7 +113,7 @@ pub(super) async fn look(
     Ok(())
 }
 
-/// What is said of a case after its second run.
+/// Merges the results of the first and the second run.
 fn replaced(first: &CaseRun, mut second: CaseRun) -> CaseRun {
     second.leftovers.extend(first.leftovers.iter().cloned());
     if second.verdict == Verdict::Pass && first.verdict != Verdict::Pass {

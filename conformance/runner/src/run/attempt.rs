@@ -1,4 +1,4 @@
-//! Starts a case again, under new names, when its outcome may be an accident.
+//! Restarts a case under new resource names when its result is unreliable.
 //!
 //! - A write that gets HTTP 500 may have taken effect, and its repetition is then rejected or applied twice. Only a pass counts
 //!   after that. A step that gets HTTP 500 in several consecutive attempts fails.
@@ -16,14 +16,14 @@ use super::{CaseRun, Failure, Lost, Options, Verdict};
 use crate::case::Case;
 use crate::target::{Caller, Target};
 
-/// The most attempts of one case.
+/// The maximum number of attempts per case.
 const ATTEMPTS_MAX: usize = 10;
 /// In how many consecutive attempts a step has to get HTTP 500 to fail.
 const STRIKES: usize = 4;
 /// Added to the number in a case's names for each further attempt; above the numbers of any run.
 const NUMBER_STEP: usize = 100_000;
 
-/// A write that got HTTP 5xx and then another answer.
+/// A write that got HTTP 5xx and was retried, so that it may have been applied twice.
 #[derive(Clone, Debug)]
 pub(super) struct Uncertain {
     pub path: Vec<usize>,
@@ -33,7 +33,7 @@ pub(super) struct Uncertain {
     pub status: u16,
 }
 
-/// What an attempt knows from the ones before it.
+/// State carried over from earlier attempts.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Plan {
     /// The step that got HTTP 500 last, and in how many consecutive attempts.
@@ -41,7 +41,7 @@ pub(super) struct Plan {
     pub probe: Option<Probe>,
 }
 
-/// What may make the outcome of one attempt an accident.
+/// The events that make the result of one attempt unreliable.
 pub(super) struct Attempt<'a> {
     pub plan: Plan,
     /// Set to ask for another attempt.
@@ -50,13 +50,13 @@ pub(super) struct Attempt<'a> {
     pub uncertain: Option<Uncertain>,
     /// Tables that may have backups whose ARN was never returned.
     pub backed_up: BTreeSet<(Caller, String)>,
-    /// The status that the case has begun last, until it lets time pass.
+    /// The latest transient status that the case has triggered. A wait or a poll clears it.
     pub transient: Option<Transient>,
     /// What another attempt should do about that status.
     pub next_probe: Option<Probe>,
 }
 
-/// Runs a case until its outcome is no accident.
+/// Runs a case until its result is reliable.
 pub(super) async fn run(
     target: &dyn Target,
     case: &Case,
@@ -99,7 +99,7 @@ pub(super) async fn run(
 }
 
 impl Session<'_> {
-    /// What can be said of this attempt; asks for another one where that may say more.
+    /// Finalises the result of this attempt, and requests another attempt if that could settle it.
     pub(super) async fn conclude(&mut self, run: CaseRun) -> CaseRun {
         for (caller, table) in std::mem::take(&mut self.attempt.backed_up) {
             self.made.adopt_backups(self.target, caller, &table).await;

@@ -1,4 +1,4 @@
-//! `call`: one request exactly as written, judged, repeated or only recorded.
+//! `call`: sends one request exactly as written, and checks, polls or records the answer.
 
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ use crate::case::{CallStep, Expectation, Raw};
 use crate::pattern::Difference;
 use crate::target::{Caller, Request};
 
-/// How long `until` polls where a step does not say, in seconds.
+/// The default of `within_s`, in seconds.
 const WITHIN_S: f64 = 60.0;
 
 impl Session<'_> {
@@ -109,8 +109,7 @@ impl Session<'_> {
         }
     }
 
-    /// What it means that an expectation does not hold: what the case is about was never shown, or is not promised,
-    /// where the step says so, else a failure.
+    /// An unmet expectation is a failure, unless the step has `else_unspecified` or `not_promised`.
     fn unmet(&mut self, step: &CallStep, answer: &Answer, differences: Vec<Difference>) -> Stop {
         let stop = match (&step.else_unspecified, &step.not_promised) {
             (Some(reason), _) => Stop::NotShown(format!("{NOT_SHOWN}{reason}")),
@@ -138,7 +137,7 @@ impl Session<'_> {
             None => None,
         };
         let mut poll = Poll::new(self, within_s, every_s);
-        // With more time such a step would not judge the target either.
+        // Such a step cannot fail, so more time would not produce a verdict.
         let judges_nothing = step.else_unspecified.is_some() || step.not_promised.is_some();
         if judges_nothing {
             poll = poll.without_verdict();

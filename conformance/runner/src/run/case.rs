@@ -15,10 +15,10 @@ use crate::bind::Bindings;
 use crate::case::{Case, Need, Step};
 use crate::target::Target;
 
-/// Runs a case. `number` tells its names from those of the run's other cases.
+/// Runs a case. `number` makes its resource names unique within the run.
 ///
 /// # Errors
-/// The target is gone: there is no sense in going on.
+/// The target has become unreachable.
 pub async fn run_case(
     target: &dyn Target,
     case: &Case,
@@ -28,7 +28,7 @@ pub async fn run_case(
     attempt::run(target, case, number, options, &Slot::default()).await
 }
 
-/// One attempt, among other cases: the case gives up its place while it only waits.
+/// Runs one attempt of a case.
 pub(super) async fn run_in(
     target: &dyn Target,
     case: &Case,
@@ -41,7 +41,7 @@ pub(super) async fn run_in(
     let keeper = options.keeper.as_deref();
     if let Some(why) = lacking(target, case, options) {
         let run = run_of(case, Verdict::Unsupported, Some(why), None, started);
-        // Should this not be written, the keeper knows, and the run ends with that.
+        // The store remembers a write error, and reports it at the end of the run.
         drop(keeper.map(|keeper| keeper.judged(&run, &Made::default())));
         return Ok(run);
     }
@@ -78,7 +78,7 @@ pub(super) async fn run_in(
     Ok(end(session, run).await)
 }
 
-/// Remembers the verdict and takes away what the case has made, in this order: a verdict may have taken days.
+/// Saves the verdict, then deletes the case's resources. The verdict comes first because it may have taken days.
 async fn end(session: Session<'_>, run: CaseRun) -> CaseRun {
     let (target, options, id) = (session.target, session.options, &session.case.id);
     let Some(keeper) = options.keeper.as_deref() else {
@@ -88,10 +88,10 @@ async fn end(session: Session<'_>, run: CaseRun) -> CaseRun {
     let has_verdict = run.verdict != Verdict::Indeterminate;
     let is_interrupted = options.shared.interrupted.load(Ordering::Relaxed);
     if !has_verdict && !run.is_late() && keeper.waiting(id).is_some() {
-        // Nothing was changed since it was put aside: it can be continued once more.
+        // Nothing has changed since the case was suspended, so it can be resumed again.
         return run;
     }
-    // Once the file cannot be written any more, the keeper says so whoever asks: the run ends with that.
+    // The store remembers a write error, and reports it at the end of the run.
     if has_verdict || !(is_interrupted || keeper.was_continued(id)) {
         drop(keeper.judged(&run, &session.made));
     }
@@ -151,7 +151,7 @@ async fn steps(session: &mut Session<'_>) -> Result<(), Stop> {
     run_on(session).await
 }
 
-/// The steps, from where the case stands.
+/// Runs the remaining steps.
 async fn run_on(session: &mut Session<'_>) -> Result<(), Stop> {
     session.place.push("steps".to_owned());
     let case = session.case;
@@ -166,7 +166,7 @@ fn verdict(
     match (outcome, &case.unspecified) {
         (Ok(()), None) => (Verdict::Pass, None, None),
         (Ok(()), Some(reason)) => (Verdict::Unspecified, Some(reason.clone()), None),
-        // What was promised until a certain time may be over by now.
+        // The case was resumed late, so a time-limited guarantee may have expired.
         (Err(Stop::Fail(failure)), _) if late_s > 0.0 => {
             let why = format!("{CONTINUED_LATE} by {late_s:.0} s: {}", failure.told());
             (Verdict::Indeterminate, Some(why), None)
@@ -186,7 +186,7 @@ fn verdict(
         (Err(Stop::Indeterminate(why) | Stop::Lost(why)), _) => {
             (Verdict::Indeterminate, Some(why), None)
         }
-        // It was not put aside: `conclude` gives the reason.
+        // The case could not be suspended; `conclude` adds the reason.
         (Err(Stop::Pause(_)), _) => (Verdict::Indeterminate, None, None),
     }
 }
@@ -210,7 +210,7 @@ fn run_of(
     }
 }
 
-/// What the case needs and the target has not got, known before anything is sent.
+/// The reason why the target cannot run the case, if that is known without a request.
 fn lacking(target: &dyn Target, case: &Case, options: &Options) -> Option<String> {
     let description = target.describe();
     if let Some(need) = case
@@ -234,7 +234,7 @@ fn lacking(target: &dyn Target, case: &Case, options: &Options) -> Option<String
     (!description.http && case.steps.iter().any(needs_http)).then(|| "needs HTTP".to_owned())
 }
 
-/// Whether a step words or judges what only HTTP carries.
+/// Whether a step sets or checks the HTTP method, path or headers.
 fn needs_http(step: &Step) -> bool {
     match step {
         Step::Call(call) => {

@@ -16,7 +16,7 @@ impl Session<'_> {
                     (None, Some(value)) => self.value(value).await?,
                     (None, None) => continue,
                 };
-                // As the case file has it: expectations name this place, so it holds no name or time of one run.
+                // Shows the value before substitution: expectation files contain this text, so it must be the same in every run.
                 let written = values.get(round).unwrap_or(&value);
                 tried.push(format!("{name}={}", shortened(&shown(written), 60)));
                 self.bindings.set(name, value);

@@ -1,7 +1,6 @@
-//! `export`: waits for an export, reads everything that it wrote, and tells what it found.
+//! `export`: waits for an export, reads all its files, and checks them.
 //!
-//! What is missing is told as missing, and never stands in the way of the rest: a service that writes no manifests may
-//! still have exported the right items.
+//! A missing file does not stop the other checks: a service that writes no manifests may still export the right items.
 
 use lookback_formats::{Format, Md5};
 use lookback_protocol::export::ExportRecord;
@@ -19,7 +18,7 @@ use crate::pattern::Difference;
 use crate::target::Request;
 use crate::target::buckets::{Fetched, Listed, Trouble};
 
-/// How long an export may be IN_PROGRESS where a step does not say, in seconds.
+/// The default of `within_s`, in seconds.
 const WITHIN_S: f64 = 1800.0;
 
 impl Session<'_> {
@@ -47,7 +46,7 @@ impl Session<'_> {
             .await
     }
 
-    /// Compares an export with the items and records that the step writes out.
+    /// Compares an export with the items and records that the step lists.
     async fn listed_differences(
         &mut self,
         step: &ExportStep,
@@ -68,7 +67,7 @@ impl Session<'_> {
         Ok(differences)
     }
 
-    /// What DescribeExport says once it is COMPLETED.
+    /// Polls until the export is COMPLETED, and returns its description.
     async fn completed(&mut self, arn: &str, within_s: f64) -> Result<Value, Stop> {
         let request = Request::of("DescribeExport", &json!({ "ExportArn": arn }));
         let mut poll = Poll::new(self, within_s, None);
@@ -127,7 +126,7 @@ impl Session<'_> {
             .filter_map(|entry| entry.get("dataFileS3Key")?.as_str());
         let mut keys: Vec<String> = named.map(str::to_owned).collect();
         if entries.is_none() {
-            // Without a list: whatever lies in a folder of data files, whatever that belongs to.
+            // Without a manifest, every data file under the prefix is read, even those of other exports.
             let data =
                 |object: &&Listed| object.key.contains("/data/") && object.key.ends_with(".gz");
             keys = listed
@@ -174,17 +173,17 @@ impl Session<'_> {
     }
 }
 
-/// The lines of the data files, taken apart.
+/// The parsed lines of the data files.
 #[derive(Default)]
 struct Content {
-    /// Takes the lines instead of the lists, where the step expects generated data.
+    /// For generated data, lines are streamed into this check instead of being collected.
     check: Option<ExportCheck>,
     items: Vec<Value>,
     records: Vec<Value>,
     lines: Vec<String>,
 }
 
-/// What does not fit together.
+/// Inconsistencies between the manifests and the data files.
 #[derive(Default)]
 struct Wrong {
     checksums: Vec<String>,
@@ -200,7 +199,7 @@ impl Wrong {
     }
 }
 
-/// The objects of one export, being read.
+/// Reads the objects of one export.
 struct Objects<'s, 'a> {
     session: &'s Session<'a>,
     bucket: &'s str,
@@ -216,7 +215,7 @@ impl Objects<'_, '_> {
         }
     }
 
-    /// A manifest: its key and its text; what stands in the object beside it is compared (EXPORT-FORMAT-018).
+    /// Returns the key and the text of a manifest, and verifies its checksum file (EXPORT-FORMAT-018).
     async fn checked(
         &mut self,
         folder: &str,
@@ -228,7 +227,7 @@ impl Objects<'_, '_> {
         };
         let beside = match self.fetch(&format!("{folder}{name}.md5")).await? {
             Some(beside) => Some(beside),
-            // What the guide calls it (EXPORT-FORMAT-003).
+            // The Developer Guide uses this name (EXPORT-FORMAT-003).
             None => self.fetch(&format!("{folder}{name}.checksum")).await?,
         };
         let told = beside.map(|beside| String::from_utf8_lossy(&beside.bytes).trim().to_owned());
@@ -244,7 +243,7 @@ impl Objects<'_, '_> {
         )))
     }
 
-    /// A data file, and whether what the list says of it is true.
+    /// Reads a data file and compares it with its manifest entry.
     async fn data_file(
         &mut self,
         key: &str,
@@ -290,12 +289,12 @@ impl Objects<'_, '_> {
     }
 }
 
-/// A line of manifest-files.json; one that is no JSON is itself.
+/// Parses a line of manifest-files.json. Invalid JSON is kept as a string.
 fn entry(line: &str) -> Value {
     serde_json::from_str(line).unwrap_or_else(|_| Value::from(line))
 }
 
-/// Takes a line of a data file apart.
+/// Parses a line of a data file into `content`.
 fn take(key: &str, line: &str, content: &mut Content) -> Result<(), String> {
     let is_ion = key.ends_with(".ion.gz");
     if let Some(check) = &mut content.check {
@@ -339,7 +338,7 @@ fn take(key: &str, line: &str, content: &mut Content) -> Result<(), String> {
     Ok(())
 }
 
-/// A record of Ion in the form of DynamoDB JSON.
+/// Converts an Ion record to DynamoDB JSON.
 fn of_ion(record: ExportRecord) -> Value {
     let wire = |item: &Item| {
         let mut text = Vec::new();
@@ -392,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_tells_its_images_and_its_time() {
+    fn a_record_has_its_images_and_its_time() {
         let line = "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1700000000123456\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}},\"NewImage\":{\"pk\":{\"S\":\"a\"}}}\n";
         let content = taken("x.json.gz", line).unwrap();
         let image = json!({ "pk": { "S": "a" } });
@@ -401,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_line_is_told() {
+    fn malformed_lines_are_reported() {
         for (line, told) in [
             ("{\"Item\":{}}", "no line feed"),
             ("{}\n", "neither Item nor Keys"),

@@ -1,4 +1,4 @@
-//! `put`, `objects`, `object`: what lies in a bucket.
+//! `put`, `objects`, `object`: steps that write and read S3 objects.
 
 use std::io::{Read, Write};
 
@@ -17,7 +17,7 @@ use crate::pattern::Difference;
 use crate::target::RawAnswer;
 use crate::target::buckets::{Buckets, Fetched, Trouble};
 
-/// What is said where nobody knows an S3.
+/// The reason for an unsupported case if no S3 endpoint is known.
 pub(super) const NO_S3: &str = "needs S3: --s3-endpoint";
 /// The largest object after decompression, in MiB.
 const PLAIN_MIB_MAX: u64 = 256;
@@ -31,7 +31,7 @@ impl<'a> Session<'a> {
             .ok_or_else(|| Stop::Unsupported(NO_S3.to_owned()))
     }
 
-    /// What trouble means: a place without S3 is not behaviour of the service.
+    /// Maps an S3 error to the end of the case. Only a missing bucket or object is a failure.
     pub(super) fn trouble(&self, trouble: Trouble) -> Stop {
         match trouble {
             Trouble::NoS3(place) => Stop::Unsupported(format!("no S3 at {place}: --s3-endpoint")),
@@ -43,14 +43,14 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Makes the buckets of the case and binds their names.
+    /// Creates the buckets of the case and binds their names.
     pub(super) async fn prepare_buckets(&mut self) -> Result<(), Stop> {
         let case: &Case = self.case;
         for name in &case.buckets {
             self.label = format!("preparation of bucket {name}");
             let real = format!("{}-{name}", self.prefix).to_ascii_lowercase();
             let made = self.buckets()?.create(&real).await;
-            // Where there is no S3 nothing was made.
+            // After any other error the bucket may exist.
             if !matches!(made, Err(Trouble::NoS3(_))) {
                 self.made.note_bucket(&real);
             }
@@ -121,13 +121,13 @@ impl<'a> Session<'a> {
             .await
     }
 
-    /// An object.
+    /// Downloads an object.
     pub(super) async fn fetch(&self, bucket: &str, key: &str) -> Result<Fetched, Stop> {
         let fetched = self.buckets()?.get(bucket, key).await;
         fetched.map_err(|trouble| self.trouble(trouble))
     }
 
-    /// Judges what was read as if it were the body of an answer.
+    /// Checks data from S3 as if it were the body of an answer.
     pub(super) async fn judge_read(
         &mut self,
         body: Value,
@@ -149,7 +149,7 @@ impl<'a> Session<'a> {
         self.bind(bind, &answer, false)
     }
 
-    /// A failure shows what was read, and not what was asked for last.
+    /// Makes a failure show this data instead of the last DynamoDB answer.
     pub(super) fn show(&mut self, answer: &Answer) {
         if let Some((request, _)) = self.last.take() {
             self.last = Some((request, Some(answer.clone())));
@@ -157,7 +157,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// What was read, as an answer.
+/// Wraps a value as a successful answer.
 pub(super) fn read_answer(body: Value) -> Answer {
     let raw = RawAnswer {
         status: 200,
@@ -170,7 +170,7 @@ pub(super) fn read_answer(body: Value) -> Answer {
     }
 }
 
-/// What an object is.
+/// The properties of an object that a step can check.
 fn facts(object: &Fetched) -> Value {
     let plain = plain(&object.bytes);
     let gzip = object.bytes.starts_with(&[0x1f, 0x8b]);
@@ -186,7 +186,7 @@ fn facts(object: &Fetched) -> Value {
     })
 }
 
-/// What a compressed object holds; one that is not compressed holds itself.
+/// Decompresses gzip; returns other bytes unchanged.
 pub(super) fn plain(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
     if !bytes.starts_with(&[0x1f, 0x8b]) {
         return Ok(bytes.to_vec());
@@ -212,7 +212,7 @@ pub(super) fn compressed(bytes: Vec<u8>, compress: Option<Compress>) -> Vec<u8> 
 
 fn gzip(bytes: &[u8]) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-    // Memory takes everything.
+    // Writing to a `Vec` cannot fail.
     let _ = encoder.write_all(bytes);
     encoder.finish().unwrap_or_default()
 }

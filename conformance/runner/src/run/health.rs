@@ -11,11 +11,11 @@ use super::{CaseRun, Options, Verdict};
 use crate::case::{Case, Step};
 use crate::target::{Request, Target, Unreachable, retry};
 
-/// What the reason begins with where a case has no verdict because the target is broken.
+/// The prefix of the reason of cases that have no verdict because the target is broken.
 const BROKEN: &str = "the target is broken";
 
-/// Whether a case sends what no SDK would, and what a careless service stores or dies of: a malformed message, or a request
-/// that creates something without naming it.
+/// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
+/// a name.
 pub(super) fn is_risky(steps: &[Step]) -> bool {
     steps.iter().any(|step| match step {
         Step::Call(call) => {
@@ -87,7 +87,7 @@ impl Health {
         })
     }
 
-    /// Checks the target after a case that may have broken it, or may have suffered from that.
+    /// Checks the target after a case that may have broken it, or may have failed because it was broken.
     pub async fn end(
         &self,
         target: &dyn Target,
@@ -172,7 +172,7 @@ impl Health {
         ids.len()
     }
 
-    /// What is wrong with the target, if it does not recover in the time that a restart is given.
+    /// Describes the target's malfunction, unless it recovers within the time allowed for a restart.
     async fn symptom(
         &self,
         target: &dyn Target,

@@ -1,4 +1,4 @@
-//! Who the run is in the target's eyes: partition, region and account, read from a table's ARN.
+//! Determines the caller's partition, region and account from a table's ARN.
 
 use serde_json::{Value, json};
 
@@ -7,7 +7,7 @@ use crate::bind::mentions;
 use crate::case::TableSpec;
 use crate::target::Request;
 
-/// What an ARN says about its owner.
+/// The owner of a resource, according to its ARN.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Identity {
     pub partition: String,
@@ -31,8 +31,8 @@ impl Identity {
 }
 
 impl Session<'_> {
-    /// Binds `${account}`, `${region}` and `${partition}`: from this ARN, else from a table made for that
-    /// purpose once in a run, and only if the case mentions one of them.
+    /// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is none and the case needs these names, a probe
+    /// table is created, once per run.
     pub(super) async fn bind_identity(
         &mut self,
         arn: Option<&str>,
@@ -93,7 +93,7 @@ mod tests {
     use super::Identity;
 
     #[test]
-    fn an_arn_tells_its_owner() {
+    fn the_owner_is_parsed_from_an_arn() {
         let identity = Identity::of_arn("arn:aws:dynamodb:ddblocal:000000000000:table/t").unwrap();
         assert_eq!(
             (identity.region.as_str(), identity.account.as_str()),

@@ -1,4 +1,4 @@
-//! `items`: reads a table to its end and compares it as a set of items.
+//! `items`: scans a whole table or index, and compares its items as a set.
 
 use serde_json::{Map, Value, json};
 
@@ -10,9 +10,9 @@ use crate::pattern::Difference;
 use crate::target::Request;
 use lookback_client::pagination::Cursors;
 
-/// How long an index is polled where a step does not say, in seconds.
+/// The default of `within_s`, in seconds.
 pub(super) const INDEX_WITHIN_S: f64 = 30.0;
-/// The most pages that a scan may have.
+/// The maximum number of pages.
 const PAGES_MAX: usize = 10_000;
 
 impl Session<'_> {
@@ -43,7 +43,7 @@ impl Session<'_> {
             contain: self.value(&contain).await?,
             lack: self.value(&lack).await?,
         };
-        // A strong scan of a table is settled by definition; an index is eventual.
+        // A consistent Scan must be right at once; an index is eventually consistent.
         let default_s = if index.is_some() { INDEX_WITHIN_S } else { 0.0 };
         let within_s = self.quantity(step.within_s.as_ref(), default_s).await?;
         let mut poll = Poll::new(self, within_s, None);
@@ -63,7 +63,7 @@ impl Session<'_> {
         }
     }
 
-    /// Every item of a table (strongly) or of an index.
+    /// Reads every item of an index, or of the table with ConsistentRead.
     async fn scan(&mut self, table: &str, index: Option<&str>) -> Result<Vec<Value>, Stop> {
         let mut body = Map::new();
         body.insert("TableName".to_owned(), json!(table));

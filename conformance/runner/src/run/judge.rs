@@ -1,4 +1,4 @@
-//! Whether an answer is what was expected.
+//! Checks an answer against an expectation.
 
 use regex::Regex;
 use serde_json::Value;
@@ -10,10 +10,10 @@ use crate::case::{Crc, Expectation, OneOrMany, Quantity};
 use crate::pattern::{self, Difference};
 use crate::tier::Tier;
 
-/// An expectation with every name replaced.
+/// Substitutes every `${name}` in an expectation.
 ///
 /// # Errors
-/// A name that nothing has bound.
+/// A name is not bound.
 pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectation, BindError> {
     let texts = |given: &Option<OneOrMany>| -> Result<Option<OneOrMany>, BindError> {
         let Some(given) = given else { return Ok(None) };
@@ -62,13 +62,13 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
     })
 }
 
-/// Where `answer` is not what was expected; nothing if it is.
+/// The differences between an expectation and an answer; empty if it holds.
 pub fn differences(expectation: &Expectation, answer: &Answer) -> Vec<Difference> {
     judged(expectation, answer, true)
 }
 
-/// `alone`: whether success is expected where neither status nor error is named. A variant inside `any_of` leaves
-/// that to the expectation around it, where that one names a status or an error.
+/// `implies_success`: HTTP 200 is expected unless a status or an error is given. It is false for a variant of `any_of` whose
+/// enclosing expectation gives one.
 fn judged(expectation: &Expectation, answer: &Answer, alone: bool) -> Vec<Difference> {
     let mut found = Vec::new();
     outcome(expectation, answer, alone, &mut found);
@@ -111,7 +111,7 @@ fn judged(expectation: &Expectation, answer: &Answer, alone: bool) -> Vec<Differ
     found
 }
 
-/// Status, error name and message.
+/// Checks the status, the error type and the message.
 fn outcome(expectation: &Expectation, answer: &Answer, alone: bool, found: &mut Vec<Difference>) {
     let mut named = true;
     if let Some(error) = &expectation.error {

@@ -40,7 +40,7 @@ fn the_default_is_success() {
 }
 
 #[test]
-fn an_error_is_named_after_the_hash() {
+fn the_error_type_follows_the_hash_sign() {
     assert!(said(json!({ "error": "BackupNotFoundException" }), &refusal()).is_empty());
     assert!(
         said(
@@ -59,7 +59,7 @@ fn an_error_is_named_after_the_hash() {
 }
 
 #[test]
-fn an_error_wants_status_400() {
+fn an_error_implies_status_400() {
     let wrong = answer(500, &json!({ "__type": "x#E" }));
     assert_eq!(said(json!({ "error": "E" }), &wrong).len(), 1);
     assert!(said(json!({ "error": "E", "status": 500 }), &wrong).is_empty());
@@ -89,7 +89,7 @@ fn a_message_is_searched_in_both_spellings() {
 }
 
 #[test]
-fn what_must_be_absent_is_told() {
+fn a_member_that_must_be_absent_is_reported() {
     assert_eq!(
         said(
             json!({ "absent": ["/a/b"] }),
@@ -195,7 +195,7 @@ fn names_are_replaced_in_every_part() {
 }
 
 #[test]
-fn a_variant_takes_the_outcome_from_what_stands_around_it() {
+fn a_variant_inherits_the_enclosing_error() {
     let either = json!({ "error": "BackupNotFoundException", "any_of": [{ "body": { "message": "x" } }, { "message": "not found" }] });
     assert!(said(either, &refusal()).is_empty());
 }

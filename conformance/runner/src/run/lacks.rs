@@ -1,4 +1,4 @@
-//! What a target is declared not to offer, and what it seems not to offer.
+//! `--lacks`: capabilities that a target is declared not to offer, and suggestions for such declarations.
 //!
 //! A declaration applies to requests, so it also covers users' own cases and requests that a step generates.
 

@@ -1,4 +1,4 @@
-//! Many cases, side by side where they share nothing.
+//! Runs many cases concurrently.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -13,18 +13,18 @@ use super::{CaseRun, Options, again, attempt};
 use crate::case::Case;
 use crate::target::Target;
 
-/// The target is gone.
+/// The target has become unreachable. The text names the case and the step.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the target cannot be reached any more, at {0}")]
 pub struct Lost(pub String);
 
-/// Runs the cases, `jobs` at a time; `target` gives the target of each. Results come sorted by id.
+/// Runs the cases, `jobs` at a time, each on a target from `target`. The results are sorted by id.
 ///
-/// Cases that wait long are begun first and wait together. What may come from other cases, and not from the case itself, is
-/// looked at again: the second verdict counts ([`again`]). Cases that may break the target run last, one at a time.
+/// The cases that may wait longest start first, and their waits overlap. Cases that others may have disturbed run a second time.
+/// Cases that may break the target run last, one at a time.
 ///
 /// # Errors
-/// The target is gone: the cases that were under way have been given up.
+/// The target has become unreachable; running cases are abandoned.
 pub async fn run_many(
     target: impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],
@@ -51,7 +51,7 @@ pub async fn run_many(
     Ok(runs)
 }
 
-/// Runs these cases, each with the number that its names carry; results come as the cases end.
+/// Runs the cases, each with the number for its resource names. The results are in order of completion.
 pub(super) async fn side_by_side(
     target: &impl Fn() -> Arc<dyn Target>,
     mut cases: Vec<(usize, &Case)>,

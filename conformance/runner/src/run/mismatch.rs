@@ -27,7 +27,7 @@ const TRANSIENT: [&str; 6] = [
     "DISABLING",
     "IN_PROGRESS",
 ];
-/// The binding that keeps the mismatches while a case is put aside. No `${name}` can refer to it.
+/// The binding that stores the mismatches while a case is suspended. No `${name}` can refer to it.
 const KEPT: &str = "{mismatches}";
 
 /// What has gone wrong in a case so far.
@@ -236,7 +236,7 @@ impl Session<'_> {
         Err(Stop::Fail(Box::new(failure)))
     }
 
-    /// The failure of a case in which nothing after the step at `path` counts. Of `whole`, what earlier steps found stays.
+    /// The failure of a case whose steps after `path` do not count. The findings of earlier steps in `whole` are kept.
     pub(super) fn ended_at(
         &mut self,
         path: Vec<usize>,
@@ -260,7 +260,7 @@ impl Session<'_> {
         failure
     }
 
-    /// Puts the mismatches among the bindings, which a later run gets back.
+    /// Stores the mismatches in the bindings, which are saved when the case is suspended.
     pub(super) fn store_mismatches(&mut self) {
         if !self.mismatches.failures.is_empty() {
             self.bindings.set(
@@ -270,7 +270,7 @@ impl Session<'_> {
         }
     }
 
-    /// Takes back the mismatches of an earlier run.
+    /// Restores the mismatches of a resumed case.
     pub(super) fn load_mismatches(&mut self) -> Result<(), Stop> {
         if let Some(kept) = self.bindings.take(KEPT) {
             self.mismatches = serde_json::from_value(kept).map_err(|error| {

@@ -1,22 +1,22 @@
-//! What the service takes a moment for: soon after a change it may still answer as before it, and no case fails for that.
+//! Propagation delays: shortly after a change, a correct service may still answer as it did before.
 //!
-//! Only an answer that shows this is asked for again, and only for so long. What is wrong for good fails as ever, and
-//! a case that is about the first moments says `until` with a `within_s` of its own.
+//! Only answers that match a known delay are retried, and only for a limited time. A case that tests the delay itself uses
+//! `until` with its own `within_s`.
 
 use super::Answer;
 use super::poll::Poll;
 use super::session::{Session, Stop};
 use crate::case::Expectation;
 
-/// Answers that may change by themselves.
+/// A known kind of temporarily stale answer.
 struct Moment {
-    /// The changes that it follows; none where the answer itself says to come back.
+    /// The operations that start the delay; empty if the answer itself asks for a retry.
     after: &'static [&'static str],
-    /// The operations that answer so.
+    /// The affected operations.
     calls: &'static [&'static str],
-    /// For how long at most, in seconds.
+    /// The maximum duration, in seconds.
     within_s: f64,
-    /// Whether this answer shows it, where that was expected.
+    /// Whether an unexpected answer looks like this delay.
     is_shown: fn(&Answer, &Expectation) -> bool,
 }
 
@@ -47,7 +47,7 @@ const MOMENTS: [Moment; 9] = [
         within_s: 60.0,
         is_shown: |answer, _| answer.error() == Some("LimitExceededException"),
     },
-    // Recovery is on, and its window cannot be used yet.
+    // Point-in-time recovery is enabled, but not usable yet.
     Moment {
         after: &["UpdateContinuousBackups"],
         calls: &["RestoreTableToPointInTime", "ExportTableToPointInTime"],
@@ -67,7 +67,7 @@ const MOMENTS: [Moment; 9] = [
         within_s: 10.0,
         is_shown: succeeds_differently,
     },
-    // A name that was just given up.
+    // The name of a deleted table is not free yet.
     Moment {
         after: &["DeleteTable"],
         calls: &["RestoreTableFromBackup", "RestoreTableToPointInTime"],
@@ -105,7 +105,7 @@ fn succeeds_differently(answer: &Answer, expectation: &Expectation) -> bool {
     answer.is_ok() && !expectation.wants_error()
 }
 
-/// Whether other answers depend on how long ago this operation succeeded.
+/// Whether this operation starts a propagation delay.
 pub(super) fn is_followed(operation: &str) -> bool {
     MOMENTS
         .iter()
@@ -113,8 +113,8 @@ pub(super) fn is_followed(operation: &str) -> bool {
 }
 
 impl Session<'_> {
-    /// Whether the last answer, which is not what was expected, may become it by itself: then this has waited a little, and
-    /// the request is to be sent again. `poll` is the same for all tries of a step.
+    /// If a propagation delay may explain the last answer, pauses and returns true: the request should be retried. All tries of a
+    /// step share `poll`.
     pub(super) async fn takes_a_moment(
         &mut self,
         expectation: &Expectation,

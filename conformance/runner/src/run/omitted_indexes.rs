@@ -68,10 +68,7 @@ impl OmittedIndexes {
     /// Whether a write is invalid only because it gives the key of an omitted index a type that no key can have.
     pub fn would_reject(&self, schema: &Schema, write: &Write) -> bool {
         let is_violated = |index: &&Index| {
-            let mut items = write
-                .effects
-                .iter()
-                .filter_map(|effect| effect.item.as_ref());
+            let mut items = write.effects.iter().filter_map(|(_, item)| item.as_ref());
             items.any(|item| {
                 let mut keys = index.range.into_iter().chain([index.hash]);
                 keys.any(|name| item.contains_key(name) && Scalar::of(item, name).is_none())

@@ -10,7 +10,7 @@ use crate::case::{Expectation, PagesStep};
 use crate::target::{RawAnswer, Request};
 use lookback_client::pagination::Cursors;
 
-/// The most pages that a listing may have.
+/// The maximum number of pages.
 const PAGES_MAX: usize = 1_000;
 
 impl Session<'_> {
@@ -42,7 +42,7 @@ impl Session<'_> {
                 .send(request.clone(), |error| expectation.allows_error(error))
                 .await?;
             if !answer.is_ok() {
-                // A refusal is judged as it is: it has no pages.
+                // An error has no pages, and is checked directly.
                 return self.judge_page(expectation, &request, &answer);
             }
             match answer.at(&step.collect) {

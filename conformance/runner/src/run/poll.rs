@@ -1,4 +1,4 @@
-//! Asks again until something holds, with pauses that grow.
+//! Polling with increasing pauses.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -11,27 +11,27 @@ use super::verdict::CUT_SHORT;
 use crate::case::{Case, Step, generated};
 use crate::tier::path::flattened;
 
-/// The first pause, in seconds, where a case does not say.
+/// The default first pause, in seconds.
 const FIRST_S: f64 = 0.25;
 /// The longest pause on a real clock, in seconds.
 const LONGEST_S: f64 = 5.0;
 /// The longest pause on a movable clock, in seconds.
 const LONGEST_VIRTUAL_S: f64 = 20.0;
 
-/// Polls that may last so long are continued by a later run, where there can be one, in seconds.
+/// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
 const DAYS_LONG_S: f64 = 3600.0;
 
 /// How long an answer may stay the same before a poll that cannot end with a verdict is given up, in seconds.
 const UNCHANGED_S: f64 = 20.0;
 
-/// How long an answer may stay the same before its case makes room for another, in seconds.
+/// How long an answer may stay the same before its case releases its slot, in seconds.
 const IDLE_S: f64 = 3.0;
 
 /// How long a description without a pending status, or the rejection of an invalid request, may be stale, in seconds.
 const DESCRIPTION_STALE_S: f64 = 10.0;
 /// How long a listing of tags or backups may be stale, in seconds: the cases about that delay allow no more.
 const LISTING_STALE_S: f64 = 60.0;
-/// After so many polls that got more time for a pending status in vain, no further one gets it.
+/// After this many extended polls have timed out on a pending status, no further poll is extended.
 const STUCK_POLLS_MAX: usize = 8;
 
 /// Whether an answer says that the service is still working on something.
@@ -90,25 +90,25 @@ pub(super) struct Poll {
     allowed_s: f64,
     every_s: Option<f64>,
     next_s: f64,
-    /// How long it had lasted when the last request was sent. A slow answer thus never ends it before its time.
+    /// The elapsed time when the last request was sent, so that a slow answer cannot end the poll early.
     passed_s: f64,
-    /// How long it has lasted in earlier runs.
+    /// The time spent in earlier invocations.
     before_s: f64,
-    /// Whether a later run can go on with it.
+    /// Whether a later invocation can resume it.
     can_pause: bool,
     started: Instant,
     longest_s: f64,
     is_virtual: bool,
     /// The last answer, and how long the poll had lasted when it first came.
     seen: Option<(Vec<u8>, f64)>,
-    /// Whether its end can be a failure: only then is it worth more time than the run gives to polls.
+    /// Whether a time-out fails the case. Only such a poll is extended beyond the run's limit for polls.
     judges: bool,
     /// Whether more time would not change the answer.
     is_final: bool,
 }
 
 impl Poll {
-    /// For at most `within_s`; on a real clock never longer than the run's bound.
+    /// A poll of at most `within_s`. On a real clock the run's limit also applies.
     pub fn new(session: &mut Session<'_>, within_s: f64, every_s: Option<f64>) -> Self {
         let is_virtual = session.is_virtual();
         session.attempt.transient = None;
@@ -120,7 +120,7 @@ impl Poll {
         } else {
             left_s.min(session.options.poll_s_max())
         };
-        // The preparation is no place that a later run could go on from.
+        // A case cannot be suspended during its preparation.
         let can_pause =
             session.options.keeper.is_some() && !session.path.is_empty() && within_s >= DAYS_LONG_S;
         let longest_s = if is_virtual {
@@ -147,7 +147,7 @@ impl Poll {
         }
     }
 
-    /// The same for a poll whose end is no failure.
+    /// Marks a poll whose time-out is not a failure.
     pub fn without_verdict(self) -> Self {
         Self {
             judges: false,
@@ -162,8 +162,8 @@ impl Poll {
         }
     }
 
-    /// Whether a poll for which the case allows more time than the run should end at the last answer: that is final, or no
-    /// verdict will come. Extends the poll up to the run's longest wait where that promises a verdict.
+    /// For a poll that the run limits more than the case does: whether to stop now, because the answer is final or no verdict is
+    /// possible. Extends the poll up to `wait_s_max` if that can produce a verdict.
     fn is_exhausted(&mut self, session: &Session<'_>) -> bool {
         let Some((request, Some(answer))) = &session.last else {
             return false;
@@ -198,7 +198,7 @@ impl Poll {
         self.is_final
     }
 
-    /// Whether the run ends it before the case would.
+    /// Whether the run's time limit is shorter than the case's.
     fn is_cut(&self) -> bool {
         self.allowed_s < self.within_s - self.before_s
     }
@@ -212,7 +212,7 @@ impl Poll {
         {
             return Ok(false);
         }
-        // Polls that see no change wait together. The case ends without its slot: queueing again would distort its times.
+        // Idle polls overlap. The case then finishes without a slot, because queueing again would distort its timing.
         if self
             .seen
             .as_ref()
@@ -237,7 +237,8 @@ impl Poll {
         Ok(true)
     }
 
-    /// What it means that the time is up: `fail` if the case's own time is or the answer is final, else not behaviour.
+    /// The result of a time-out: `fail` if the case's own limit was reached or the answer is final. Otherwise the case is
+    /// suspended or indeterminate.
     pub fn over(&self, fail: Stop) -> Stop {
         if self.is_cut() && self.can_pause {
             return Stop::Pause(Pause::Poll {

@@ -1,4 +1,4 @@
-//! The tables that stand ready before the first step.
+//! Creates and fills the tables of a case before its first step.
 
 use std::sync::atomic::Ordering;
 
@@ -17,7 +17,7 @@ const ACTIVE_WITHIN_S: f64 = 300.0;
 const SETTLE_WITHIN_S: f64 = 20.0;
 
 impl Session<'_> {
-    /// Makes every table of the case and binds its name, ARN, id and creation time.
+    /// Creates every table of the case and binds its name, ARN, id and creation time.
     pub(super) async fn prepare(&mut self) -> Result<(), Stop> {
         if let Some(why) = self.options.shared.lacks.of_case(self.case) {
             return Err(Stop::Unsupported(why));
@@ -66,7 +66,7 @@ impl Session<'_> {
         let mut body = self.value(&spec.create_body(name)).await?;
         self.omitted_indexes.remove_from(&mut body);
         let request = Request::of("CreateTable", &body);
-        // A quota on tables in creation is no behaviour that a case asked for.
+        // The quota on concurrent table creations is not under test here, so it is waited out.
         let mut poll = Poll::new(self, ACTIVE_WITHIN_S, Some(1.0));
         loop {
             let answer = self.send(request.clone(), |_| false).await?;
@@ -104,7 +104,7 @@ impl Session<'_> {
         Err(self.fail(vec![Difference::words("", expected, answer.outline())]))
     }
 
-    /// Waits until backups can be taken. A target that never says so is taken at its word once.
+    /// Waits until backups can be taken. After one time-out, the rest of the run skips this wait.
     async fn settle(&mut self, name: &str) -> Result<(), Stop> {
         let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": name }));
         if self.options.shared.lacks.of_request(&request).is_some() {

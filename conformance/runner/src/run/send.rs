@@ -1,4 +1,4 @@
-//! Sends one request: tries again what is not behaviour, remembers what the answer says was made.
+//! Sends one request, retries transient errors, and tracks the resources that it creates.
 
 use serde_json::Value;
 
@@ -12,11 +12,10 @@ use crate::resume::keeper::is_read;
 use crate::target::retry::Backoff;
 use crate::target::{Request, Unreachable};
 
-/// How often an unreachable target is tried before it is given up. A service that dies of a request and is started again is
-/// not gone.
+/// Connection attempts before a target is given up. They allow for the restart of a crashed service.
 const TRIES: u32 = 6;
 
-/// Waits before an unreachable target is tried again, each time twice as long as before. False: it has been given up.
+/// Pauses with exponential backoff before a reconnection. Returns false if no attempt is left.
 pub async fn comes_back(options: &Options, tries: &mut u32) -> bool {
     *tries += 1;
     if *tries >= TRIES {
@@ -27,8 +26,8 @@ pub async fn comes_back(options: &Options, tries: &mut u32) -> bool {
 }
 
 impl Session<'_> {
-    /// Sends a request until an answer comes that is behaviour. `expected` names an error that would be a
-    /// throttle anywhere else. A write of items has to be safe to repeat.
+    /// Sends a request, retrying throttles and server errors, except error types that are `expected`. A write of items must be
+    /// idempotent.
     pub async fn send(
         &mut self,
         request: Request,
@@ -39,7 +38,7 @@ impl Session<'_> {
         self.exchange(&request, is_repeatable, expected).await
     }
 
-    /// Sends a request until the answer is behaviour or `expected`. `is_repeatable`: applying it twice changes nothing.
+    /// Like [`Self::send`], with a predicate on the whole answer. `is_repeatable`: the request is idempotent.
     pub(super) async fn exchange(
         &mut self,
         request: &Request,
@@ -53,7 +52,7 @@ impl Session<'_> {
         self.record(request)?;
         let mut backoff = Backoff::new(self.options.reconnect_pause / 50);
         let mut server_error = None;
-        // The only documented rate that the backoff does not outlast.
+        // The only documented rate limit whose period is longer than the backoff.
         let mut is_once_a_minute = request.operation == "DescribeLimits";
         let answer = loop {
             let answer = self.send_once(request).await?;
@@ -98,7 +97,7 @@ impl Session<'_> {
         let answer = match self.reach(request).await {
             Ok(raw) => Answer::new(raw),
             Err(stop) => {
-                // It may have been carried out all the same.
+                // The request may have taken effect anyway.
                 self.made.note_sent(request);
                 let table = self.backed_up_table(request);
                 self.attempt
@@ -179,7 +178,7 @@ impl Session<'_> {
         }
     }
 
-    /// Ends the case where the answer says that the target has not got the operation.
+    /// Ends the case as unsupported if the target does not implement the operation.
     pub fn check_supported(&self, request: &Request, answer: &Answer) -> Result<(), Stop> {
         let usual = format!("DynamoDB_20120810.{}", request.operation);
         // A request that was made unrecognisable on purpose must not count as a missing feature.

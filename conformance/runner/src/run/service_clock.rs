@@ -1,4 +1,4 @@
-//! What time it is where the target is.
+//! Reads the target's clock.
 
 use jiff::fmt::rfc2822::DateTimeParser;
 use serde_json::json;
@@ -6,8 +6,7 @@ use serde_json::json;
 use super::Answer;
 use crate::target::{Request, Target, Unreachable};
 
-/// The target's clock in seconds since the Unix epoch: the Date header of an answer, whole seconds rounded down; the
-/// clock that cases see where there is none.
+/// The target's time in whole seconds since the Unix epoch, from the Date header, or else from [`Target::now`].
 pub async fn service_now_s(target: &dyn Target) -> Result<f64, Unreachable> {
     let request = Request::of("ListTables", &json!({ "Limit": 1 }));
     let answer = target.call(&request).await.map(Answer::new);
@@ -21,14 +20,14 @@ pub async fn service_now_s(target: &dyn Target) -> Result<f64, Unreachable> {
     }
 }
 
-/// How far two clocks are apart at most that show the same time, in seconds: the header has whole ones.
+/// Smaller clock offsets are ignored, because the header has a resolution of one second.
 const SAME_S: f64 = 1.5;
 
-/// By how much the target's clock is ahead of the one that cases see, in seconds; 0 where the header shows no difference.
+/// How far the target's clock is ahead of [`Target::now`], in seconds; 0 within the tolerance.
 pub async fn clock_ahead_s(target: &dyn Target) -> Result<f64, Unreachable> {
     let before_s = target.now().await?;
     let middle_s = service_now_s(target).await? + 0.5;
-    // The header was written at some time during the call: latency is no difference between the clocks.
+    // The header was written at some time during the call, so latency must not count as an offset.
     let ahead_s = middle_s - middle_s.max(before_s).min(target.now().await?);
     Ok(if ahead_s.abs() > SAME_S { ahead_s } else { 0.0 })
 }

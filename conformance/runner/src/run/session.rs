@@ -1,4 +1,4 @@
-//! One case being run: what is bound, what was made, and where it stands.
+//! The state of a running case: its bindings, its resources and its current step.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -25,36 +25,36 @@ use crate::target::{Request, Target};
 /// The longest request that a report shows, in characters.
 const SHOWN_CHARS: usize = 1500;
 
-/// What ends a case before its last step.
+/// The reason why a case ends early.
 #[derive(Clone, Debug)]
 pub(super) enum Stop {
     /// An expectation did not hold.
     Fail(Box<Failure>),
     /// Later steps depend on a mismatch that is already recorded.
     Blocked,
-    /// The target has not got this.
+    /// The target does not offer a capability that the case needs.
     Unsupported(String),
-    /// Not behaviour.
+    /// A throttle, time-out or similar event prevents a verdict.
     Indeterminate(String),
-    /// The target never shows what the case is about.
+    /// The target never reached the state that the case tests.
     NotShown(String),
     /// The answer differs from a record, but no document promises it.
     NotPromised(String),
-    /// Its next step takes so long that a later run has to go on.
+    /// The step takes so long that a later invocation must resume it.
     Pause(Pause),
-    /// The target is gone: the whole run ends.
+    /// The target is unreachable, which ends the whole run.
     Lost(String),
 }
 
-/// One case being run.
+/// A running case.
 pub(super) struct Session<'a> {
     pub target: &'a dyn Target,
     pub case: &'a Case,
     pub options: &'a Options,
-    /// Its place among the cases that run side by side.
+    /// Its concurrency slot.
     pub slot: &'a Slot,
     pub attempt: Attempt<'a>,
-    /// What `${case}` stands for.
+    /// The value of `${case}`.
     pub prefix: String,
     pub bindings: Bindings,
     pub made: Made,
@@ -63,17 +63,17 @@ pub(super) struct Session<'a> {
     pub omitted_indexes: OmittedIndexes,
     /// The name that the current step needed and that is not bound.
     pub missing_name: Option<String>,
-    /// The place in the file, and the values of `each` that are being tried.
+    /// The current position for messages, including the current values of `each`.
     pub place: Vec<String>,
-    /// The place as indices into `steps`; of `each` the round, and then the index into `do`.
+    /// The current position as indices into `steps`. An `each` adds its round and the index into `do`.
     pub path: Vec<usize>,
-    /// The way to the step at which an earlier run has put the case aside, until it is reached.
+    /// Set in a resumed case until the suspended step is reached.
     pub reentry: Option<Reentry>,
-    /// By how much the case was continued too late, in seconds.
+    /// How late the case was resumed, in seconds.
     pub late_s: f64,
     /// What the current step does.
     pub label: String,
-    /// When operations that others follow a moment later succeeded last, on the target's clock.
+    /// When each operation with a propagation delay last succeeded, on the target's clock.
     pub changed_s: BTreeMap<String, f64>,
     /// Whether generated items are being read. `last` then keeps only the bytes of a page: copying its tree is slow.
     pub is_reading_bulk: bool,
@@ -82,7 +82,7 @@ pub(super) struct Session<'a> {
 }
 
 impl Session<'_> {
-    /// Whether time can be let pass in no time.
+    /// Whether the target's clock is movable, so that waits take no real time.
     pub fn is_virtual(&self) -> bool {
         self.target.describe().movable_clock
     }
@@ -92,7 +92,7 @@ impl Session<'_> {
         format!("{} {}", self.place.join("/"), self.label)
     }
 
-    /// A failed case, at the step where it stands.
+    /// A failure at the current step.
     pub fn fail(&self, differences: Vec<Difference>) -> Stop {
         let request = self.last.as_ref().map(|(request, _)| {
             let body = String::from_utf8_lossy(&request.body);
@@ -111,7 +111,7 @@ impl Session<'_> {
         }))
     }
 
-    /// A failed case, in words.
+    /// A failure at the current step, with a single difference.
     pub fn fail_words(&self, expected: &str, got: &str) -> Stop {
         self.fail(vec![Difference::words("", expected, got)])
     }
@@ -124,9 +124,9 @@ impl Session<'_> {
         self.fail_words(expected, &error.to_string())
     }
 
-    /// Looks at the clock if one of the values mentions it.
+    /// Binds `${now}` if one of the values uses it.
     pub async fn read_clock(&mut self, values: &[&Value]) -> Result<(), Stop> {
-        // A poll that goes on asks what it asked before.
+        // A resumed poll repeats its original request.
         if self.reentry.is_some() && self.bindings.get("now").is_some() {
             return Ok(());
         }
@@ -143,7 +143,7 @@ impl Session<'_> {
         now.map_err(|error| Stop::Indeterminate(error.to_string()))
     }
 
-    /// By how much the target's clock is ahead of that one, looked up once in a run.
+    /// How far the target's clock is ahead of [`Self::clock_s`], measured once per run.
     async fn clock_ahead_s(&self) -> Result<f64, Stop> {
         if self.is_virtual() {
             return Ok(0.0);
@@ -155,7 +155,7 @@ impl Session<'_> {
             .map_err(|error| Stop::Indeterminate(error.to_string()))
     }
 
-    /// A value with its names replaced.
+    /// Substitutes every `${name}` in a value.
     pub async fn value(&mut self, value: &Value) -> Result<Value, Stop> {
         self.read_clock(&[value]).await?;
         self.bindings
@@ -163,7 +163,7 @@ impl Session<'_> {
             .map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 
-    /// A text with its names replaced.
+    /// Substitutes every `${name}` in a text.
     pub async fn text(&mut self, text: &str) -> Result<String, Stop> {
         match self.value(&Value::from(text)).await? {
             Value::String(text) => Ok(text),
@@ -171,7 +171,7 @@ impl Session<'_> {
         }
     }
 
-    /// A number, looked up if need be.
+    /// Resolves a number that may be given as `${name}`.
     pub async fn quantity(
         &mut self,
         quantity: Option<&Quantity>,
@@ -189,7 +189,7 @@ impl Session<'_> {
         }
     }
 
-    /// An expectation with its names replaced.
+    /// Substitutes every `${name}` in an expectation.
     pub async fn expectation(&mut self, expectation: &Expectation) -> Result<Expectation, Stop> {
         let whole = serde_json::to_value(expectation).unwrap_or_default();
         self.read_clock(&[&whole]).await?;
@@ -197,7 +197,7 @@ impl Session<'_> {
             .map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 
-    /// Remembers an answer that is not judged.
+    /// Records an answer without checking it.
     pub fn observe(&mut self, answer: &Answer) {
         self.observed.push(Observed {
             step: self.step(),
@@ -205,7 +205,7 @@ impl Session<'_> {
         });
     }
 
-    /// Ends the case where the run was interrupted.
+    /// Ends the case if the run was interrupted.
     pub fn check_interrupted(&self) -> Result<(), Stop> {
         if self.options.shared.interrupted.load(Ordering::Relaxed) {
             return Err(Stop::Indeterminate("interrupted".to_owned()));

@@ -7,7 +7,7 @@ use super::session::{Session, Stop};
 use crate::case::{CallStep, Step};
 
 impl Session<'_> {
-    /// Runs the steps until one ends the case; the place then still tells which.
+    /// Runs the steps. If one ends the case, `place` and `path` still point to it.
     pub(super) fn run_steps<'s>(
         &'s mut self,
         steps: &'s [Step],
@@ -48,7 +48,7 @@ impl Session<'_> {
         }
     }
 
-    /// Where an answer breaks `always`, the poll goes on without it: later steps need the state that it waits for.
+    /// If an answer violates `always`, the poll continues without it: later steps need the awaited state.
     async fn run_call_to_its_end(&mut self, step: &CallStep) -> Result<(), Stop> {
         let outcome = self.run_call(step).await;
         let (Err(Stop::Fail(failure)), Some(always), None) =

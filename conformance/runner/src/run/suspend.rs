@@ -1,4 +1,4 @@
-//! A case that takes longer than its run: put aside, and continued where it stood.
+//! Suspends a case that waits longer than one invocation allows, and resumes it at the same step.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -15,22 +15,22 @@ use crate::resume::state::Stands;
 use crate::resume::{Keeper, Waiting};
 use crate::target::{Request, Target};
 
-/// The least by which a case may be continued late, in seconds.
+/// The minimum grace period for resuming a case, in seconds.
 const LATE_S_MIN: f64 = 30.0;
-/// By which share of its wait a case may be continued late: less than the margins that cases keep before a deadline of
-/// the service (34 of 35 days, 9 of 10 minutes).
+/// The grace period as a share of the wait. It is below the margins that cases leave before the service's deadlines (34 of 35
+/// days, 9 of 10 minutes).
 const LATE_SHARE: f64 = 0.01;
 
-/// Why a case is put aside.
+/// The reason for suspending a case.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Pause {
-    /// A wait of so many seconds.
+    /// A `wait_s` step.
     Wait { left_s: f64 },
-    /// A poll that has lasted for `polled_s`, and may for `within_s`.
+    /// A poll that has used `polled_s` of its `within_s`.
     Poll { polled_s: f64, within_s: f64 },
 }
 
-/// The way to the step at which a case was put aside.
+/// The position and remaining time of the suspended step.
 #[derive(Clone, Debug)]
 pub(super) struct Reentry {
     path: VecDeque<usize>,
@@ -41,12 +41,12 @@ pub(super) struct Reentry {
 }
 
 impl Session<'_> {
-    /// Where a list of steps or of rounds is entered, on the way to the step at which the case was put aside.
+    /// While a case is being resumed, the index at which to enter the next list of steps or rounds.
     pub(super) fn reentered(&mut self) -> Option<usize> {
         self.reentry.as_mut()?.path.pop_front()
     }
 
-    /// Before a request goes out: what the case may make is known to the later runs of its file.
+    /// Saves the resources that a request may create to the state file. Call it before sending.
     pub(super) fn record(&self, request: &Request) -> Result<(), Stop> {
         let Some(keeper) = &self.options.keeper else {
             return Ok(());
@@ -56,9 +56,9 @@ impl Session<'_> {
             .map_err(Stop::Indeterminate)
     }
 
-    /// Goes on at the step at which the case was put aside, from the state of then.
+    /// Restores the saved state of a suspended case.
     ///
-    /// `Ok(None)`: its time has not come.
+    /// Returns `Ok(None)` if the case is not due yet.
     pub(super) async fn go_on(
         &mut self,
         keeper: &Keeper,
@@ -85,7 +85,7 @@ impl Session<'_> {
         Ok(Some(()))
     }
 
-    /// Puts the case aside.
+    /// Saves the state of the case and returns a pending result.
     pub(super) async fn put_aside(
         &mut self,
         keeper: &Keeper,
@@ -95,7 +95,7 @@ impl Session<'_> {
         let unreachable =
             |error: crate::target::Unreachable| Stop::Indeterminate(error.to_string());
         let stands = stands(self.target, &self.made).await?;
-        // The service's second may have just begun, or be almost over.
+        // Rounds up, because the service reports whole seconds.
         let now_s = service_now_s(self.target).await.map_err(unreachable)? + 1.0;
         let (due_s, until_s, polled_s) = match pause {
             Pause::Wait { left_s } => {
@@ -125,7 +125,7 @@ impl Session<'_> {
     }
 }
 
-/// What is said about a case that waits.
+/// The result of a suspended case.
 pub(super) fn pending(id: &str, waiting: &Waiting, started: Instant) -> CaseRun {
     let reason = format!(
         "{}: falls due at {}, to be continued before {}",
@@ -150,7 +150,7 @@ pub fn instant(seconds: f64) -> String {
         .map_or_else(|_| format!("{seconds} s"), |time| time.to_string())
 }
 
-/// Which of the tables that a case has made are there.
+/// The tables of a case that currently exist.
 async fn stands(target: &dyn Target, made: &Made) -> Result<Vec<Stands>, Stop> {
     let mut stands = Vec::new();
     for (caller, table) in made.tables() {
@@ -171,13 +171,13 @@ async fn stands(target: &dyn Target, made: &Made) -> Result<Vec<Stands>, Stop> {
     Ok(stands)
 }
 
-/// Whether a table that stood when its case was put aside is gone, or is another one now.
+/// Whether a table that existed when its case was suspended has been deleted or replaced.
 pub async fn is_gone(target: &dyn Target, stood: &Stands) -> bool {
     let request = Request {
         caller: stood.caller,
         ..Request::of("DescribeTable", &json!({ "TableName": stood.table }))
     };
-    // No answer, and an answer that is no behaviour, say nothing about the table.
+    // A missing answer, like a throttle, proves nothing about the table.
     let Ok(raw) = target.call(&request).await else {
         return false;
     };

@@ -9,7 +9,7 @@ use crate::case::TableStep;
 use crate::pattern::Difference;
 use crate::target::Request;
 
-/// How long a `table` step polls where it does not say, in seconds.
+/// The default of `within_s`, in seconds.
 const WITHIN_S: f64 = 60.0;
 
 impl Session<'_> {
@@ -21,7 +21,7 @@ impl Session<'_> {
             .map(drop)
     }
 
-    /// Polls until the table has the status; gives the answer that showed it.
+    /// Polls until the table has the status, and returns that answer.
     pub(super) async fn table_becomes(
         &mut self,
         name: &str,

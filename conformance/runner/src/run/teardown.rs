@@ -1,7 +1,7 @@
-//! Takes away whatever a case has made.
+//! Deletes the resources that a case has created.
 //!
-//! Nothing here relies on the feature under test: what was made is known from the answers themselves, not
-//! from listings, and a deletion that is refused is reported and never judged.
+//! Clean-up does not rely on the features under test: resources are tracked from requests and answers. A rejected deletion is
+//! reported, but never fails the case.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -16,24 +16,24 @@ use crate::aws::listing;
 use crate::target::buckets::{Buckets, Trouble};
 use crate::target::{Caller, Request, Target, Unreachable, retry};
 
-/// The most deletions that are tried for one table or backup.
+/// The maximum number of attempts to delete one table or backup.
 const TRIES: u32 = 60;
-/// How often a bucket is emptied once more, each time after a second more than before.
+/// The number of retries for a bucket that is not empty. Each pause is one second longer.
 const BUCKET_PAUSES: u64 = 4;
 
-/// Tables and backups that a case has made and not deleted, as far as the answers tell.
+/// The tables, backups and buckets that a case has created and not yet deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Made {
     tables: BTreeSet<(Caller, String)>,
     backups: BTreeSet<(Caller, String)>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     buckets: BTreeSet<String>,
-    /// Who made a table without a name, as some emulators let them.
+    /// The callers that created a table without a name, which some emulators allow.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     nameless: BTreeSet<Caller>,
 }
 
-/// Where a request names the table that it makes.
+/// The JSON pointer to the name of the table that an operation creates.
 pub(super) fn table_pointer(operation: &str) -> Option<&'static str> {
     match operation {
         "CreateTable" => Some("/TableName"),
@@ -55,15 +55,15 @@ impl Made {
         tables.is_empty() && backups.is_empty() && buckets.is_empty() && nameless.is_empty()
     }
 
-    /// Each table, and who sees it.
+    /// Each table with its owner.
     pub fn tables(&self) -> impl Iterator<Item = (Caller, &str)> {
         self.tables
             .iter()
             .map(|(caller, name)| (*caller, name.as_str()))
     }
 
-    /// Adds the backups that a listing shows of these tables: the answer that told of one may have been lost. What
-    /// cannot be listed is left to a sweep.
+    /// Adds the listed backups of these tables, in case the answer to a CreateBackup was lost. Unlisted ones are left to
+    /// `lookback sweep`.
     pub async fn find_backups(&mut self, target: &dyn Target) {
         for (caller, name) in self.tables.clone() {
             self.adopt_backups(target, caller, &name).await;
@@ -97,12 +97,12 @@ impl Made {
         self.tables.extend(own);
     }
 
-    /// A bucket that was made, or may have been.
+    /// Adds a bucket that may have been created.
     pub fn note_bucket(&mut self, name: &str) {
         self.buckets.insert(name.to_owned());
     }
 
-    /// A request that got no answer may have been carried out.
+    /// Adds the table that a request creates if it takes effect.
     pub fn note_sent(&mut self, request: &Request) {
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
         let name =
@@ -112,7 +112,7 @@ impl Made {
         }
     }
 
-    /// What an answer says was made or deleted.
+    /// Tracks the resources that an answered request has created or deleted.
     pub fn note_answer(&mut self, request: &Request, answer: &Answer) {
         // Calls on items create nothing to clean up, and their bodies can be large.
         if request.operation.contains("Item") {
@@ -151,9 +151,9 @@ impl Made {
         }
     }
 
-    /// Deletes everything; gives what is left and why.
+    /// Deletes everything, and returns a message for each resource that remains.
     pub async fn delete(self, target: &dyn Target, options: &Options) -> Vec<String> {
-        // A target that has been given up is not waited for again, for each thing that is left.
+        // `tries` is shared, so that an unreachable target is waited for only once.
         let (mut left, mut tries) = (Vec::new(), 0);
         for (caller, arn) in &self.backups {
             let body = json!({ "BackupArn": arn });
@@ -184,7 +184,7 @@ impl Made {
     }
 }
 
-/// An export that is still being written puts objects into a bucket that was empty a moment ago.
+/// Deletes a bucket, with retries: a running export may add objects after it was emptied.
 async fn remove(target: &dyn Target, buckets: &dyn Buckets, name: &str) -> Result<(), Trouble> {
     let mut pauses = 1..=BUCKET_PAUSES;
     loop {
@@ -200,7 +200,7 @@ async fn remove(target: &dyn Target, buckets: &dyn Buckets, name: &str) -> Resul
     }
 }
 
-/// Deletes one thing. `unreached`: how often in a row the target was not reached.
+/// Deletes one table or backup. `unreached` counts consecutive connection failures.
 async fn delete(
     target: &dyn Target,
     options: &Options,
@@ -222,7 +222,7 @@ async fn delete(
                 *unreached = 0;
                 answer
             }
-            // Whether it was carried out is not known: the next answer says so.
+            // If the request took effect, the retry gets a not-found error.
             Err(Unreachable::Refused(_) | Unreachable::Broken(_))
                 if comes_back(options, unreached).await =>
             {
@@ -251,7 +251,7 @@ async fn delete(
         if started.elapsed().as_secs_f64() > options.wait_s_max {
             break;
         }
-        // A restore under way keeps its backup; on a movable clock even hours pass in no time.
+        // A running restore blocks the deletion of its backup. On a movable clock long pauses are free.
         let pause_s = if target.describe().movable_clock {
             (0.25 * f64::from(attempt + 1).exp2()).min(600.0)
         } else {
@@ -265,7 +265,7 @@ async fn delete(
     Err(why)
 }
 
-/// Lifts deletion protection, the one setting that keeps a table from being deleted.
+/// Disables deletion protection.
 async fn unprotect(target: &dyn Target, caller: Caller, body: &Value) {
     let update = json!({ "TableName": body.get("TableName"), "DeletionProtectionEnabled": false });
     let request = Request {

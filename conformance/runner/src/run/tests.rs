@@ -19,7 +19,7 @@ mod moments;
 
 type Scripted = Result<(u16, Value), Unreachable>;
 
-/// Answers one after the other; the last one again and again.
+/// Returns the scripted answers in order, and then repeats the last one.
 struct Fake {
     description: Description,
     answers: Mutex<VecDeque<Scripted>>,
@@ -124,7 +124,7 @@ async fn success_is_a_pass() {
 }
 
 #[tokio::test]
-async fn a_refusal_is_a_fail_with_what_came() {
+async fn a_rejection_fails_and_shows_the_answer() {
     let run = verdict(&Fake::new([error(400, "ValidationException")]), LIST).await;
     assert_eq!(run.verdict, Verdict::Fail);
     let failure = run.failure.unwrap();
@@ -179,7 +179,7 @@ async fn a_throttle_is_tried_again_and_never_a_fail() {
 }
 
 #[tokio::test]
-async fn a_time_out_is_no_behaviour() {
+async fn a_time_out_is_indeterminate() {
     let run = verdict(&Fake::new([Err(Unreachable::Timeout(30))]), LIST).await;
     assert_eq!(run.verdict, Verdict::Indeterminate);
     assert_eq!(
@@ -209,7 +209,7 @@ async fn a_call_is_repeated_until_it_holds() {
 }
 
 #[tokio::test]
-async fn what_always_holds_is_judged_in_between() {
+async fn always_is_checked_on_intermediate_answers() {
     let steps =
         r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "always": {"body": {"n": 1}}}]"#;
     let fake = Fake::new([
@@ -251,7 +251,7 @@ async fn a_poll_that_the_run_cuts_short_has_no_verdict() {
 }
 
 #[tokio::test]
-async fn a_poll_that_judges_nothing_is_not_shown_however_short_the_run() {
+async fn a_poll_with_else_unspecified_is_unsupported_even_if_cut_short() {
     let mut fake = Fake::new([Ok((200, json!({})))]);
     fake.description.movable_clock = false;
     let steps = r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10, "else_unspecified": "no n"}]"#;
@@ -281,7 +281,7 @@ async fn a_long_wait_needs_a_movable_clock() {
 }
 
 #[tokio::test]
-async fn a_need_that_is_lacking_is_unsupported() {
+async fn an_unmet_need_is_unsupported() {
     let mut fake = Fake::new([Ok((200, json!({})))]);
     fake.description.lacks = [Need::TwoAccounts].into();
     let run = tried(&fake, &case(r#", "needs": ["two-accounts"]"#, LIST))
@@ -292,7 +292,7 @@ async fn a_need_that_is_lacking_is_unsupported() {
 }
 
 #[tokio::test]
-async fn an_unspecified_case_fails_nobody_and_records_the_answer() {
+async fn an_unspecified_case_never_fails_and_records_the_answer() {
     let fake = Fake::new([error(400, "ValidationException")]);
     let run = tried(&fake, &case(r#", "unspecified": "sources disagree""#, LIST))
         .await
@@ -342,7 +342,7 @@ async fn a_request_is_sent_as_it_is_written() {
 }
 
 #[tokio::test]
-async fn what_was_made_is_deleted_and_what_resists_is_told() {
+async fn created_resources_are_deleted_and_leftovers_are_reported() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}},
                     {"call": "CreateBackup", "in": {"TableName": "${case}-t"}},
                     {"call": "CreateTable", "in": {"TableName": "no"}, "expect": {"error": "ValidationException"}}]"#;
@@ -363,7 +363,7 @@ async fn what_was_made_is_deleted_and_what_resists_is_told() {
 }
 
 #[tokio::test]
-async fn what_was_made_is_deleted_from_a_target_that_comes_back() {
+async fn clean_up_continues_after_a_reconnection() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
     let broken = || Err(Unreachable::Broken("closed".to_owned()));
     let refused = || Err(Unreachable::Refused("nobody".to_owned()));
@@ -377,7 +377,7 @@ async fn what_was_made_is_deleted_from_a_target_that_comes_back() {
 }
 
 #[tokio::test]
-async fn a_target_that_is_gone_is_waited_for_once() {
+async fn clean_up_waits_only_once_for_an_unreachable_target() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-a"}},
         {"call": "CreateTable", "in": {"TableName": "${case}-b"}}]"#;
     let made = || Ok((200, json!({})));
@@ -402,7 +402,7 @@ async fn pages_are_followed_and_judged_together() {
 }
 
 #[tokio::test]
-async fn each_takes_its_names_in_step() {
+async fn each_advances_its_lists_together() {
     let steps = r#"[{"each": {"n": [1, 2], "e": ["A", "B"]}, "do": [
                      {"call": "ListTables", "in": {"Limit": "${n}"}, "expect": {"error": "${e}"}}]}]"#;
     let run = verdict(&Fake::new([error(400, "A"), error(400, "C")]), steps).await;
@@ -421,7 +421,7 @@ async fn values_are_computed_from_each_other_and_from_the_clock() {
 }
 
 #[tokio::test]
-async fn a_refusal_in_the_preparation_says_so() {
+async fn a_rejection_during_preparation_is_labelled() {
     let run = tried(
         &Fake::new([error(400, "ValidationException")]),
         &case(r#", "tables": {"t": {}}"#, LIST),

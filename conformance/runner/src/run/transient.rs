@@ -18,7 +18,7 @@ use crate::target::Request;
 /// In a control attempt, the status has to last this many times as long as the request took to be answered.
 const MARGIN: f64 = 4.0;
 
-/// The operations that begin a status: where the request names the table, and the status.
+/// The operations that trigger a transient status, each with the pointer to its table name and the status.
 const BEGINNINGS: [(&str, &str, &str); 6] = [
     ("CreateTable", "/TableName", "CREATING"),
     ("RestoreTableFromBackup", "/TargetTableName", "CREATING"),
@@ -32,7 +32,7 @@ const BEGINNINGS: [(&str, &str, &str); 6] = [
     ),
 ];
 
-/// A status that a call of the case has begun.
+/// A transient status that a call of the case has triggered.
 #[derive(Clone, Debug)]
 pub(super) struct Transient {
     status: &'static str,
@@ -49,10 +49,10 @@ pub(super) struct Transient {
     is_expected: bool,
 }
 
-/// What an attempt does at the step whose request may have ended the status before.
+/// How a further attempt treats a step whose request may itself have ended the status.
 #[derive(Clone, Debug)]
 pub(super) enum Probe {
-    /// Leaves the request out, and checks that the status lasts so long.
+    /// Omits the request, and checks that the status lasts for `lasts_s`.
     Control { path: Vec<usize>, lasts_s: f64 },
     /// Relies on the result of that check.
     Measured { lasts_s: f64 },
@@ -138,7 +138,7 @@ impl Transient {
         self
     }
 
-    /// The status after a step. A poll for anything else lets it pass.
+    /// The status after a step. A poll for another state ends it.
     pub fn after(mut self, step: &CallStep) -> Option<Self> {
         let expectation = step.until.as_ref().or(step.expect.as_ref());
         let is_required = expectation.is_some_and(|expectation| self.is_required(expectation));
@@ -166,7 +166,7 @@ impl Transient {
         ];
         let wants_busy = busy.iter().any(|error| expectation.allows_error(error))
             || (expectation.allows_error("ResourceInUseException") && !wants_the_name);
-        // After these a case has no other way to check that it is in time.
+        // For these statuses, `else_unspecified` is the only way in which a case can check that it was fast enough.
         let is_guard =
             step.else_unspecified.is_some() && matches!(self.status, "DELETING" | "IN_PROGRESS");
         is_guard || (expectation.wants_error() && (self.is_expected || wants_busy))

@@ -1,4 +1,4 @@
-//! `let`, and binding what an answer holds.
+//! `let` and `bind`: assigns computed values and parts of answers to names.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ impl Session<'_> {
         let all: Vec<&Value> = step.values.values().collect();
         self.read_clock(&all).await?;
         let mut pending: Vec<(&String, &Value)> = step.values.iter().collect();
-        // Values may build on each other: those that still lack a name wait for the next round.
+        // Values may refer to each other, so those with unresolved names are retried in the next pass.
         while !pending.is_empty() {
             let before = pending.len();
             let mut waiting = Vec::new();
@@ -38,8 +38,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Binds what stands at the pointers. A missing one fails the case, or becomes null where the answer is
-    /// not judged.
+    /// Binds the values at the JSON pointers. A missing value fails the case, or becomes null if `lenient`.
     pub(super) fn bind(
         &mut self,
         pointers: &BTreeMap<String, String>,

@@ -1,4 +1,4 @@
-//! What is said about a case.
+//! The result of a case.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::pattern::Difference;
 use crate::target::Unreachable;
 
-/// What is said about a case. *Attempted* is pass and fail.
+/// The verdict of a case. A case that passes or fails counts as *attempted*.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
@@ -14,15 +14,15 @@ use crate::target::Unreachable;
 pub enum Verdict {
     /// Every expectation held.
     Pass,
-    /// One did not.
+    /// An expectation did not hold.
     Fail,
-    /// The target says that it has not got this, or was declared to lack it.
+    /// The target lacks a capability, or never reached the state that the case tests.
     Unsupported,
-    /// Throttled, timed out, unreachable: not behaviour.
+    /// No verdict because of a throttle, a time-out or a connection failure.
     Indeterminate,
-    /// Nobody knows the right answer; it was recorded.
+    /// The correct answer is unknown, so the actual one was only recorded.
     Unspecified,
-    /// Begun, and waiting for its time: a later run with the same `--resume FILE` judges it.
+    /// Suspended: a later run with the same `--resume FILE` finishes it.
     Pending,
 }
 
@@ -37,7 +37,7 @@ impl Verdict {
         Self::Pending,
     ];
 
-    /// The verdict in a word.
+    /// Its name in reports.
     pub fn word(self) -> &'static str {
         match self {
             Self::Pass => "pass",
@@ -55,7 +55,7 @@ impl Verdict {
 pub struct Failure {
     /// The step: its place in the file and what it does.
     pub step: String,
-    /// What was expected and what came, place by place.
+    /// The expected and the actual values.
     pub differences: Vec<Difference>,
     /// The request whose answer was judged last.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -82,43 +82,43 @@ pub struct Observed {
     pub answer: String,
 }
 
-/// One case on one target.
+/// The result of one case on one target.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CaseRun {
     /// The case's id.
     pub id: String,
-    /// What is said about it.
+    /// The verdict.
     pub verdict: Verdict,
-    /// Why, where the verdict is neither pass nor fail.
+    /// The reason for a verdict other than pass or fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// Where and why, for a fail.
+    /// The details of a failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
-    /// What was recorded.
+    /// Answers that were recorded without a check.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<Observed>,
-    /// What clean-up could not take away.
+    /// Resources that clean-up could not delete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leftovers: Vec<String>,
     /// Real time that the case took, in seconds.
     pub took_s: f64,
 }
 
-/// What the reason begins with where the run ended a poll before the case's own time was up.
+/// Reason prefix: the run's time limit ended a poll before the case's own limit.
 pub const CUT_SHORT: &str = "not settled in time";
 
-/// What the reason begins with where the target never showed what the case is about.
+/// Reason prefix: the target never reached the state that the case tests.
 pub const NOT_SHOWN: &str = "not shown: ";
 
-/// What the reason begins with where a transient status ended before the request that is about it was answered.
+/// Reason prefix: a transient status ended before the request that tests it was answered.
 pub(crate) const MISSED: &str = "not shown: the status ended too soon: ";
 
-/// What the reason begins with where a case that waited was continued too late for its failure to count.
+/// Reason prefix: a suspended case was resumed too late for its failure to count.
 pub const CONTINUED_LATE: &str = "continued too late";
 
 impl CaseRun {
-    /// Whether its failure does not count because it was continued too late.
+    /// Whether a failure was discarded because the case was resumed too late.
     pub fn is_late(&self) -> bool {
         self.verdict == Verdict::Indeterminate
             && self
@@ -127,7 +127,7 @@ impl CaseRun {
                 .is_some_and(|reason| reason.starts_with(CONTINUED_LATE))
     }
 
-    /// Whether nothing was judged because the target never showed what the case is about.
+    /// Whether the target never reached the state that the case tests.
     pub fn is_not_shown(&self) -> bool {
         // Files of earlier releases have such cases as unspecified.
         matches!(self.verdict, Verdict::Unsupported | Verdict::Unspecified)
@@ -142,7 +142,7 @@ impl CaseRun {
         self.is_not_shown() && self.reason.iter().any(|reason| reason.starts_with(MISSED))
     }
 
-    /// Whether the target's last answer was a failure of its own.
+    /// Whether the case failed with HTTP 5xx.
     pub fn is_server_error(&self) -> bool {
         let answer = self
             .failure

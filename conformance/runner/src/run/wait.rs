@@ -6,9 +6,9 @@ use super::session::{Session, Stop};
 use super::suspend::Pause;
 use crate::case::WaitStep;
 
-/// Waits from here on make room for other cases, in seconds.
+/// A case releases its slot during waits of at least this many seconds.
 const LONG_S: f64 = 2.5;
-/// How often a case that really waits looks whether the run was interrupted, in seconds.
+/// The interval at which a waiting case checks for an interruption, in seconds.
 const LOOK_S: f64 = 0.5;
 
 impl Session<'_> {

@@ -36,7 +36,7 @@ pub fn ending(verdict: Verdict) -> String {
     format!("({})", verdict.word())
 }
 
-/// The findings of a failure. Where a request had another outcome, the members that its answer lacks are left out.
+/// The findings of a failure. If a request got the wrong status or error type, differences in its body are omitted.
 pub fn all(failure: &Failure) -> Vec<Finding<'_>> {
     let findings = failure.differences.iter().map(|difference| {
         let other = difference.at.split_once(SEPARATOR);
@@ -56,7 +56,7 @@ pub fn all(failure: &Failure) -> Vec<Finding<'_>> {
         .collect()
 }
 
-/// The verdict and its reason where only some findings count. What was not judged does not become a pass.
+/// The verdict and its reason if only some findings count. A check that was not made never becomes a pass.
 pub fn verdict_by(
     failure: &Failure,
     counts: impl Fn(&Finding<'_>) -> bool,
@@ -156,7 +156,7 @@ impl<'a> Finding<'a> {
         self.is_outcome() && self.got == "HTTP 200"
     }
 
-    /// The status and error type that came, without the message.
+    /// The returned status and error type, without the message.
     pub fn outcome(&self) -> &'a str {
         self.got.split(':').next().unwrap_or_default()
     }

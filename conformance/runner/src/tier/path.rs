@@ -1,4 +1,4 @@
-//! The ways on which a service gives data back.
+//! Recovery paths: the mechanisms through which a service returns stored data.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::bind::mentions;
 use crate::case::{Case, Step};
 
-/// A way on which a service gives data back.
+/// A kind of backup, export or import.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Path {
     Backup,
@@ -18,12 +18,12 @@ pub enum Path {
     Import,
 }
 
-/// Whether a case sends generated hard data through a path.
+/// Whether a case belongs to a `data-*` group, which sends edge-case data through a recovery path.
 pub fn has_hard_data(id: &str) -> bool {
     id.starts_with("data-")
 }
 
-/// The steps in order, with those of `each` in its place.
+/// The steps in order, with each `each` replaced by its inner steps.
 pub fn flattened(steps: &[Step]) -> Vec<&Step> {
     let lists = steps.iter().map(|step| match step {
         Step::Each(each) => flattened(&each.steps),
@@ -70,7 +70,7 @@ impl Path {
         }
     }
 
-    /// The group of its cases with hard data.
+    /// The `data-*` group that tests this path.
     pub fn group(self) -> &'static str {
         match self {
             Self::Backup => "data-backup",
@@ -136,7 +136,7 @@ impl Path {
         steps.rev().find_map(|step| Self::started_by(case, step))
     }
 
-    /// What follows the label of a step that compares the items of this path.
+    /// The suffix for the label of a step that compares items from this path.
     pub fn suffix(self) -> String {
         format!(" ({})", self.words())
     }

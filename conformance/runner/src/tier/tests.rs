@@ -249,7 +249,7 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
 }
 
 #[tokio::test]
-async fn items_that_were_not_compared_neither_pass_nor_accuse() {
+async fn items_that_were_not_compared_neither_pass_nor_fail() {
     let no_puts: Defect = |operation, body| {
         if operation == "PutItem" {
             *body = json!({ "__type": "x#ValidationException" });

@@ -11,7 +11,7 @@ use crate::tier::path::has_hard_data;
 
 /// The longest wait of a case that `restores` requires, in seconds: the minute to which a backup is exact.
 const REQUIRED_WAIT_S_MAX: f64 = 61.0;
-/// The same for a case with hard data: what a run allows by default.
+/// The same for a `data-*` case: the default of `--max-wait`.
 const REQUIRED_HARD_WAIT_S_MAX: f64 = 90.0;
 /// Capabilities in which all behaviour is essential: their subject is that settings read back.
 const SETTINGS: [&str; 2] = ["infrastructure", "restored-settings"];
@@ -44,7 +44,7 @@ impl Level {
         match verdict {
             _ if case.unspecified.is_some() => None,
             Verdict::Pass => Some(verdict),
-            // Hard data has to be compared, whatever kept a case from doing so.
+            // A `data-*` case always counts, even if it could not compare its items.
             _ if !is_hard && (is_weak || is_not_shown || verdict == Verdict::Unspecified) => None,
             Verdict::Unsupported if self.is_optional(case) => None,
             _ => Some(verdict),

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::pattern::Difference;
 
-/// The answer as `HTTP 200 {...}`; one that was cut, or that is no JSON, is shown as it is.
+/// Renders an answer of the form `HTTP 200 {...}`. Truncated or invalid JSON is shown verbatim.
 pub fn marked(answer: &str, differences: &[Difference]) -> Markup {
     let (status, body) = match answer.find('{') {
         Some(begin) => answer.split_at(begin),
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_json_is_shown_as_it_is() {
+    fn invalid_json_is_shown_verbatim() {
         let page = marked("HTTP 500 {broken <b>", &[]).into_string();
         assert!(page.contains("HTTP 500 {broken &lt;b&gt;"), "{page}");
     }

@@ -1,4 +1,4 @@
-//! Every case: what was expected and why, what came back, and how to see it again.
+//! The list of cases, each with its differences, evidence and repeat command.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,10 +16,10 @@ use crate::report::{CaseReport, Report, links};
 use crate::run::{Failure, Verdict};
 use crate::tier::{Tier, finding};
 
-/// How much of a difference stands in the line of a closed case, in characters.
+/// The length limit of the difference in a collapsed case, in characters.
 const WHY_CHARS_MAX: usize = 160;
 
-/// The filters and the cases, those first that need a look.
+/// The filters and the cases, unexpected ones first.
 pub fn of(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
     let numbered = causes.iter().zip(1..);
     let numbers: BTreeMap<&String, usize> = numbered
@@ -145,7 +145,7 @@ fn one(case: &CaseReport, known: Option<&Case>, cause: Option<&usize>, report: &
     }
 }
 
-/// The first difference, or why there is no verdict, for the line of a closed case.
+/// The first difference, or the reason for the verdict, for a collapsed case.
 fn why(case: &CaseReport) -> Option<String> {
     let first = case
         .failure

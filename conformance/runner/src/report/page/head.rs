@@ -1,4 +1,4 @@
-//! The first screen: the target, its figures and levels, and what moved.
+//! The top of the page: the target, its figures and levels, and the changes since the baseline.
 
 use maud::{Markup, html};
 
@@ -9,10 +9,10 @@ use crate::report::levels::LevelReport;
 use crate::report::moved::{self, Move};
 use crate::report::{Figures, Outcome, Report, TargetReport};
 
-/// How many causes, or cases that moved, are listed at once; the others open.
+/// How many causes or changed cases are visible; the rest are collapsed.
 const LISTED_MAX: usize = 8;
 
-/// What was judged: exact versions where they are known.
+/// The target's exact versions if known, else its name.
 pub fn name(target: &TargetReport) -> String {
     match target.versions.is_empty() {
         true => target.name.clone(),
@@ -93,7 +93,7 @@ fn balance(moved: &[Move]) -> Markup {
     }
 }
 
-/// What the target is good for, or how far away that is.
+/// The progress towards each level.
 pub fn levels(levels: &[LevelReport]) -> Markup {
     let share = |part: usize, level: &LevelReport| {
         format!(
@@ -148,7 +148,7 @@ pub fn causes(causes: &[Cause]) -> Markup {
     }
 }
 
-/// The cases that moved to or from a pass.
+/// The regressions and the new passes.
 pub fn moved(moves: &[Move]) -> Markup {
     let losses: Vec<&Move> = moves.iter().filter(|one| one.is_loss()).collect();
     let gains: Vec<&Move> = moves.iter().filter(|one| one.is_gain()).collect();

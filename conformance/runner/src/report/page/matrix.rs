@@ -1,10 +1,10 @@
-//! Capabilities by verdict; each number shows its cases.
+//! The table of capabilities by verdict. Each number is a button that filters the cases.
 
 use maud::{Markup, html};
 
 use crate::report::{Figures, Report};
 
-/// The verdicts: as the filter has them, and as the head of a narrow column.
+/// Each verdict's filter value and abbreviated column heading.
 const COLUMNS: [(&str, &str); 7] = [
     ("pass", "pass"),
     ("fail", "fail"),

@@ -1,6 +1,6 @@
 (() => {
   "use strict";
-  // So many cases are in the document at once: with all of ten thousand each letter of a search would stutter.
+  // Limits the cases in the document: with ten thousand, typing a search would lag.
   const STEP = 100;
   const form = document.querySelector("form");
   const list = document.querySelector(".cases");
@@ -42,7 +42,7 @@
     }
   };
 
-  /** Shows what these values of the form ask for, and nothing else. */
+  /** Resets the filters, then applies these values. */
   const ask = (values) => {
     form.reset();
     for (const [name, value] of Object.entries(values)) {

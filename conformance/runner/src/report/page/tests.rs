@@ -1,7 +1,7 @@
 use crate::report::tests::{corpus, report};
 
 #[test]
-fn a_page_needs_nothing_but_itself_and_escapes_what_it_shows() {
+fn the_page_is_self_contained_and_escaped() {
     let report = report(&Default::default());
     let page = super::text(&report, &corpus(), Some(&report));
     for outside in ["src=", "http-equiv", "@import", "url("] {

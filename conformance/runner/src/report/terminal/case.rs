@@ -1,4 +1,4 @@
-//! One case: what happened, by which evidence it is judged, and how to see it again.
+//! The details of one case: its differences, evidence and repeat command.
 
 use super::lines::Lines;
 use crate::expectations::Standing;
@@ -11,7 +11,7 @@ use crate::tier::finding::{self, Finding};
 /// How many differences of a case the terminal shows; the reports for tools have all.
 const DIFFERENCES_MAX: usize = 12;
 
-/// One line: what happened to which case.
+/// The verdict, id and title on one line.
 pub fn headline(case: &CaseReport) -> String {
     let word = match (case.standing, case.verdict) {
         (Standing::Weak, _) => "WEAK FAIL",
@@ -29,7 +29,7 @@ pub fn details(case: &CaseReport) -> String {
     shown(case, usize::MAX, None)
 }
 
-/// The same, with long requests and answers cut.
+/// Like [`details`], with wrapping and truncation.
 pub fn shown(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     lines.line("clause", &format!("{}: {}", case.clause, case.statement));

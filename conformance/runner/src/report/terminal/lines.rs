@@ -1,11 +1,11 @@
-//! A name and a text in each line; what is too long goes on below itself.
+//! A two-column layout of labels and wrapped texts.
 
 use lookback_command::sanitised;
 
-/// The narrowest column that text is broken into.
+/// The minimum line width.
 const COLUMNS_MIN: usize = 40;
 
-/// Lines being written.
+/// The text under construction.
 pub struct Lines {
     indent: usize,
     name: usize,
@@ -14,7 +14,7 @@ pub struct Lines {
 }
 
 impl Lines {
-    /// Names stand behind `indent` blanks and take `name` columns.
+    /// Labels are indented by `indent` spaces and padded to `name` columns.
     pub fn new(indent: usize, name: usize, columns: Option<usize>) -> Self {
         Self {
             indent,
@@ -24,7 +24,7 @@ impl Lines {
         }
     }
 
-    /// Adds a text with its name, broken where it would be too wide.
+    /// Adds a labelled text, wrapped if necessary.
     pub fn line(&mut self, name: &str, text: &str) {
         let start = self.indent + self.name + 1;
         let width = self.columns.map(|columns| columns.max(COLUMNS_MIN) - start);
@@ -37,7 +37,7 @@ impl Lines {
         }
     }
 
-    /// Adds a text that is to be copied: it stays in one line.
+    /// Adds a text without wrapping, so that it can be copied.
     pub fn command(&mut self, name: &str, text: &str) {
         self.put(name, text);
     }
@@ -48,13 +48,13 @@ impl Lines {
             .push_str(&format!("{:indent$}{name:<width$} {text}\n", ""));
     }
 
-    /// All of them.
+    /// The finished text.
     pub fn text(self) -> String {
         sanitised(&self.text)
     }
 }
 
-/// A text with what does not fit into its first line below it, behind `indent` blanks.
+/// Wraps a text with a hanging indent.
 pub fn wrapped(text: &str, indent: usize, columns: Option<usize>) -> String {
     let blanks = " ".repeat(indent);
     let text = match columns {
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_too_wide_goes_on_below_and_a_command_does_not() {
+    fn long_texts_wrap_and_commands_do_not() {
         let mut lines = Lines::new(2, 6, Some(40));
         let words = "one two three four five six seven eight";
         lines.line("name", words);

@@ -9,7 +9,7 @@ fn state() -> State {
     parse(Path::new("run.json"), FIRST.as_bytes()).unwrap()
 }
 
-/// A folder of its own for a test, empty.
+/// Creates an empty temporary folder.
 fn folder(name: &str) -> PathBuf {
     let folder = std::env::temp_dir().join(format!("lookback-{}-{name}", std::process::id()));
     drop(fs::remove_dir_all(&folder));
@@ -27,7 +27,7 @@ fn the_members_are_still_those_of_the_first_release() {
 }
 
 #[test]
-fn what_is_written_is_read_again_and_a_change_that_was_cut_off_changes_nothing() {
+fn state_round_trips_and_an_interrupted_write_is_ignored() {
     let folder = folder("again");
     let file = StateFile::lock(&folder.join("run.json")).unwrap();
     assert_eq!(file.read().unwrap(), None);
@@ -45,7 +45,7 @@ fn what_is_written_is_read_again_and_a_change_that_was_cut_off_changes_nothing()
 }
 
 #[test]
-fn a_second_one_is_refused_and_a_lock_without_its_holder_is_none() {
+fn a_held_lock_blocks_and_a_stale_lock_file_does_not() {
     let folder = folder("lock");
     let path = folder.join("run.json");
     fs::write(folder.join("run.json.lock"), "4711\n").unwrap();
@@ -63,7 +63,7 @@ fn a_second_one_is_refused_and_a_lock_without_its_holder_is_none() {
 }
 
 #[test]
-fn a_folder_that_is_not_there_is_told() {
+fn a_missing_folder_is_reported() {
     let told = StateFile::lock(Path::new("/nonexistent/run.json"))
         .unwrap_err()
         .to_string();
@@ -71,7 +71,7 @@ fn a_folder_that_is_not_there_is_told() {
 }
 
 #[test]
-fn what_is_something_else_is_told() {
+fn invalid_files_are_rejected() {
     let whole = text(&state()).unwrap();
     let cut = whole.get(..whole.len() / 2).unwrap();
     let later = whole.replace("\"version\": 3", "\"version\": 4");

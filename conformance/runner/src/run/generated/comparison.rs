@@ -138,7 +138,7 @@ impl<'a> Comparison<'a> {
         self.expected.len()
     }
 
-    /// Takes an item of an answer, and returns it if it is well-formed.
+    /// Compares one returned item, and returns it parsed if it is well-formed.
     pub fn add(&mut self, found: &Value) -> Option<AnswerItem> {
         let parsed = AnswerItem::deserialize(found).map_err(|error| error.to_string());
         let keyed = parsed.and_then(|item| Ok((self.schema.key(&item).ok_or("no key")?, item)));
@@ -201,7 +201,7 @@ pub fn item_name(schema: &Schema, key: &Key) -> String {
     format!("the item {}", brief(&key_json(schema, key)))
 }
 
-/// A value in a line. Escapes keep apart texts that look the same, such as two normal forms.
+/// A value on one line. Escapes distinguish texts that look the same, such as two Unicode normal forms.
 pub fn brief(value: &Value) -> String {
     ascii(&shortened(&value.to_string(), SHOWN_CHARS))
 }

@@ -86,7 +86,7 @@ impl Session<'_> {
 }
 
 impl ExportCheck {
-    /// Takes one line of a data file.
+    /// Compares one line of a data file.
     pub fn add(&mut self, format: Format, line: &str) -> Result<(), String> {
         let line = line.trim_ascii();
         if line.is_empty() {
@@ -136,7 +136,7 @@ impl ExportCheck {
         Ok(())
     }
 
-    /// The differences. `unreadable` describes the lines and files that could not be taken.
+    /// The differences. `unreadable` describes the lines and files that could not be parsed.
     pub fn finish<'a>(mut self, unreadable: impl Iterator<Item = &'a str>) -> Vec<Difference> {
         self.band.admit_absences(&mut self.contents);
         for why in unreadable {

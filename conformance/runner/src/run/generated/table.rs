@@ -21,7 +21,7 @@ const SAMPLE_MAX: usize = 700;
 const BATCH_KEYS_MAX: usize = 100;
 /// The number of keys that are looked up by GetItem.
 const SINGLE_KEYS: usize = 4;
-/// The page size that turns hard keys into cursors.
+/// A small page size, so that many unusual keys occur as cursors.
 const SMALL_PAGE_ITEMS: usize = 97;
 /// The pages that a read may have beyond one for each item.
 const SPARE_PAGES: usize = 10_000;

@@ -1,4 +1,4 @@
-//! A correct service behind a bad link is not accused, and a wrong one still is.
+//! A correct service passes despite an unreliable network, and an incorrect one still fails.
 //!
 //! `LOOKBACK_FAIRNESS=all` runs the whole catalogue instead of the cases that are most sensitive.
 
@@ -18,9 +18,9 @@ static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&Source::BuiltIn
 /// What the link does with a request.
 enum Fate {
     Delivered,
-    /// This answer comes, and the request is dropped.
+    /// The request is dropped, and this answer is returned.
     Instead(Scripted),
-    /// The request takes effect, and HTTP 500 comes.
+    /// The request takes effect, but HTTP 500 is returned.
     AppliedWith500,
 }
 
@@ -106,7 +106,7 @@ fn selected(words: &[&str]) -> Vec<&'static Case> {
     cases
 }
 
-/// What is unfair about a run of the case, or is left behind by it.
+/// Runs a case, and describes any false failure and any leftover resource.
 async fn complaints(link: Link, case: &Case, options: &Options) -> Vec<String> {
     let run = run_case(&link, case, 1, options).await.unwrap();
     let mut found = run.leftovers.clone();

@@ -1,4 +1,4 @@
-//! Many cases: side by side, alone, and again.
+//! Scheduling and reruns of many cases.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::run::slots::Slots;
 use crate::run::{Expecting, run_many};
 
 #[tokio::test]
-async fn a_failure_of_the_target_beside_other_cases_is_tried_alone() {
+async fn a_server_error_fails_only_if_it_repeats() {
     let case = case("", LIST);
     let fake: Arc<dyn Target> = Arc::new(Fake::new([
         error(500, "InternalFailure"),
@@ -28,7 +28,7 @@ async fn a_failure_of_the_target_beside_other_cases_is_tried_alone() {
     assert_eq!(runs[0].verdict, Verdict::Fail);
 }
 
-/// Answers everything, and lets a wait end only while another case waits, too.
+/// A target on which a wait ends only when a second case also waits.
 struct Together {
     fake: Fake,
     both: tokio::sync::Barrier,
@@ -56,7 +56,7 @@ impl Target for Together {
 }
 
 #[tokio::test]
-async fn cases_that_wait_long_wait_together_however_few_run_side_by_side() {
+async fn long_waits_overlap_even_with_one_job() {
     let mut fake = Fake::new([Ok((200, json!({})))]);
     fake.description.movable_clock = false;
     let both = tokio::sync::Barrier::new(2);
@@ -77,7 +77,7 @@ async fn cases_that_wait_long_wait_together_however_few_run_side_by_side() {
     assert!(runs.iter().all(|run| run.verdict == Verdict::Pass));
 }
 
-/// Runs a case whose first answer is a failure that nobody expected.
+/// Runs a case whose first answer is an unexpected error.
 async fn unexpected(then: Scripted) -> CaseRun {
     let case = case("", LIST);
     let fake: Arc<dyn Target> = Arc::new(Fake::new([error(400, "ValidationException"), then]));
@@ -93,7 +93,7 @@ async fn unexpected(then: Scripted) -> CaseRun {
 }
 
 #[tokio::test]
-async fn an_unexpected_verdict_is_looked_at_again() {
+async fn an_unexpected_verdict_causes_a_rerun() {
     let run = unexpected(Ok((200, json!({})))).await;
     assert_eq!(run.verdict, Verdict::Pass);
     assert!(run.reason.unwrap().contains("ValidationException"));

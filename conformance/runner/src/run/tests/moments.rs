@@ -1,4 +1,4 @@
-//! What the service takes a moment for is asked for again; what is wrong for good fails.
+//! Temporarily stale answers are retried; permanently wrong ones fail.
 
 use super::*;
 
@@ -29,7 +29,7 @@ async fn a_restore_that_is_always_refused_fails() {
 }
 
 #[tokio::test]
-async fn tags_may_still_be_updated_when_the_next_ones_come() {
+async fn a_tag_change_is_retried_while_the_previous_one_is_in_progress() {
     let steps = r#"[{"call": "TagResource"}, {"call": "UntagResource"}]"#;
     let busy = || error(400, "LimitExceededException");
     let fake = Fake::new([ok(), busy(), busy(), ok()]);
@@ -39,7 +39,7 @@ async fn tags_may_still_be_updated_when_the_next_ones_come() {
 }
 
 #[tokio::test]
-async fn what_follows_no_change_is_judged_at_once() {
+async fn an_error_without_a_preceding_change_is_not_retried() {
     let steps = r#"[{"call": "RestoreTableToPointInTime"}]"#;
     let fake = Fake::new([error(400, "InvalidRestoreTimeException"), ok()]);
     assert_eq!(verdict(&fake, steps).await.verdict, Verdict::Fail);

@@ -20,7 +20,7 @@ use crate::tier::path::has_hard_data;
 
 pub const HARD: &str = "data-backup/restores-numbers";
 
-/// The catalogue with a single one of its slow cases with hard data.
+/// The catalogue with only one of the slow `data-*` cases.
 pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
     let mut corpus = Corpus::load(&Source::BuiltIn).unwrap();
     corpus

@@ -1,10 +1,13 @@
 //! The command that repeats a case.
 
-use lookback_command::{program, quote, relative};
+use std::path::PathBuf;
 
-use super::args::CheckArgs;
-use super::at::{ACCESS_KEY, REGION};
-use super::select::own_id;
+use lookback_command::{program, quote, relative};
+use lookback_runner::check::case_file_id;
+
+use crate::cli::args::CheckArgs;
+use crate::cli::at::{ACCESS_KEY, REGION};
+
 use crate::report::Report;
 use crate::serve::ChoiceMode;
 use crate::tier::Tier;
@@ -19,7 +22,7 @@ pub fn command(args: &CheckArgs) -> String {
     };
     option("endpoint", args.at.endpoint.as_deref());
     option("target", args.target.as_deref());
-    let path = |path: &std::path::PathBuf| relative(path).display().to_string();
+    let path = |path: &PathBuf| relative(path).display().to_string();
     option(
         "expectations",
         args.expectations.as_ref().map(path).as_deref(),
@@ -65,22 +68,21 @@ pub fn command(args: &CheckArgs) -> String {
 }
 
 /// Makes the command of a user's own case name its file, which also selects the case.
-pub fn name_files(args: &CheckArgs, report: &mut Report) {
-    for path in &args.case_files {
-        let (id, file) = (own_id(path), quote(&relative(path).display().to_string()));
-        let is_file = |id: &str| args.case_files.iter().any(|path| own_id(path) == id);
+pub fn name_files(command: &str, case_files: &[PathBuf], report: &mut Report) {
+    for path in case_files {
+        let (id, file) = (
+            case_file_id(path),
+            quote(&relative(path).display().to_string()),
+        );
+        let is_file = |id: &str| case_files.iter().any(|path| case_file_id(path) == id);
         for case in &mut report.cases {
             if case.id == id {
-                case.repeat = format!("{} --case-file {file}", command(args));
+                case.repeat = format!("{command} --case-file {file}");
             } else if !is_file(&case.id)
                 && case.id.rsplit_once('-').is_some_and(|(stem, _)| stem == id)
             {
                 // One of the file's datasets.
-                case.repeat = format!(
-                    "{} --case-file {file} --filter {}",
-                    command(args),
-                    quote(&case.id)
-                );
+                case.repeat = format!("{command} --case-file {file} --filter {}", quote(&case.id));
             }
         }
     }

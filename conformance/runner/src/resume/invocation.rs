@@ -1,58 +1,22 @@
-//! `lookback check --resume FILE`: what happens before and after the cases are run.
+//! The steps before and after the cases in one invocation of `lookback check --resume FILE`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
 
-use super::NotMade;
-use super::args::CheckArgs;
+use lookback_command::NotMade;
+
 use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::resume::file::StateFile;
 use crate::resume::state::{Stage, State};
-use crate::resume::{About, Keeper, Waiting};
+use crate::resume::{Keeper, Waiting};
 use crate::run::{CaseRun, Options, instant, is_gone};
 use crate::target::Target;
 
-/// Takes the FILE of a run that may be continued, if one was named.
+/// Reads a state file for `lookback sweep`. The returned [`StateFile`] holds the lock.
 ///
 /// # Errors
-/// It is in use, damaged, of something else, of another target, or one of its cases has changed.
-pub fn open(args: &CheckArgs, corpus: &Corpus) -> Result<Option<Arc<Keeper>>, NotMade> {
-    let Some(path) = &args.resume else {
-        return Ok(None);
-    };
-    if args.at.endpoint.is_none() && !args.aws.aws {
-        return Err(NotMade(
-            "--resume needs --endpoint or --aws: the embedded server ends with its run".to_owned(),
-        ));
-    }
-    let url = args.at.endpoint.as_deref().unwrap_or_default();
-    let about = About {
-        target: target(args),
-        endpoint: url.trim_end_matches('/').to_owned(),
-        region: args.at.region.clone(),
-        access_key: if args.aws.aws {
-            String::new()
-        } else {
-            args.at.access_key.clone()
-        },
-    };
-    let keeper = Keeper::open(path, &about)?;
-    keeper.check_cases(|id| corpus.cases.iter().find(|case| case.id == id))?;
-    Ok(Some(Arc::new(keeper)))
-}
-
-/// What the target of such a run is called.
-pub fn target(args: &CheckArgs) -> String {
-    let usual = if args.aws.aws { "aws" } else { "endpoint" };
-    args.target.clone().unwrap_or_else(|| usual.to_owned())
-}
-
-/// Reads a FILE for a sweep. What is given beside its state holds the lock.
-///
-/// # Errors
-/// It is not there, in use, damaged or of something else.
+/// The file is missing, locked, damaged or not a state file.
 pub fn read(path: &Path) -> Result<(StateFile, State), NotMade> {
     if !path.is_file() {
         return Err(NotMade(format!(
@@ -65,7 +29,7 @@ pub fn read(path: &Path) -> Result<(StateFile, State), NotMade> {
     Ok((file, state))
 }
 
-/// The cases that are not judged yet: those of the file, and those that are asked for and new to it.
+/// The cases without a verdict, among those in the state file and those requested now.
 pub fn unjudged<'c>(keeper: &Keeper, corpus: &'c Corpus, asked: &[&'c Case]) -> Vec<&'c Case> {
     let state = keeper.state();
     let judged = |id: &str| {
@@ -81,8 +45,8 @@ pub fn unjudged<'c>(keeper: &Keeper, corpus: &'c Corpus, asked: &[&'c Case]) -> 
         .collect()
 }
 
-/// What is said where nothing is left to do; nothing otherwise.
-pub fn nothing_left(keeper: &Keeper, unjudged: &[&Case]) -> Option<String> {
+/// The message for a run that is already complete, or `None` if work remains.
+pub fn completion_notice(keeper: &Keeper, unjudged: &[&Case]) -> Option<String> {
     (unjudged.is_empty() && keeper.state().finished).then(|| {
         format!(
             "nothing is left: all {} cases in {} are judged and reported; delete it, or give another FILE, to begin again\n",
@@ -92,46 +56,52 @@ pub fn nothing_left(keeper: &Keeper, unjudged: &[&Case]) -> Option<String> {
     })
 }
 
-/// Deletes what cases have left that were interrupted, and begins this part of the run.
+/// Registers this invocation, and deletes the resources of interrupted cases. `warn` receives messages for the user.
 ///
 /// # Errors
-/// The clock can be moved; nothing that the waiting cases had made is there any more; or the file cannot be written.
+/// The target's clock is movable, all suspended cases have lost their tables, or the file cannot be written.
 pub async fn prepare(
     keeper: &Keeper,
     target: &dyn Target,
     options: &Options,
     cases: &[&Case],
+    warn: impl Fn(&str),
 ) -> Result<(), NotMade> {
     if target.describe().movable_clock {
         return Err(NotMade(
             "--resume: the clock of this target can be moved, and no case has to wait; leave --resume out".to_owned(),
         ));
     }
-    let lost = lost(keeper, target).await?;
+    let lost = cases_with_lost_tables(keeper, target).await?;
     let unwritten = |why: String| NotMade(format!("--resume {why}"));
     keeper
         .begin_run(&options.prefix, cases)
         .map_err(unwritten)?;
     for (id, table) in lost {
-        eprintln!("{id}: the table {table} is gone; the case starts again");
+        warn(&format!(
+            "{id}: the table {table} is gone; the case starts again"
+        ));
         keeper.give_up_waiting(&id).map_err(unwritten)?;
     }
     for (id, mut made) in keeper.leftovers() {
         made.find_backups(target).await;
         let left = made.delete(target, options).await;
         for line in &left {
-            eprintln!(
+            warn(&format!(
                 "left by {id}: {line}; lookback sweep --resume {} deletes it",
                 keeper.path().display()
-            );
+            ));
         }
         keeper.cleaned(&id).map_err(unwritten)?;
     }
     Ok(())
 }
 
-/// The cases that wait and whose tables are gone, each with one of them.
-async fn lost(keeper: &Keeper, target: &dyn Target) -> Result<Vec<(String, String)>, NotMade> {
+/// The id of each suspended case that has lost a table, with the ARN of that table.
+async fn cases_with_lost_tables(
+    keeper: &Keeper,
+    target: &dyn Target,
+) -> Result<Vec<(String, String)>, NotMade> {
     let (mut lost, mut looked_at) = (Vec::new(), 0);
     for (id, waiting) in waiting(&keeper.state()) {
         looked_at += usize::from(!waiting.stands.is_empty());
@@ -142,7 +112,7 @@ async fn lost(keeper: &Keeper, target: &dyn Target) -> Result<Vec<(String, Strin
             }
         }
     }
-    // One table may have been deleted; all of them have not: this is another place.
+    // A single table may have been deleted. If every case has lost one, this is probably another account or service.
     match lost.first() {
         Some((id, arn)) if lost.len() == looked_at => Err(NotMade(format!(
             "--resume {}: none of the tables that its {looked_at} waiting cases had made is there, such as {arn} of {id}: this is \
@@ -163,8 +133,8 @@ fn waiting(state: &State) -> Vec<(String, Waiting)> {
     waiting
 }
 
-/// Adds the verdicts of earlier parts of the run to those of this one, sorted by id.
-pub fn whole(keeper: &Keeper, runs: Vec<CaseRun>) -> Vec<CaseRun> {
+/// Adds the verdicts of earlier invocations to those of this one, sorted by id.
+pub fn with_earlier_verdicts(keeper: &Keeper, runs: Vec<CaseRun>) -> Vec<CaseRun> {
     let known: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
     let mut all = runs;
     let before = keeper.verdicts().into_iter();
@@ -173,7 +143,7 @@ pub fn whole(keeper: &Keeper, runs: Vec<CaseRun>) -> Vec<CaseRun> {
     all
 }
 
-/// What to do next, once the run is reported.
+/// Marks the run as reported, and returns a message about the next step.
 ///
 /// # Errors
 /// The file could not be written, now or while the cases were run.

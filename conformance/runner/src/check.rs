@@ -1,0 +1,11 @@
+//! The parts of a whole check that surround the running of cases: choosing them, and reading and updating the expectations.
+
+mod expectation_file;
+mod lanes;
+mod selection;
+
+pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
+pub use lanes::run_in_two_lanes;
+pub use selection::{
+    Selection, SelectionError, add_case_file, case_file_id, filter_matches, find_case,
+};

@@ -1,0 +1,239 @@
+//! Locates, reads and updates the expectations of a run: a user's file, or one of `corpus/targets`.
+
+use std::fs::{self, OpenOptions};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use jiff::Timestamp;
+use lookback_command::{NotMade, write};
+
+use crate::case::Case;
+use crate::corpus::{CorpusError, Source};
+use crate::expectations::Expectations;
+use crate::run::CaseRun;
+
+/// Why the expectations cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ExpectationFileError {
+    /// An update was requested without a file or a target name.
+    #[error("--update-expectations has nothing to write to; give a file by --expectations FILE")]
+    NoDestination,
+    /// The file does not exist.
+    #[error("there is no {0}; --update-expectations makes one")]
+    Missing(String),
+    /// The corpus lacks this file, but has those of the listed targets.
+    #[error("there is no {0} (known targets: {names}); --update-expectations makes one", names = .1.join(", "))]
+    UnknownTarget(String, Vec<String>),
+    /// The file is compiled into the program.
+    #[error("{0} is built in and cannot be rewritten; give a file by --expectations FILE")]
+    BuiltIn(String),
+    /// The file cannot be written.
+    #[error("cannot write {0}: {1}; give another file")]
+    Unwritable(String, io::Error),
+    /// The file is unreadable or malformed.
+    #[error(transparent)]
+    Invalid(#[from] CorpusError),
+}
+
+/// The expectations of a run, and where they are stored.
+#[derive(Debug, Default)]
+pub struct ExpectationFile {
+    known: Option<Expectations>,
+    display_path: String,
+    /// Set if the file is to be updated.
+    destination: Option<PathBuf>,
+}
+
+/// Checks that a file can be written, without changing it.
+///
+/// # Errors
+/// The file or its folder cannot be opened or created.
+pub fn ensure_writable(path: &Path) -> io::Result<()> {
+    match fs::metadata(path) {
+        Ok(found) if found.is_file() || found.is_dir() => {
+            return OpenOptions::new().append(true).open(path).map(drop);
+        }
+        // Opening and closing a pipe would signal end of file to its reader.
+        Ok(_) => return Ok(()),
+        // A dangling link: its target is created by the write.
+        Err(_) if path.is_symlink() => return Ok(()),
+        Err(_) => {}
+    }
+    let folder = path.parent();
+    if let Some(folder) = folder.filter(|folder| !folder.as_os_str().is_empty()) {
+        fs::create_dir_all(folder)?;
+    }
+    OpenOptions::new().write(true).create_new(true).open(path)?;
+    fs::remove_file(path)
+}
+
+impl ExpectationFile {
+    /// Reads `file`, or else the corpus's file for `target`. With `for_update` the file may be missing, but must be writable.
+    ///
+    /// # Errors
+    /// The file is missing or invalid, or could not be written at the end of the run.
+    pub fn open(
+        source: &Source,
+        file: Option<&Path>,
+        target: Option<&str>,
+        for_update: bool,
+    ) -> Result<Self, ExpectationFileError> {
+        let (path, display_path, known) = match (file, target) {
+            (Some(path), _) => (
+                Some(path.to_owned()),
+                path.display().to_string(),
+                Expectations::read(path)?,
+            ),
+            (None, Some(name)) => {
+                let relative = Expectations::path(name);
+                let path = match source {
+                    Source::Folder(root) => Some(root.join(&relative)),
+                    Source::BuiltIn => None,
+                };
+                (
+                    path,
+                    source.display(&relative),
+                    Expectations::load(source, name)?,
+                )
+            }
+            (None, None) if for_update => return Err(ExpectationFileError::NoDestination),
+            (None, None) => return Ok(Self::default()),
+        };
+        if !for_update {
+            return match (&known, file) {
+                (Some(_), _) => Ok(Self {
+                    known,
+                    display_path,
+                    destination: None,
+                }),
+                (None, Some(_)) => Err(ExpectationFileError::Missing(display_path)),
+                (None, None) => Err(ExpectationFileError::UnknownTarget(
+                    display_path,
+                    Expectations::names(source)?,
+                )),
+            };
+        }
+        let Some(path) = path else {
+            return Err(ExpectationFileError::BuiltIn(display_path));
+        };
+        ensure_writable(&path)
+            .map_err(|error| ExpectationFileError::Unwritable(display_path.clone(), error))?;
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        let known = known.unwrap_or_else(|| Expectations {
+            target: target.unwrap_or(&stem).to_owned(),
+            ..Expectations::default()
+        });
+        Ok(Self {
+            known: Some(known),
+            display_path,
+            destination: Some(path),
+        })
+    }
+
+    /// The expectations, if the run has any.
+    pub fn expectations(&self) -> Option<&Expectations> {
+        self.known.as_ref()
+    }
+
+    /// Records the results if the file was opened for update, and returns a line for the user.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn update(
+        &mut self,
+        versions: &[String],
+        runs: &[CaseRun],
+        cases: &[Case],
+        prefix: &str,
+    ) -> Result<String, NotMade> {
+        let (Some(into), Some(known)) = (&self.destination, &mut self.known) else {
+            return Ok(String::new());
+        };
+        let today = Timestamp::now().strftime("%Y-%m-%d").to_string();
+        known.update(runs, cases, prefix, &today);
+        if !versions.is_empty() {
+            known.versions = versions.to_vec();
+        }
+        write(into, &known.text())?;
+        Ok(format!(
+            "wrote {}: {} cases are expected not to pass\n",
+            self.display_path,
+            known.expectations.len()
+        ))
+    }
+
+    /// A warning about failures that are listed without their differences; empty if there are none.
+    pub fn missing_differences_warning(&self, runs: &[CaseRun]) -> String {
+        let Some(known) = &self.known else {
+            return String::new();
+        };
+        let failed = runs.iter().filter(|run| run.failure.is_some());
+        let open = failed.filter(|run| {
+            !known.differences.contains_key(&run.id) && known.lists(&run.id, run.verdict, None)
+        });
+        match open.count() {
+            0 => String::new(),
+            count => format!(
+                "warning: {} does not say what fails in {count} of its cases, so a new loss of data there is accepted; --update-expectations records it\n",
+                self.display_path
+            ),
+        }
+    }
+
+    /// A warning about listed cases that do not exist; empty if there are none.
+    pub fn unknown_cases_warning(&self, cases: &[Case]) -> String {
+        let unknown = match &self.known {
+            Some(known) => known.unknown(cases),
+            None => return String::new(),
+        };
+        if unknown.is_empty() {
+            return String::new();
+        }
+        format!(
+            "{} expects a verdict of cases that do not exist: {}; --update-expectations takes them out\n",
+            self.display_path,
+            unknown.join(", ")
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn open_file(path: &Path, for_update: bool) -> Result<ExpectationFile, ExpectationFileError> {
+        ExpectationFile::open(&Source::BuiltIn, Some(path), None, for_update)
+    }
+
+    #[test]
+    fn an_unwritable_file_is_reported_before_the_run() {
+        let folder = tempfile::tempdir().unwrap();
+        let blocked = folder.path().join("file");
+        fs::write(&blocked, "").unwrap();
+        let error = open_file(&blocked.join("inside.json"), true).unwrap_err();
+        assert!(error.to_string().contains("cannot write"), "{error}");
+    }
+
+    #[test]
+    fn checking_for_writability_creates_no_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("new/lookback.json");
+        let expected = open_file(&path, true).unwrap();
+        assert_eq!(expected.known.unwrap().target, "lookback");
+        assert!(!path.exists());
+        let error = open_file(&path, false).unwrap_err();
+        assert!(
+            error
+                .to_string()
+                .contains("--update-expectations makes one"),
+            "{error}"
+        );
+    }
+
+    #[test]
+    fn built_in_expectations_cannot_be_updated() {
+        let error = ExpectationFile::open(&Source::BuiltIn, None, Some("moto"), true).unwrap_err();
+        assert!(error.to_string().contains("--expectations FILE"), "{error}");
+    }
+}

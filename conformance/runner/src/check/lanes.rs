@@ -1,0 +1,115 @@
+//! Divides a run between two embedded servers. Cases that share a movable clock run one at a time, which leaves a core idle.
+
+use std::sync::Arc;
+
+use lookback_reference::Settings;
+
+use crate::case::Case;
+use crate::run::{CaseRun, Lost, Options, run_many};
+use crate::target::{Identities, Target, reference};
+
+/// The typical running time of a case with bulk data, relative to a case without generated data.
+const BULK_COST: usize = 100;
+/// The same for a case with other generated data.
+const GENERATED_COST: usize = 35;
+
+/// Runs about half of the cases on `first`, an embedded server, and the others on further ones with these `settings`, in a
+/// thread of its own. The results are sorted by id.
+///
+/// # Errors
+/// A server does not start, or stops answering.
+pub async fn run_in_two_lanes(
+    first: Arc<dyn Target>,
+    settings: Settings,
+    cases: &[&Case],
+    options: &Options,
+    mut done: impl FnMut(&CaseRun),
+) -> Result<Vec<CaseRun>, Lost> {
+    let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
+    // The receiver outlives both lanes.
+    let report = move |run: &CaseRun| drop(sender.send(run.clone()));
+    let [first_lane, second_lane] = divide(cases);
+    let second_lane: Vec<Case> = second_lane.into_iter().cloned().collect();
+    let second = tokio::task::spawn_blocking({
+        let (identities, options, report) = (
+            first.describe().identities.clone(),
+            options.clone(),
+            report.clone(),
+        );
+        move || run_second_lane(&settings, &identities, &second_lane, &options, report)
+    });
+    let progress = async {
+        while let Some(run) = finished.recv().await {
+            done(&run);
+        }
+    };
+    let (runs, more, ()) = tokio::join!(
+        run_many(|| first.clone(), &first_lane, 1, options, report),
+        second,
+        progress
+    );
+    let mut runs = runs?;
+    runs.extend(more.map_err(|error| Lost(error.to_string()))??);
+    runs.sort_by(|one, other| one.id.cmp(&other.id));
+    Ok(runs)
+}
+
+/// Divides the cases into two lanes of about equal cost.
+///
+/// All cases with bulk data go to the second lane. They then never overlap, and reuse one thread's freed memory.
+fn divide<'a>(cases: &[&'a Case]) -> [Vec<&'a Case>; 2] {
+    let (mut second, rest): (Vec<&Case>, Vec<&Case>) =
+        cases.iter().partition(|case| case.has_bulk_data());
+    let (mut first, mut first_cost, mut second_cost) = (Vec::new(), 0, second.len() * BULK_COST);
+    for case in rest {
+        let (lane, cost) = match first_cost <= second_cost {
+            true => (&mut first, &mut first_cost),
+            false => (&mut second, &mut second_cost),
+        };
+        lane.push(case);
+        *cost += if case.has_generated_data() {
+            GENERATED_COST
+        } else {
+            1
+        };
+    }
+    [first, second]
+}
+
+/// Each bulk case gets a fresh server, because a server keeps the items of a deleted table in its SYSTEM backup.
+fn run_second_lane(settings: &Settings, identities: &Identities, cases: &[Case], options: &Options, mut done: impl FnMut(&CaseRun)) -> Result<Vec<CaseRun>, Lost> {
+let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+let runtime = runtime.map_err(|error| Lost(error.to_string()))?;
+let cases: Vec<&Case> = cases.iter().collect();
+runtime.block_on(async {
+let mut runs = Vec::new();
+for batch in cases.split_inclusive(|case| case.has_bulk_data()) {
+let server = reference::start(settings.clone(), identities.clone()).await;
+let server = server.map_err(|error| Lost(error.to_string()))?;
+let target: Arc<dyn Target> = Arc::new(server.endpoint);
+runs.extend(run_many(move || target.clone(), batch, 1, options, &mut done).await?);
+server.running.shutdown().await;
+}
+Ok(runs)
+})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::corpus::{Corpus, Source};
+
+    #[test]
+    fn bulk_cases_share_a_lane_and_the_others_balance_it() {
+        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let mut cases: Vec<&Case> = corpus.cases.iter().collect();
+        let [first, second] = divide(&cases);
+        assert_eq!(first.len() + second.len(), cases.len());
+        for id in ["data-chain/volume-many", "data-chain/volume-large"] {
+            assert!(second.iter().any(|case| case.id == id), "{id}");
+        }
+        cases.retain(|case| !case.has_generated_data());
+        let [first, second] = divide(&cases);
+        assert!(first.len().abs_diff(second.len()) <= 1);
+    }
+}

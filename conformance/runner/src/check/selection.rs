@@ -1,0 +1,195 @@
+//! Chooses the cases of a run.
+
+use std::path::{Path, PathBuf};
+
+use wildmatch::WildMatch;
+
+use crate::case::{Case, load};
+use crate::corpus::{Corpus, CorpusError};
+use crate::expectations::OWN;
+use crate::report::levels::Level;
+use crate::tier::Tier;
+
+/// Why the requested cases cannot be run.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum SelectionError {
+    /// No case has this id.
+    #[error("there is no case {id}{} (`lookback cases` lists them)", suggestion(.nearest.as_deref()))]
+    UnknownCase {
+        /// The requested id.
+        id: String,
+        /// The most similar id that exists.
+        nearest: Option<String>,
+    },
+    /// The criteria exclude every case.
+    #[error("no case matches; `lookback cases` lists them")]
+    Empty,
+    /// Only data is to be judged, and no selected case compares any.
+    #[error(
+        "no selected case compares items, which --tier data requires; `lookback cases` lists the cases"
+    )]
+    NoData,
+    /// A case file cannot be read.
+    #[error("--case-file {0}: {1}")]
+    Unreadable(PathBuf, std::io::Error),
+    /// A case file is invalid.
+    #[error(transparent)]
+    Invalid(CorpusError),
+}
+
+fn suggestion(nearest: Option<&str>) -> String {
+    nearest.map_or_else(String::new, |id| format!("; did you mean {id}?"))
+}
+
+/// The criteria that a case must meet to be run. The default selects every case.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Selection {
+    /// Case ids; empty for any.
+    pub ids: Vec<String>,
+    /// Patterns for [`filter_matches`], one of which must match; empty for any.
+    pub filters: Vec<String>,
+    /// The level that the case must belong to.
+    pub level: Option<Level>,
+    /// The least important tier that is judged.
+    pub tier: Tier,
+}
+
+impl Selection {
+    /// The cases that meet the criteria, in their given order.
+    ///
+    /// # Errors
+    /// An id is unknown, or no case is left.
+    pub fn apply<'a>(&self, cases: &'a [Case]) -> Result<Vec<&'a Case>, SelectionError> {
+        for id in &self.ids {
+            find_case(cases, id)?;
+        }
+        let selected: Vec<&Case> = cases.iter().filter(|case| self.includes(case)).collect();
+        match (selected.is_empty(), self.tier) {
+            (false, _) => Ok(selected),
+            (true, Tier::Data) => Err(SelectionError::NoData),
+            (true, _) => Err(SelectionError::Empty),
+        }
+    }
+
+    /// Whether a case meets the criteria.
+    pub fn includes(&self, case: &Case) -> bool {
+        (self.ids.is_empty() || self.ids.contains(&case.id))
+            && self
+                .level
+                .is_none_or(|level| Level::of(case) == Some(level))
+            && Tier::of_case(case) <= self.tier
+            && (self.filters.is_empty()
+                || self
+                    .filters
+                    .iter()
+                    .any(|filter| filter_matches(filter, &case.id)))
+    }
+
+    /// Removes the cases that take too long, unless cases were requested by id.
+    ///
+    /// # Errors
+    /// No case is left.
+    pub fn drop_slow_cases(
+        &self,
+        cases: &mut Vec<&Case>,
+        has_time_for: impl Fn(&Case) -> bool,
+    ) -> Result<(), SelectionError> {
+        cases.retain(|case| !self.ids.is_empty() || has_time_for(case));
+        if cases.is_empty() {
+            Err(SelectionError::Empty)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The filters that match none of these cases.
+    pub fn unused_filters(&self, cases: &[&Case]) -> impl Iterator<Item = &String> {
+        self.filters
+            .iter()
+            .filter(|filter| !cases.iter().any(|case| filter_matches(filter, &case.id)))
+    }
+
+    /// Whether cases are chosen by their ids or by patterns.
+    pub fn is_by_name(&self) -> bool {
+        !self.ids.is_empty() || !self.filters.is_empty()
+    }
+}
+
+/// Adds the cases of a user's file to the corpus, and returns their ids.
+///
+/// # Errors
+/// The file is unreadable or invalid.
+pub fn add_case_file(corpus: &mut Corpus, path: &Path) -> Result<Vec<String>, SelectionError> {
+    let text = lookback_command::read(path)
+        .map_err(|error| SelectionError::Unreadable(path.to_owned(), error))?;
+    let cases = load::parse_all(&case_file_id(path), &path.display().to_string(), &text)
+        .map_err(|error| SelectionError::Invalid(CorpusError::Cases(vec![*error])))?;
+    let ids = cases.iter().map(|case| case.id.clone()).collect();
+    corpus.cases.extend(cases);
+    Ok(ids)
+}
+
+/// The id of the case in a user's file.
+pub fn case_file_id(path: &Path) -> String {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    format!(
+        "{OWN}{}",
+        name.trim_end_matches(".json").trim_end_matches(".case")
+    )
+}
+
+/// The case with this id.
+///
+/// # Errors
+/// The id is unknown.
+pub fn find_case<'a>(cases: &'a [Case], id: &str) -> Result<&'a Case, SelectionError> {
+    cases.iter().find(|case| case.id == id).ok_or_else(|| {
+        // A name is misspelt more often than its group.
+        let nearest = cases.iter().min_by_key(|case| {
+            let is_other_group = id.split('/').next() != Some(case.capability());
+            (is_other_group, strsim::levenshtein(&case.id, id))
+        });
+        SelectionError::UnknownCase {
+            id: id.to_owned(),
+            nearest: nearest.map(|case| case.id.clone()),
+        }
+    })
+}
+
+/// A filter with `*` or `?` must match the whole id; any other filter matches a substring.
+pub fn filter_matches(filter: &str, id: &str) -> bool {
+    if filter.contains(['*', '?']) {
+        WildMatch::new(filter).matches(id)
+    } else {
+        id.contains(filter)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::filter_matches;
+
+    #[test]
+    fn a_filter_without_wildcards_matches_a_substring() {
+        assert!(filter_matches("store/act", "restore/active"));
+        assert!(!filter_matches("stored", "restore/active"));
+    }
+
+    #[test]
+    fn a_filter_with_wildcards_matches_the_whole_id() {
+        assert!(filter_matches("restore/*", "restore/active"));
+        assert!(filter_matches("*/act??e", "restore/active"));
+        assert!(!filter_matches("store/*", "restore/active"));
+        assert!(filter_matches("*", ""));
+    }
+
+    #[test]
+    fn many_wildcards_do_not_backtrack_exponentially() {
+        assert!(!filter_matches(
+            &format!("{}b", "*a".repeat(40)),
+            &"a".repeat(80)
+        ));
+    }
+}

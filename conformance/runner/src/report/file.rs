@@ -1,0 +1,86 @@
+//! Reads JSON reports, including those of earlier releases.
+
+use std::path::{Path, PathBuf};
+
+use super::Report;
+use crate::tier::Tier;
+
+/// Why a report cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReportFileError {
+    /// The file is unreadable or not a report, for the given reason.
+    #[error("{0}: {1}; give what `lookback check --json FILE` wrote")]
+    Invalid(PathBuf, String),
+    /// The baseline judged other tiers than the run that it is compared with.
+    #[error("{path}: this run had --tier {} and the later one --tier {}; use the same tier for both", .earlier.word(), .later.word())]
+    TierMismatch {
+        /// The baseline's file.
+        path: PathBuf,
+        /// The baseline's tier.
+        earlier: Tier,
+        /// The later run's tier.
+        later: Tier,
+    },
+}
+
+/// A report that was read from a file.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ReportFile {
+    /// The report.
+    pub report: Report,
+    /// Whether its failures list every difference. Earlier releases ended a case at its first mismatch.
+    pub is_complete: bool,
+}
+
+impl ReportFile {
+    /// Reads a report.
+    ///
+    /// # Errors
+    /// The file is unreadable or not a report.
+    pub fn read(path: &Path) -> Result<Self, ReportFileError> {
+        let invalid = |reason: String| ReportFileError::Invalid(path.to_owned(), reason);
+        let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
+        let report: Report =
+            lookback_files::read(&text, 1).map_err(|error| invalid(error.to_string()))?;
+        if report.format != "lookback-report" {
+            return Err(invalid(format!(
+                "this is {}, not lookback-report",
+                report.format
+            )));
+        }
+        let members = serde_json::from_str::<serde_json::Value>(&text);
+        Ok(Self {
+            report,
+            is_complete: members.is_ok_and(|it| it.get("outcome").is_some()),
+        })
+    }
+
+    /// Reads the earlier report of a comparison with a run that judges `tier`.
+    ///
+    /// # Errors
+    /// The file is not a report, or its run judged other tiers.
+    pub fn read_baseline(path: &Path, tier: Tier) -> Result<Report, ReportFileError> {
+        let report = Self::read(path)?.without_partial_failures();
+        if report.tier() != tier {
+            return Err(ReportFileError::TierMismatch {
+                path: path.to_owned(),
+                earlier: report.tier(),
+                later: tier,
+            });
+        }
+        Ok(report)
+    }
+
+    /// Keeps only the verdicts of an incomplete report, so that nothing is concluded from a difference that it does not list.
+    pub fn without_partial_failures(mut self) -> Report {
+        if !self.is_complete {
+            self.report
+                .cases
+                .iter_mut()
+                .for_each(|case| case.failure = None);
+        }
+        self.report
+    }
+}

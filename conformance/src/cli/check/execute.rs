@@ -1,0 +1,72 @@
+//! Calls the runner with a progress display and signal handling.
+
+use std::sync::atomic::Ordering;
+
+use clap::{Args as _, FromArgMatches as _};
+use lookback_reference::Settings;
+use lookback_runner::check::run_in_two_lanes;
+
+use crate::case::Case;
+use crate::cli::at::At;
+use crate::cli::aws::Left;
+use crate::cli::progress::Progress;
+use crate::cli::setup::Setup;
+use crate::cli::soak::{self, args::SoakArgs};
+use crate::cli::{INTERRUPTED, NotMade};
+use crate::report::outcome::NOT_JUDGED;
+use crate::run::{CaseRun, Options, run_many};
+use crate::signals::Signals;
+
+/// Runs the cases. After a signal they stop and clean up; a second signal ends the process.
+pub async fn run_cases(
+    setup: &Setup,
+    model: Settings,
+    cases: &[&Case],
+    jobs: usize,
+    options: &Options,
+    mut signals: Signals,
+) -> Result<(Vec<CaseRun>, Left), NotMade> {
+    // Concurrent cases would move each other's clock.
+    let jobs = if setup.description.movable_clock {
+        1
+    } else {
+        jobs
+    };
+    let shared = options.shared.clone();
+    let interrupt = tokio::spawn(async move {
+        signals.next().await;
+        eprintln!("interrupted: cleaning up; a second Ctrl-C stops at once");
+        shared.interrupted.store(true, Ordering::Relaxed);
+        signals.next().await;
+        std::process::exit(INTERRUPTED.into());
+    });
+    let mut progress = Progress::new(cases.len(), options);
+    let done = |run: &CaseRun| progress.done(run);
+    let runs = if setup.running.is_some() && cases.len() > 1 {
+        run_in_two_lanes(setup.target(), model, cases, options, done).await
+    } else {
+        run_many(|| setup.target(), cases, jobs, options, done).await
+    };
+    progress.finish();
+    interrupt.abort();
+    let runs =
+        runs.map_err(|lost| NotMade(format!("{lost}; check that the service still runs")))?;
+    let interrupted = options.shared.interrupted.load(Ordering::Relaxed);
+    Ok((runs, Left::clean(interrupted)))
+}
+
+/// Runs the soak with faults that a level requires in addition to its cases, and returns its exit status.
+pub async fn run_soak(at: &At, is_aws: bool) -> Result<u8, NotMade> {
+    if is_aws {
+        eprintln!(
+            "the level is not judged: it needs a soak under faults, which cannot run with --aws"
+        );
+        return Ok(NOT_JUDGED);
+    }
+    let wrong = |error: clap::Error| NotMade(error.to_string());
+    let command = SoakArgs::augment_args(clap::Command::new("soak"));
+    let options = command.try_get_matches_from(["soak", "--faults"]);
+    let mut soak = SoakArgs::from_arg_matches(&options.map_err(wrong)?).map_err(wrong)?;
+    soak.at = at.clone();
+    soak::run(&soak).await
+}

@@ -1,0 +1,187 @@
+//! Converts the options of `lookback check` into the runner's types.
+
+use std::sync::Arc;
+
+use lookback_reference::{Choices, Settings};
+use lookback_runner::check::{ExpectationFile, ExpectationFileError, Selection, add_case_file};
+
+use super::JOBS;
+use super::output::Output;
+use crate::case::lint;
+use crate::cli::NotMade;
+use crate::cli::args::{CheckArgs, Profile};
+use crate::cli::setup::Setup;
+use crate::corpus::{Corpus, Source};
+use crate::expectations::standing::Rules;
+use crate::expectations::{OWN, Policy};
+use crate::report::file::ReportFile;
+use crate::report::{RunInfo, TargetReport};
+use crate::resume::{Keeper, TargetIdentity};
+use crate::run::Options;
+use crate::serve::ChoiceMode;
+
+impl CheckArgs {
+    /// Whether the target is a service outside this process.
+    pub(super) fn is_external(&self) -> bool {
+        self.at.endpoint.is_some() || self.aws.aws
+    }
+
+    pub(super) fn job_count(&self) -> usize {
+        self.jobs.map_or(JOBS, usize::from)
+    }
+
+    /// The requested cases. Those of `--case-file` are added to the corpus.
+    pub(super) fn selection(&self, corpus: &mut Corpus) -> Result<Selection, NotMade> {
+        let mut selection = Selection::default();
+        selection.ids.clone_from(&self.cases);
+        selection.filters.clone_from(&self.filters);
+        selection.level = self.level;
+        selection.tier = self.tier();
+        for path in &self.case_files {
+            selection.ids.extend(add_case_file(corpus, path)?);
+        }
+        if !self.case_files.is_empty() {
+            // A misspelt clause would silently make a failure weak, and the exit status 0.
+            let findings = lint::cases(corpus).into_iter();
+            for finding in findings.filter(|finding| finding.about.starts_with(OWN)) {
+                eprintln!("warning: {} {}", finding.about, finding.text);
+            }
+        }
+        Ok(selection)
+    }
+
+    /// The requested reports. The baseline is read now, because the run may overwrite its file.
+    pub(super) fn output(&self, selection: &Selection) -> Result<Output, NotMade> {
+        let baseline = self
+            .baseline
+            .as_deref()
+            .map(|path| ReportFile::read_baseline(path, selection.tier));
+        let output = Output {
+            // A case that is requested by id shows its differences even if they are known.
+            verbose: self.verbose || !selection.ids.is_empty(),
+            baseline: baseline.transpose()?,
+            case_files: self.case_files.clone(),
+            json: self.json.clone(),
+            junit: self.junit.clone(),
+            html: self.html.clone(),
+            badge: self.badge.clone(),
+        };
+        output.check_paths()?;
+        Ok(output)
+    }
+
+    pub(super) fn expectation_file(
+        &self,
+        source: &Source,
+    ) -> Result<ExpectationFile, ExpectationFileError> {
+        ExpectationFile::open(
+            source,
+            self.expectations.as_deref(),
+            self.target.as_deref(),
+            self.update_expectations,
+        )
+    }
+
+    /// Locks and reads the file of `--resume`.
+    pub(super) fn resume_store(&self, corpus: &Corpus) -> Result<Option<Arc<Keeper>>, NotMade> {
+        let Some(path) = &self.resume else {
+            return Ok(None);
+        };
+        if !self.is_external() {
+            return Err(NotMade(
+                "--resume needs --endpoint or --aws: the embedded server ends with its run"
+                    .to_owned(),
+            ));
+        }
+        let url = self.at.endpoint.as_deref().unwrap_or_default();
+        let identity = TargetIdentity {
+            target: self.resumed_target_name(),
+            endpoint: url.trim_end_matches('/').to_owned(),
+            region: self.at.region.clone(),
+            access_key: if self.aws.aws {
+                String::new()
+            } else {
+                self.at.access_key.clone()
+            },
+        };
+        let store = Keeper::open(path, &identity)?;
+        store.check_cases(|id| corpus.cases.iter().find(|case| case.id == id))?;
+        Ok(Some(Arc::new(store)))
+    }
+
+    pub(super) fn resumed_target_name(&self) -> String {
+        let default = if self.aws.aws { "aws" } else { "endpoint" };
+        self.target.as_deref().unwrap_or(default).to_owned()
+    }
+
+    /// The settings of the embedded model.
+    pub(super) fn model_settings(&self) -> Settings {
+        let seed = self.seed.unwrap_or(0);
+        let choices = match self.choices {
+            None | Some(ChoiceMode::Exact) => Choices::exact(),
+            Some(ChoiceMode::Typical) => Choices::typical(),
+            Some(ChoiceMode::Adversarial) => Choices::adversarial(seed),
+        };
+        Settings {
+            choices: Choices { seed, ..choices },
+            ..Settings::default()
+        }
+    }
+
+    /// How verdicts are compared with the expected ones. `setup` is absent if the target was not contacted.
+    pub(super) fn policy(
+        &self,
+        corpus: &Corpus,
+        file: &ExpectationFile,
+        setup: Option<&Setup>,
+    ) -> Policy {
+        let is_known = file.expectations().is_some() || setup.is_some_and(|it| it.is_own);
+        let rules = Rules {
+            // The in-process model has no HTTP, so some cases are always unsupported there.
+            wants_everything: is_known && setup.is_none_or(|it| it.description.http),
+            expectations: file.expectations().cloned(),
+            strict: self.strict,
+        };
+        Policy::new(corpus, &rules, self.tier())
+    }
+
+    pub(super) fn run_options(&self, policy: Policy, store: Option<Arc<Keeper>>) -> Options {
+        let wait_s_max = self.wait_s_max();
+        Options {
+            wait_s_max,
+            poll_s_max: self.poll_s_max(),
+            expecting: Some(policy.into_rerun_policy(self.update_expectations)),
+            ..store.map_or_else(Options::new, |store| Options::resumable(store, wait_s_max))
+        }
+    }
+
+    /// The header of the report.
+    pub(super) fn run_info(
+        &self,
+        selection: &Selection,
+        file: &ExpectationFile,
+        mut target: TargetReport,
+        took_s: f64,
+    ) -> RunInfo {
+        // The results of the embedded model are never reported under the name or the version of another service.
+        if self.is_external() {
+            let known = file.expectations();
+            let recorded_name = known
+                .map(|it| it.target.clone())
+                .filter(|it| !it.is_empty());
+            target.name = self.target.clone().or(recorded_name).unwrap_or(target.name);
+            target.versions = known.map(|it| it.versions.clone()).unwrap_or_default();
+        }
+        let profile = match self.profile {
+            _ if selection.is_by_name() => "selection",
+            Profile::Quick => "quick",
+            Profile::Full => "full",
+        };
+        RunInfo {
+            target,
+            profile: profile.to_owned(),
+            took_s,
+            repeat: super::repeat::command(self),
+        }
+    }
+}

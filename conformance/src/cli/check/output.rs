@@ -1,0 +1,152 @@
+//! The output of `check`: terminal text, report files, and annotations and a summary for GitHub Actions.
+
+use std::collections::BTreeSet;
+use std::env;
+use std::fs::OpenOptions;
+use std::io::{IsTerminal as _, Write as _};
+use std::path::{Path, PathBuf};
+
+use lookback_command::{print_verbatim, write};
+use lookback_runner::check::ensure_writable;
+
+use crate::cli::{NotMade, print};
+use crate::corpus::Corpus;
+use crate::expectations::Policy;
+use crate::report::moved::{self, moves};
+use crate::report::terminal::{self, Layout};
+use crate::report::{Outcome, Report, RunInfo, actions, json, junit, levels, page};
+use crate::run::CaseRun;
+
+/// The line width in CI logs.
+const LOG_COLUMNS: usize = 120;
+
+/// The reports that the user has asked for.
+pub struct Output {
+    pub verbose: bool,
+    pub baseline: Option<Report>,
+    /// The user's own case files, which repeat commands must name.
+    pub case_files: Vec<PathBuf>,
+    pub json: Option<PathBuf>,
+    pub junit: Option<PathBuf>,
+    pub html: Option<PathBuf>,
+    pub badge: Option<PathBuf>,
+}
+
+impl Output {
+    /// Builds the report of a run.
+    pub fn report(
+        &self,
+        corpus: &Corpus,
+        runs: &[CaseRun],
+        policy: &Policy,
+        info: RunInfo,
+    ) -> Report {
+        let command = info.repeat.clone();
+        let mut report = Report::judged(corpus, runs, policy, info);
+        super::repeat::name_files(&command, &self.case_files, &mut report);
+        report
+    }
+
+    /// Prints the report.
+    pub fn print(&self, report: &Report, outcome: &Outcome) {
+        let layout = Layout {
+            verbose: self.verbose,
+            columns: columns(),
+            groups: is_in_actions(),
+        };
+        print_verbatim(&terminal::with_outcome(report, layout, outcome));
+    }
+
+    /// Checks before the run that the report files can be written.
+    ///
+    /// # Errors
+    /// A file is unwritable, or is named for two reports.
+    pub fn check_paths(&self) -> Result<(), NotMade> {
+        let files = [&self.json, &self.junit, &self.html, &self.badge];
+        let mut named = BTreeSet::new();
+        for path in files.into_iter().flatten() {
+            if !named.insert(path) && !path.starts_with("/dev") {
+                return Err(NotMade(format!(
+                    "two reports would be written to {}; give each a file of its own",
+                    path.display()
+                )));
+            }
+            ensure_writable(path).map_err(|error| {
+                NotMade(format!(
+                    "cannot write {}: {error}; give another file",
+                    path.display()
+                ))
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Prints the changes since the baseline, and writes the report files.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn write(
+        &self,
+        report: &Report,
+        outcome: &Outcome,
+        corpus: &Corpus,
+    ) -> Result<(), NotMade> {
+        let before = self.baseline.as_ref();
+        let file = |path: &Path, text: &str| {
+            write(path, text)?;
+            print(&format!("wrote {}\n", path.display()));
+            Ok::<_, NotMade>(())
+        };
+        if let Some(before) = before {
+            print(&format!(
+                "\nsince the baseline\n{}",
+                moved::text(before, report)
+            ));
+        }
+        if let Some(path) = &self.json {
+            file(path, &json::with_outcome(report, outcome))?;
+        }
+        if let Some(path) = &self.junit {
+            let text = junit::with_outcome(report, outcome)
+                .map_err(|error| NotMade(format!("--junit: {error}")))?;
+            file(path, &text)?;
+        }
+        if let Some(path) = &self.html {
+            file(path, &page::with_outcome(report, corpus, before, outcome))?;
+        }
+        if let Some(path) = &self.badge {
+            file(path, &levels::badge(&report.levels))?;
+        }
+        if is_in_actions() {
+            print_verbatim(&actions::annotations(report));
+            let moved = before.map(|before| moves(before, report));
+            summary(&actions::summary_with_outcome(
+                report,
+                moved.as_deref(),
+                outcome,
+            ))?;
+        }
+        Ok(())
+    }
+}
+
+/// The width of the terminal or CI log; `None` for a pipe, whose lines are not wrapped.
+pub fn columns() -> Option<usize> {
+    let terminal = terminal_size::terminal_size().filter(|_| std::io::stdout().is_terminal());
+    let log = env::var_os("CI").map(|_| LOG_COLUMNS);
+    terminal.map(|(width, _)| width.0.into()).or(log)
+}
+
+fn is_in_actions() -> bool {
+    env::var_os("GITHUB_ACTIONS").is_some()
+}
+
+/// Appends to the job summary of GitHub Actions.
+fn summary(text: &str) -> Result<(), NotMade> {
+    let Some(path) = env::var_os("GITHUB_STEP_SUMMARY") else {
+        return Ok(());
+    };
+    let file = OpenOptions::new().create(true).append(true).open(&path);
+    file.and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(|error| NotMade(format!("GITHUB_STEP_SUMMARY: {error}")))
+}
