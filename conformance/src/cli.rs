@@ -27,8 +27,10 @@ mod verify_export;
 use std::process::ExitCode;
 
 use clap::FromArgMatches;
-pub use lookback_command::{INTERRUPTED, NOT_MADE, NotMade};
-use lookback_command::{listen, log, misused, print, refuse};
+pub use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED};
+#[allow(deprecated)]
+pub use lookback_command::{NOT_MADE, NotMade};
+use lookback_command::{listen, log, print, report_error, report_usage_error};
 use tracing::Level;
 
 use crate::aws::environment::Environment;
@@ -44,23 +46,23 @@ pub fn main() -> ExitCode {
     let parsed = parsed.and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches));
     let cli = match parsed {
         Ok(cli) => cli,
-        Err(error) => return misused(&error),
+        Err(error) => return report_usage_error(&error),
     };
     match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
     {
         Ok(runtime) => runtime.block_on(dispatch(cli)),
-        Err(error) => refuse(&NotMade(format!("cannot start: {error}"))),
+        Err(error) => report_error(&CommandError(format!("cannot start: {error}"))),
     }
 }
 
-async fn settle(at: &mut At, aws: &AwsArgs) -> Result<(), NotMade> {
+async fn settle(at: &mut At, aws: &AwsArgs) -> Result<(), CommandError> {
     at.settle(aws.aws, aws.profile_name.as_deref()).await
 }
 
 /// Trusts the authorities that the environment names, if one of these is asked over TLS.
-async fn trust_for(urls: impl IntoIterator<Item = &String>) -> Result<(), NotMade> {
+async fn trust_for(urls: impl IntoIterator<Item = &String>) -> Result<(), CommandError> {
     let speaks_tls = urls.into_iter().any(|url| url.starts_with("https:"));
     at::trust(None, speaks_tls, &Environment::read().await)
 }
@@ -84,7 +86,7 @@ async fn dispatch(mut cli: Cli) -> ExitCode {
         _ => Ok(()),
     };
     if let Err(error) = settled {
-        return refuse(&error);
+        return report_error(&error);
     }
     let done = match cli.command {
         None => check::run(&cli.check).await,
@@ -121,11 +123,11 @@ async fn dispatch(mut cli: Cli) -> ExitCode {
     };
     match done {
         Ok(status) => ExitCode::from(status),
-        Err(error) => refuse(&error),
+        Err(error) => report_error(&error),
     }
 }
 
-fn load(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), NotMade> {
+fn load(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
     let source = Source::find(folder)?;
     let corpus = Corpus::load(&source)?;
     Ok((source, corpus))

@@ -15,7 +15,7 @@ use lookback_conformance::corpus::{Corpus, Source, Strength};
 use lookback_conformance::expectations::Expectations;
 use lookback_conformance::explore::known::{Class, Known, Matchers};
 use lookback_conformance::explore::table;
-use lookback_conformance::report::compare::{Column, MARKS, markdown, placed};
+use lookback_conformance::report::compare::{Column, MARKS, markdown, replace_section};
 use lookback_conformance::report::paths::{self, Row};
 use lookback_conformance::run::Verdict;
 use serde_json::json;
@@ -64,7 +64,7 @@ fn every_observable_clause_of_the_complete_groups_has_a_case_or_a_reason() {
 
 #[test]
 fn every_record_has_a_case_or_a_reason() {
-    let findings = lint::idle_records(&corpus());
+    let findings = lint::uncited_records(&corpus());
     println!("records without a case:{}", listed(&findings));
     assert!(
         findings.is_empty(),
@@ -249,7 +249,7 @@ fn the_tables_of_emulators_are_what_the_expectations_say() {
     ];
     for (name, marks, table) in tables {
         let page = page(name);
-        let current = placed(&page, marks, &table).expect("marks for the table");
+        let current = replace_section(&page, marks, &table).expect("marks for the table");
         assert!(
             page == current,
             "run: cargo run --release -- table --into {name}"
@@ -305,7 +305,8 @@ fn the_faults_of_the_track_record_are_still_expected() {
 fn the_exploration_table_is_current() {
     let known = Known::all(&source()).unwrap();
     let page = page("docs/results.md");
-    let current = placed(&page, table::MARKS, &table::markdown(&known)).expect("marks for it");
+    let current =
+        replace_section(&page, table::MARKS, &table::markdown(&known)).expect("marks for it");
     assert!(
         page == current,
         "run: cargo run --release -- explore --known --into docs/results.md"

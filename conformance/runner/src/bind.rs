@@ -211,8 +211,8 @@ mod tests {
     #[test]
     fn an_unknown_name_is_an_error() {
         assert_eq!(
-            bindings().text("${nobody}"),
-            Err(BindError::Unknown("nobody".to_owned()))
+            bindings().text("${unbound}"),
+            Err(BindError::Unknown("unbound".to_owned()))
         );
     }
 

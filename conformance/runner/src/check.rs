@@ -1,10 +1,12 @@
 //! The parts of a whole check that surround the running of cases: choosing them, and reading and updating the expectations.
 
 mod expectation_file;
+#[cfg(feature = "embedded")]
 mod lanes;
 mod selection;
 
 pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
+#[cfg(feature = "embedded")]
 pub use lanes::run_in_two_lanes;
 pub use selection::{
     Selection, SelectionError, add_case_file, case_file_id, filter_matches, find_case,

@@ -16,9 +16,11 @@ use crate::case::{Case, Need};
 use crate::corpus::{CorpusError, Source};
 use crate::run::{CaseRun, Failure, Verdict};
 use crate::tier::Tier;
-pub use known::Known;
+pub use known::KnownDifferences;
 pub use policy::Policy;
 pub use standing::Standing;
+
+pub use crate::compat::Known;
 
 /// The id prefix of cases from users' own files.
 pub const OWN: &str = "file/";
@@ -46,7 +48,7 @@ pub struct Expectations {
     pub expectations: BTreeMap<String, Expected>,
     /// Case id -> what is known to differ in a failing case. A failing case without an entry may fail in any way.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub differences: BTreeMap<String, Known>,
+    pub differences: BTreeMap<String, KnownDifferences>,
 }
 
 /// An expected verdict that is not a pass.
@@ -187,7 +189,7 @@ impl Expectations {
             .expectations
             .get(id)
             .map_or(Verdict::Pass, |it| it.verdict);
-        let is_same = |(known, failure): (&Known, _)| {
+        let is_same = |(known, failure): (&KnownDifferences, _)| {
             known.compare(failure, Tier::Wording).0 != Standing::Unexpected
         };
         listed == verdict && self.differences.get(id).zip(failure).is_none_or(is_same)
@@ -208,12 +210,12 @@ impl Expectations {
         // Generated reasons start with a step and are refreshed; hand-written ones are kept.
         let is_current = self.differences.contains_key(&run.id)
             && self.lists(&run.id, run.verdict, run.failure.as_ref());
-        let stays = |known: &&Expected| {
+        let is_kept = |known: &&Expected| {
             let is_outdated =
                 run.failure.is_some() && known.reason.starts_with("steps/") && !is_current;
             known.verdict == run.verdict && !known.reason.is_empty() && !is_outdated
         };
-        let known = self.expectations.get(&run.id).filter(stays).cloned();
+        let known = self.expectations.get(&run.id).filter(is_kept).cloned();
         let expected = known.unwrap_or_else(|| Expected {
             verdict: run.verdict,
             reason: reason(run, prefix),
@@ -224,7 +226,7 @@ impl Expectations {
 
 /// A one-line reason that is the same in every run.
 fn reason(run: &CaseRun, prefix: &str) -> String {
-    let told = match (&run.failure, &run.reason) {
+    let text = match (&run.failure, &run.reason) {
         (Some(failure), _) => {
             let first = failure
                 .differences
@@ -236,11 +238,11 @@ fn reason(run: &CaseRun, prefix: &str) -> String {
         (None, Some(reason)) => reason.clone(),
         (None, None) => String::new(),
     };
-    crate::pattern::difference::shortened(&without_run(&told, prefix), 300)
+    crate::pattern::difference::shortened(&without_run_prefix(&text, prefix), 300)
 }
 
 /// A text with the names of this run replaced: `lb-x1y2-17-music` becomes `${case}-music`.
-fn without_run(text: &str, prefix: &str) -> String {
+fn without_run_prefix(text: &str, prefix: &str) -> String {
     let mut parts = text.split(prefix);
     let mut whole = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -254,5 +256,4 @@ fn without_run(text: &str, prefix: &str) -> String {
 }
 
 #[cfg(test)]
-#[path = "expectations/tests.rs"]
 mod tests;

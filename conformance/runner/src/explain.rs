@@ -13,10 +13,10 @@ use serde_json::Value;
 
 use crate::case::Case;
 pub use shell::quote;
-use shell::{Names, json_word};
+use shell::{NumericBindings, json_word};
 use steps::Script;
 
-const HEAD: &str = r#"set -u
+const PREAMBLE: &str = r#"set -u
 endpoint="${ENDPOINT:-DEFAULT_ENDPOINT}"
 region="${AWS_REGION:-us-east-1}"
 other_region=us-west-2
@@ -74,15 +74,15 @@ pub fn script(case: &Case, endpoint: Option<&str>) -> String {
         ));
         return script.text();
     }
-    script.line("# needs: bash, the AWS CLI 2, jq, curl; what is expected stands in comments");
+    script.line("# needs: bash, the AWS CLI 2, jq, curl; expectations are in the comments");
     let at_end = match case.buckets.is_empty() {
         true => "",
         false => REMOVE_BUCKETS,
     };
     let endpoint = endpoint.unwrap_or("http://127.0.0.1:8000");
-    let head = HEAD.replace("DEFAULT_ENDPOINT", endpoint);
+    let head = PREAMBLE.replace("DEFAULT_ENDPOINT", endpoint);
     script.line(&head.replace("REMOVE_BUCKETS", at_end));
-    let mut names = Names::default();
+    let mut names = NumericBindings::default();
     for (name, spec) in &case.tables {
         tables(&mut script, &mut names, name, spec);
     }
@@ -106,7 +106,12 @@ pub fn script(case: &Case, endpoint: Option<&str>) -> String {
     script.text()
 }
 
-fn tables(script: &mut Script, names: &mut Names, name: &str, spec: &crate::case::TableSpec) {
+fn tables(
+    script: &mut Script,
+    names: &mut NumericBindings,
+    name: &str,
+    spec: &crate::case::TableSpec,
+) {
     let variable = shell::variable(name);
     script.line(&format!("{variable}=\"$case_-{name}\""));
     let body = spec.create_body(&format!("${{{name}}}"));

@@ -36,6 +36,9 @@ pub use figures::Figures;
 pub use levels::LevelReport;
 pub use outcome::Outcome;
 
+#[allow(deprecated)]
+pub use crate::compat::About;
+
 /// Separates the profile from the tier in [`Report::profile`].
 const TIER_MARK: &str = ", tier ";
 
@@ -131,7 +134,7 @@ pub struct CaseReport {
 
 /// The header data of a report.
 #[derive(Clone, Debug)]
-pub struct About {
+pub struct RunInfo {
     /// The service under test.
     pub target: TargetReport,
     /// `quick`, `full` or `selection`.
@@ -144,7 +147,7 @@ pub struct About {
 
 impl Report {
     /// Builds a report from the results and the evidence of their cases.
-    pub fn new(corpus: &Corpus, runs: Vec<CaseRun>, rules: &Rules, about: About) -> Self {
+    pub fn new(corpus: &Corpus, runs: Vec<CaseRun>, rules: &Rules, about: RunInfo) -> Self {
         Self::judged(
             corpus,
             &runs,
@@ -154,7 +157,7 @@ impl Report {
     }
 
     /// Like [`Self::new`], for the tiers of a policy. Levels always take all tiers into account.
-    pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, about: About) -> Self {
+    pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, about: RunInfo) -> Self {
         let reports = |policy: &Policy| -> Vec<CaseReport> {
             runs.iter()
                 .filter_map(|run| case(corpus, run, policy, &about.repeat))
@@ -198,7 +201,7 @@ impl Report {
     }
 
     /// Records that the soak which this level requires has passed.
-    pub fn has_soaked(&mut self, level: levels::Level) {
+    pub fn record_passed_soak(&mut self, level: levels::Level) {
         let found = self.levels.iter_mut().find(|it| it.name == level.name);
         if let Some(level) = found {
             level.needs_soak = false;
@@ -233,7 +236,7 @@ impl CaseReport {
 
 fn case(corpus: &Corpus, run: &CaseRun, policy: &Policy, repeat: &str) -> Option<CaseReport> {
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
-    let (rules, grounds) = (&policy.rules, policy.grounds.get(&run.id)?);
+    let (rules, case_evidence) = (&policy.rules, policy.case_evidence.get(&run.id)?);
     let standing = policy.standing(run);
     let known = rules.known(&run.id).zip(run.failure.as_ref());
     let changes = known.map(|(known, failure)| known.compare(failure, policy.tier).1.join("\n"));
@@ -241,9 +244,9 @@ fn case(corpus: &Corpus, run: &CaseRun, policy: &Policy, repeat: &str) -> Option
         .filter(|it| !it.is_empty())
         .map(|it| format!("the known failure has changed\n{it}"));
     let run = policy.narrowed(run);
-    let (strength, id) = grounds
+    let (strength, id) = case_evidence
         .of_failure(run.failure.as_ref())
-        .unwrap_or((grounds.own, case.clause()));
+        .unwrap_or((case_evidence.own, case.clause()));
     let clause = corpus.clauses.get(id);
     Some(CaseReport {
         title: case.title.clone(),

@@ -20,5 +20,8 @@ pub mod keeper;
 pub mod state;
 
 pub use error::ResumeError;
-pub use keeper::Keeper;
-pub use state::{About, Waiting};
+pub use keeper::ResumeStore;
+pub use state::{TargetIdentity, Waiting};
+
+#[allow(deprecated)]
+pub use crate::compat::{Keeper, resume::About};

@@ -14,7 +14,6 @@
 //! returning a `Stop`. Throttles, time-outs and broken connections never fail a case. For other causes of false failures, see
 //! [`attempt`], [`transient`], [`health`] and [`lacks`].
 
-mod again;
 pub mod answer;
 mod attempt;
 mod call;
@@ -31,11 +30,12 @@ mod lacks;
 mod listed;
 mod many;
 mod mismatch;
-mod moment;
 mod omitted_indexes;
 mod pages;
 mod poll;
 mod prepare;
+mod propagation;
+mod rerun;
 mod send;
 mod service_clock;
 mod session;
@@ -53,18 +53,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-pub use again::Expecting;
 pub use answer::Answer;
 pub use case::run_case;
 pub use lacks::Lacks;
-pub use many::{Lost, run_many};
+pub use many::{TargetLost, run_many};
+pub use rerun::RerunPolicy;
 pub use verdict::{CaseRun, Failure, Observed, Verdict};
 
-pub use suspend::{instant, is_gone};
-pub use teardown::Made;
+pub use suspend::{format_timestamp, is_gone};
+pub use teardown::CreatedResources;
 
-use crate::resume::Keeper;
+use crate::resume::ResumeStore;
 use identity::Identity;
+
+#[allow(deprecated)]
+pub use crate::compat::{Expecting, Lost, Made, instant};
 
 /// How cases are run.
 #[derive(Clone, Debug)]
@@ -81,9 +84,9 @@ pub struct Options {
     /// State that all cases of a run share.
     pub shared: Arc<Shared>,
     /// If set, cases that wait longer than `wait_s_max` are suspended and saved here.
-    pub keeper: Option<Arc<Keeper>>,
+    pub keeper: Option<Arc<ResumeStore>>,
     /// If set, cases with unexpected verdicts run a second time.
-    pub expecting: Option<Expecting>,
+    pub expecting: Option<RerunPolicy>,
 }
 
 /// State that all cases of a run share.
@@ -92,7 +95,7 @@ pub struct Shared {
     /// Set to end the run early: cases stop at their next step and clean up.
     pub interrupted: AtomicBool,
     /// The target never reports that backups are available, so later cases do not wait for that.
-    settle_is_hopeless: AtomicBool,
+    skips_backup_wait: AtomicBool,
     identity: tokio::sync::OnceCell<Identity>,
     /// By how much the target's clock is ahead of this machine's, in seconds.
     clock_ahead_s: tokio::sync::OnceCell<f64>,
@@ -141,11 +144,11 @@ impl Options {
     }
 
     /// Options for a resumable run. Its distinct prefix protects its resources from an ordinary `lookback sweep`.
-    pub fn resumable(keeper: Arc<Keeper>, wait_s_max: f64) -> Self {
+    pub fn resumable(store: Arc<ResumeStore>, wait_s_max: f64) -> Self {
         Self {
             prefix: format!("lb-r{}", run_id()),
             wait_s_max,
-            keeper: Some(keeper),
+            keeper: Some(store),
             ..Self::new()
         }
     }

@@ -19,9 +19,9 @@ use serde_json::Value;
 type Messages = Arc<Mutex<BTreeSet<String>>>;
 
 /// Wraps the model and records each error message.
-struct Noted(Service, Messages);
+struct RecordingModel(Service, Messages);
 
-impl Backend for Noted {
+impl Backend for RecordingModel {
     fn answer(
         &mut self,
         now_us: i64,
@@ -65,7 +65,7 @@ async fn messages_stay_as_they_are() {
         .filter(|case| !case.has_generated_data())
     {
         let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
-        let model = Model::with(Box::new(Noted(service, Arc::clone(&messages))));
+        let model = Model::with(Box::new(RecordingModel(service, Arc::clone(&messages))));
         let options = Options {
             prefix: "of".to_owned(),
             ..Options::new()
@@ -75,7 +75,7 @@ async fn messages_stay_as_they_are() {
     // Messages about malformed requests and expressions are tested in lookback-protocol.
     let elsewhere =
         Regex::new(r"^Serialization|detected: Value ('|null)|Invalid \w+Expression: ").unwrap();
-    let drawn = [
+    let volatile = [
         (r"\bof-0-[\w.-]+", "TABLE"),
         (r"\d{14}-[0-9a-f]{8}", "ID"),
         (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
@@ -86,7 +86,7 @@ async fn messages_stay_as_they_are() {
         .iter()
         .filter(|message| !elsewhere.is_match(message))
         .map(|message| {
-            drawn
+            volatile
                 .iter()
                 .fold(message.clone(), |message, (pattern, name)| {
                     pattern.replace_all(&message, *name).into_owned()

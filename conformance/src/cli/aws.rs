@@ -6,7 +6,6 @@ use std::time::Duration;
 use lookback_command::print_diagnostic;
 
 use super::args::{AwsArgs, CheckArgs};
-use super::check::JOBS;
 use super::progress::Progress;
 use super::{INTERRUPTED, NotMade};
 use crate::aws::clean::CleanupReport;
@@ -23,12 +22,12 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Left {
+pub struct Completion {
     interrupted: bool,
     has_leftovers: bool,
 }
 
-impl Left {
+impl Completion {
     /// A run that left no resources behind.
     pub fn clean(interrupted: bool) -> Self {
         Self {
@@ -38,7 +37,7 @@ impl Left {
     }
 
     /// Whether every case was run to its end.
-    pub fn is_whole(self) -> bool {
+    pub fn is_complete(self) -> bool {
         !self.interrupted
     }
 
@@ -96,24 +95,18 @@ pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefi
 /// # Errors
 /// The target became unreachable.
 pub async fn run_all(
-    args: &CheckArgs,
     target: &Arc<RateLimitedTarget>,
     cases: &[&Case],
+    jobs: usize,
     options: &Options,
+    sweep: &str,
     signals: &mut Signals,
-) -> Result<(Vec<CaseRun>, Left), NotMade> {
-    let endpoint = args.at.endpoint.as_deref();
-    let mut sweep = sweep_command(&args.aws, &args.at.region, endpoint, &options.prefix);
-    if let Some(path) = &args.resume {
-        // Keeps the resources of suspended cases.
-        sweep.push_str(&format!(" --resume {}", quote(&path.display().to_string())));
-    }
+) -> Result<(Vec<CaseRun>, Completion), NotMade> {
     eprintln!(
         "every name of this run starts with {}; if it is killed, clean up with: {sweep}",
         options.prefix
     );
     let mut progress = Progress::new(cases.len(), options);
-    let jobs = args.jobs.map_or(JOBS, usize::from);
     let done = |run: &CaseRun| progress.done(run);
     let (mut runs, ended) = guard::run(target, cases, jobs, options, signals, done).await;
     progress.finish();
@@ -139,7 +132,7 @@ pub async fn run_all(
             let interrupted = interrupted || abandoned;
             Ok((
                 runs,
-                Left {
+                Completion {
                     interrupted,
                     has_leftovers,
                 },
@@ -195,11 +188,11 @@ mod tests {
 
     #[test]
     fn a_signal_and_what_is_left_show_in_the_exit_status() {
-        let left = |interrupted, has_leftovers| Left {
+        let left = |interrupted, has_leftovers| Completion {
             interrupted,
             has_leftovers,
         };
-        assert_eq!(Left::clean(false).status(0), 0);
+        assert_eq!(Completion::clean(false).status(0), 0);
         assert_eq!(left(false, true).status(0), 1);
         assert_eq!(left(false, true).status(3), 3);
         assert_eq!(left(true, false).status(0), 130);

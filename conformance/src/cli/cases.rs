@@ -4,13 +4,13 @@ use lookback_runner::check::Selection;
 
 use super::args::CasesArgs;
 
-use super::{NotMade, load, print};
+use super::{CommandError, load, print};
 
 /// Prints id, clause and title of each case.
 ///
 /// # Errors
 /// The corpus cannot be read.
-pub fn run(args: &CasesArgs) -> Result<(), NotMade> {
+pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
     let (_, corpus) = load(args.corpus.as_deref())?;
     let mut selection = Selection::default();
     selection.filters.clone_from(&args.filters);

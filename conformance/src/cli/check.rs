@@ -12,20 +12,17 @@ use lookback_command::print_diagnostic;
 use lookback_runner::check::find_case;
 
 use super::args::CheckArgs;
-use super::{INTERRUPTED, NOT_MADE, NotMade, aws, listen, load, print, setup};
+use super::{CommandError, EXIT_ERROR, INTERRUPTED, aws, listen, load, print, setup};
 use crate::report::{Outcome, TargetReport};
 use crate::resume::invocation;
 use crate::run::{Lacks, Options, Shared};
 use crate::{explain, traces};
 
-/// The default number of concurrent cases on a real clock.
-pub(super) const JOBS: usize = 8;
-
 /// Runs the command and returns its exit status.
 ///
 /// # Errors
 /// An option or a file is invalid, or the target is unreachable.
-pub async fn run(args: &CheckArgs) -> Result<u8, NotMade> {
+pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     let (source, mut corpus) = load(args.corpus.as_deref())?;
     let selection = args.selection(&mut corpus)?;
     if let Some(id) = &args.explain {
@@ -42,7 +39,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, NotMade> {
         args.is_external() || args.in_process,
     )?;
     let declared = Lacks::declare(&args.lacks, &corpus.cases)
-        .map_err(|why| NotMade(format!("--lacks: {why}")))?;
+        .map_err(|why| CommandError(format!("--lacks: {why}")))?;
     let output = args.output(&selection)?;
     let mut expected = args.expectation_file(&source)?;
     let mut lacks: Vec<_> = declared.needs().collect();
@@ -124,7 +121,18 @@ pub async fn run(args: &CheckArgs) -> Result<u8, NotMade> {
 
     let started = Instant::now();
     let (mut runs, ending) = match &setup.aws {
-        Some(target) => aws::run_all(args, target, &cases, &options, &mut signals).await?,
+        Some(target) => {
+            let sweep = args.sweep_command(&options.prefix);
+            aws::run_all(
+                target,
+                &cases,
+                args.job_count(),
+                &options,
+                &sweep,
+                &mut signals,
+            )
+            .await?
+        }
         None => {
             execute::run_cases(
                 &setup,
@@ -141,7 +149,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, NotMade> {
     if let Some(store) = &store {
         runs = invocation::with_earlier_verdicts(store, runs);
     }
-    let updated = match ending.is_whole() {
+    let updated = match ending.is_complete() {
         true => expected.update(&args.target_version, &runs, &corpus.cases, &options.prefix)?,
         false => String::new(),
     };
@@ -163,18 +171,18 @@ pub async fn run(args: &CheckArgs) -> Result<u8, NotMade> {
     if let Some(level) = selection.level.filter(|level| level.soak) {
         soak = execute::run_soak(&args.at, args.aws.aws).await;
         if matches!(soak, Ok(0)) {
-            report.has_soaked(level);
+            report.record_passed_soak(level);
         }
     }
     let is_whole_catalogue = !selection.is_by_name() && selection.level.is_none();
     let replayed = is_whole_catalogue
         .then(|| traces::replay(&source))
         .transpose();
-    let replay_status = replayed.as_ref().map_or(NOT_MADE, |it| {
+    let replay_status = replayed.as_ref().map_or(EXIT_ERROR, |it| {
         u8::from(!traces::all_as_before(it.as_deref().unwrap_or_default()))
     });
     let outcome = Outcome::of(&report)
-        .and_soak(*soak.as_ref().unwrap_or(&NOT_MADE))
+        .and_soak(*soak.as_ref().unwrap_or(&EXIT_ERROR))
         .and(
             replay_status,
             "recorded histories do not have their known verdicts",

@@ -1,7 +1,7 @@
 //! `lookback clauses`: which clauses have cases.
 
 use super::args::ClausesArgs;
-use super::{NotMade, load, print};
+use super::{CommandError, load, print};
 
 use crate::corpus::coverage;
 
@@ -9,7 +9,7 @@ use crate::corpus::coverage;
 ///
 /// # Errors
 /// The corpus cannot be read.
-pub fn run(args: &ClausesArgs) -> Result<(), NotMade> {
+pub fn run(args: &ClausesArgs) -> Result<(), CommandError> {
     let (_, corpus) = load(args.corpus.as_deref())?;
     print(&if args.open {
         coverage::open_clauses(&corpus)

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::{NotMade, load, print};
+use super::{CommandError, load, print};
 use crate::report::file::ReportFile;
 use crate::report::{moved, page};
 
@@ -40,7 +40,7 @@ pub struct CompareArgs {
 ///
 /// # Errors
 /// A report cannot be read.
-pub fn run(args: &CompareArgs) -> Result<u8, NotMade> {
+pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
     let now = ReportFile::read(&args.now)?.report;
     let before = ReportFile::read_baseline(&args.before, now.tier())?;
     let outcome = moved::outcome(&before, &now);

@@ -4,7 +4,7 @@ use clap::CommandFactory;
 use clap_complete::Shell;
 
 use super::args::{Cli, HealthArgs};
-use super::{NotMade, print};
+use super::{CommandError, print};
 use crate::target::http::HttpClient;
 
 /// Prints the completions of a shell.
@@ -18,11 +18,11 @@ pub fn completions(shell: Shell) {
 ///
 /// # Errors
 /// Rendering fails.
-pub fn man() -> Result<(), NotMade> {
+pub fn man() -> Result<(), CommandError> {
     let mut text = Vec::new();
     let page = clap_mangen::Man::new(Cli::command());
     page.render(&mut text)
-        .map_err(|error| NotMade(error.to_string()))?;
+        .map_err(|error| CommandError(error.to_string()))?;
     print(&String::from_utf8_lossy(&text));
     Ok(())
 }
@@ -31,12 +31,12 @@ pub fn man() -> Result<(), NotMade> {
 ///
 /// # Errors
 /// The server is unreachable or unhealthy.
-pub async fn health(args: &HealthArgs) -> Result<(), NotMade> {
+pub async fn health(args: &HealthArgs) -> Result<(), CommandError> {
     let url = format!("{}/_lookback/health", args.endpoint.trim_end_matches('/'));
     let answer = HttpClient::default().send(&url, None).await;
-    let (status, _) = answer.map_err(|error| NotMade(format!("{url}: {error}")))?;
+    let (status, _) = answer.map_err(|error| CommandError(format!("{url}: {error}")))?;
     match status {
         200 => Ok(()),
-        status => Err(NotMade(format!("{url}: HTTP {status}"))),
+        status => Err(CommandError(format!("{url}: HTTP {status}"))),
     }
 }

@@ -85,10 +85,7 @@ pub async fn target(
     args: &CheckArgs,
     lacks: impl IntoIterator<Item = Need>,
 ) -> Result<Setup, NotMade> {
-    let settings = model_settings(
-        args.choices.unwrap_or(ChoiceMode::Exact),
-        args.seed.unwrap_or(0),
-    );
+    let settings = args.model_settings();
     if args.aws.aws {
         let target = aws(
             &args.aws,

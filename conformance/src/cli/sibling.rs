@@ -8,7 +8,7 @@ use std::process::Command;
 
 use clap::Args;
 
-use super::NotMade;
+use super::CommandError;
 
 /// The program's name.
 const PROGRAM: &str = "lookback-simulate";
@@ -29,7 +29,7 @@ pub struct Words {
 ///
 /// # Errors
 /// The program is missing or does not start.
-pub fn run(command: &str, words: &[OsString]) -> Result<u8, NotMade> {
+pub fn run(command: &str, words: &[OsString]) -> Result<u8, CommandError> {
     let here = current_exe().unwrap_or_default();
     let mut process = program(&here);
     process.arg(command).args(words);
@@ -37,7 +37,7 @@ pub fn run(command: &str, words: &[OsString]) -> Result<u8, NotMade> {
         Ok(status) => return Ok(status),
         Err(error) => error,
     };
-    Err(NotMade(if error.kind() == io::ErrorKind::NotFound {
+    Err(CommandError(if error.kind() == io::ErrorKind::NotFound {
         format!(
             "`lookback {command}` needs the program {PROGRAM} beside this one or on the PATH. The Python and npm packages \
              for Linux and macOS contain it; or run in a checkout: \
@@ -53,30 +53,30 @@ fn program(here: &Path) -> Command {
     let name = format!("{PROGRAM}{EXE_SUFFIX}");
     let beside = here.with_file_name(&name);
     if beside.is_file() {
-        return named(Command::new(beside));
+        return with_typed_name(Command::new(beside));
     }
     // target/release/lookback is three levels below the checkout.
     match here.ancestors().nth(3) {
-        Some(root) if root.join("sim/command/Cargo.toml").is_file() => built(root),
-        _ => named(Command::new(name)),
+        Some(root) if root.join("sim/command/Cargo.toml").is_file() => cargo_run(root),
+        _ => with_typed_name(Command::new(name)),
     }
 }
 
 /// Starts the program under the name that the user typed, which its repeat commands then show instead of an absolute path.
 #[cfg(unix)]
-fn named(mut process: Command) -> Command {
+fn with_typed_name(mut process: Command) -> Command {
     let typed = std::env::args_os().next().unwrap_or_default();
     std::os::unix::process::CommandExt::arg0(&mut process, typed);
     process
 }
 
 #[cfg(not(unix))]
-fn named(process: Command) -> Command {
+fn with_typed_name(process: Command) -> Command {
     process
 }
 
 /// Runs the program through Cargo, which rebuilds it if necessary.
-fn built(root: &Path) -> Command {
+fn cargo_run(root: &Path) -> Command {
     let mut cargo = Command::new("cargo");
     cargo
         .args(["run", "--quiet", "--release", "--package", PROGRAM])

@@ -29,7 +29,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, NotMade> {
     let mut locks = Vec::new();
     for path in &args.resume {
         let (lock, state) = crate::resume::invocation::read(path)?;
-        held.extend(state.held());
+        held.extend(state.suspended_prefixes());
         resumable.extend(state.runs);
         locks.push(lock);
     }

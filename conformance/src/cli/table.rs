@@ -1,9 +1,9 @@
 //! `lookback table`: compares several targets.
 
 use super::args::TableArgs;
-use super::{NotMade, load, print};
+use super::{CommandError, load, print};
 use crate::expectations::Expectations;
-use crate::report::compare::{Column, MARKS, markdown, placed, totals};
+use crate::report::compare::{Column, MARKS, markdown, replace_section, totals};
 use crate::report::file::ReportFile;
 use crate::report::paths::{self, Row};
 
@@ -11,7 +11,7 @@ use crate::report::paths::{self, Row};
 ///
 /// # Errors
 /// A file is unreadable or not a report, or the output file has no table markers.
-pub fn run(args: &TableArgs) -> Result<(), NotMade> {
+pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     let (source, corpus) = load(args.corpus.as_deref())?;
     let (mut columns, mut rows) = (Vec::new(), Vec::new());
     for path in &args.reports {
@@ -41,10 +41,10 @@ pub fn run(args: &TableArgs) -> Result<(), NotMade> {
         });
         return Ok(());
     };
-    let wrong = |reason: String| NotMade(format!("{}: {reason}", path.display()));
+    let wrong = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
-    let with_figures = placed(&text, MARKS, &figures);
-    let with_paths = placed(
+    let with_figures = replace_section(&text, MARKS, &figures);
+    let with_paths = replace_section(
         with_figures.as_ref().unwrap_or(&text),
         paths::MARKS,
         &by_path,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::check::output::columns;
-use super::{NotMade, print};
+use super::{CommandError, print};
 use crate::expectations::{Expectations, Expected, Standing};
 use crate::report::file::ReportFile;
 use crate::report::{CaseReport, causes, terminal};
@@ -37,7 +37,7 @@ pub struct TriageArgs {
 ///
 /// # Errors
 /// A file cannot be read or written.
-pub fn run(args: &TriageArgs) -> Result<u8, NotMade> {
+pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
     let ReportFile {
         report,
         is_complete,
@@ -62,14 +62,14 @@ pub fn run(args: &TriageArgs) -> Result<u8, NotMade> {
     let mut answers = std::io::stdin().lock().lines();
     let mut left = unexpected.len();
     let mut groups = causes::triage_groups(&unexpected);
-    let mut place = 0;
+    let mut position = 0;
     while let Some((title, cases)) = groups.pop_front() {
         let Some(case) = cases.first() else { continue };
-        place += 1;
+        position += 1;
         let shown = terminal::one(case, columns());
         print(&format!(
-            "\n[{place} of {}] {title}\n{shown}",
-            place + groups.len()
+            "\n[{position} of {}] {title}\n{shown}",
+            position + groups.len()
         ));
         for other in cases.iter().skip(1) {
             print(&format!("  also      {}\n", other.id));
@@ -93,7 +93,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, NotMade> {
             "q" => break,
             "" => continue,
             "s" => {
-                place -= 1;
+                position -= 1;
                 for case in cases.iter().rev() {
                     groups.push_front((title.clone(), vec![*case]));
                 }

@@ -11,11 +11,11 @@ use crate::service::Service;
 /// A run with its own folder and state file.
 pub struct Run {
     pub folder: PathBuf,
-    words: Vec<String>,
+    args: Vec<String>,
 }
 
 /// The result of one invocation.
-pub struct Ended {
+pub struct Invocation {
     /// The exit status; -1 after a signal.
     pub status: i32,
     /// Standard output, then standard error.
@@ -31,11 +31,11 @@ impl Run {
         drop(std::fs::remove_dir_all(&folder));
         std::fs::create_dir_all(&folder).unwrap();
         let corpus = folder.join("corpus");
-        only(&corpus, cases);
-        let words = ["check", "--max-wait", "10", "--corpus"].map(str::to_owned);
+        create_corpus(&corpus, cases);
+        let args = ["check", "--max-wait", "10", "--corpus"].map(str::to_owned);
         let corpus = corpus.display().to_string();
         Self {
-            words: words.into_iter().chain([corpus]).collect(),
+            args: args.into_iter().chain([corpus]).collect(),
             folder,
         }
     }
@@ -77,10 +77,10 @@ impl Run {
     }
 
     /// Invokes the program with `--aws`, which does not probe for a movable clock.
-    pub fn start(&self, service: &Service) -> Ended {
+    pub fn start(&self, service: &Service) -> Invocation {
         let file = self.file().display().to_string();
         let url = service.url();
-        let words = [
+        let args = [
             "--aws",
             "--i-accept-costs",
             "--region",
@@ -90,22 +90,22 @@ impl Run {
             "--resume",
             &file,
         ];
-        self.start_with(service, &words)
+        self.start_with(service, &args)
     }
 
     /// Invokes the program so that it uses the service's movable clock.
-    pub fn start_on_a_movable_clock(&self, service: &Service) -> Ended {
+    pub fn start_on_a_movable_clock(&self, service: &Service) -> Invocation {
         self.start_with(service, &["--endpoint", &service.url()])
     }
 
-    pub fn start_with(&self, service: &Service, more: &[&str]) -> Ended {
+    pub fn start_with(&self, service: &Service, more: &[&str]) -> Invocation {
         let report = self.folder.join("report.json");
         drop(std::fs::remove_file(&report));
-        let mut words: Vec<&str> = self.words.iter().map(String::as_str).collect();
-        words.extend(more);
+        let mut args: Vec<&str> = self.args.iter().map(String::as_str).collect();
+        args.extend(more);
         let path = report.display().to_string();
-        words.extend(["--json", &path]);
-        let mut ended = lookback(service, &words);
+        args.extend(["--json", &path]);
+        let mut ended = lookback(service, &args);
         if let Ok(bytes) = std::fs::read(&report) {
             ended.report = serde_json::from_slice(&bytes).unwrap();
         }
@@ -114,7 +114,7 @@ impl Run {
 }
 
 /// Creates a corpus of only these cases, which loads quickly.
-fn only(corpus: &Path, cases: &[&str]) {
+fn create_corpus(corpus: &Path, cases: &[&str]) {
     let whole = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     std::fs::create_dir_all(corpus.join("cases")).unwrap();
     for folder in ["clauses", "records"] {
@@ -128,9 +128,9 @@ fn only(corpus: &Path, cases: &[&str]) {
 }
 
 /// Runs `lookback` with dummy credentials, isolated from the developer's AWS profiles and instance role.
-pub fn lookback(service: &Service, words: &[&str]) -> Ended {
+pub fn lookback(service: &Service, args: &[&str]) -> Invocation {
     let child = Command::new(env!("CARGO_BIN_EXE_lookback"))
-        .args(words)
+        .args(args)
         .env("AWS_ACCESS_KEY_ID", "111122223333")
         .env("AWS_SECRET_ACCESS_KEY", "lookback")
         .env("AWS_CONFIG_FILE", "/nonexistent")
@@ -150,14 +150,14 @@ pub fn lookback(service: &Service, words: &[&str]) -> Ended {
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr),
     );
-    Ended {
+    Invocation {
         status: output.status.code().unwrap_or(-1),
         text: format!("{out}{err}"),
         report: Value::Null,
     }
 }
 
-impl Ended {
+impl Invocation {
     /// Case id -> verdict.
     pub fn verdicts(&self) -> BTreeMap<String, String> {
         let cases = self.report["cases"].as_array().expect(&self.text).iter();

@@ -12,7 +12,7 @@
 mod command;
 mod service;
 
-use command::{Ended, Run, lookback};
+use command::{Invocation, Run, lookback};
 use service::Service;
 
 /// Three cases that wait for weeks and one that does not wait. None uses `${now}`.
@@ -24,7 +24,7 @@ const CASES: [&str; 4] = [
 ];
 
 /// Invokes the program whenever a case is due, until the run is complete. Returns the last result.
-async fn to_its_end(run: &Run, service: &Service) -> Ended {
+async fn run_to_completion(run: &Run, service: &Service) -> Invocation {
     for _ in 0..20 {
         let ended = run.start(service);
         assert!(matches!(ended.status, 0 | 1), "{}", ended.text);
@@ -32,13 +32,13 @@ async fn to_its_end(run: &Run, service: &Service) -> Ended {
             return ended;
         }
         let due_s = run.first_due_s().expect(&ended.text);
-        service.let_pass_until(due_s + 0.5).await;
+        service.advance_to(due_s + 0.5).await;
     }
     panic!("there is always something left: {}", run.state());
 }
 
 /// Runs each test in its own thread and runtime, because invoking the program blocks.
-fn side_by_side<T: Future<Output = ()> + Send + 'static>(tests: impl IntoIterator<Item = T>) {
+fn run_concurrently<T: Future<Output = ()> + Send + 'static>(tests: impl IntoIterator<Item = T>) {
     let threads = tests.into_iter().map(|test| {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         std::thread::spawn(move || runtime.block_on(test))
@@ -50,16 +50,16 @@ fn side_by_side<T: Future<Output = ()> + Send + 'static>(tests: impl IntoIterato
 }
 
 async fn assert_clean(service: &Service) {
-    service.let_pass_s(60.0).await;
+    service.advance_s(60.0).await;
     assert_eq!(service.tables().await, Vec::<String>::new());
     assert_eq!(service.backups().await, Vec::<String>::new());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_verdicts_are_those_of_a_movable_clock() {
-    for forgetful in [false, true] {
+    for loses_backups in [false, true] {
         let service = Service::start().await;
-        let run = Run::of(&format!("verdicts-{forgetful}"), &CASES);
+        let run = Run::of(&format!("verdicts-{loses_backups}"), &CASES);
         let first = run.start(&service);
         assert_eq!(first.status, 0, "{}", first.text);
         let figures = &first.report["figures"];
@@ -76,17 +76,17 @@ async fn the_verdicts_are_those_of_a_movable_clock() {
             "{}",
             first.text
         );
-        if forgetful {
+        if loses_backups {
             service.forget_backups();
         }
-        let last = to_its_end(&run, &service).await;
+        let last = run_to_completion(&run, &service).await;
         assert_clean(&service).await;
         let movable = Service::start().await;
-        if forgetful {
+        if loses_backups {
             movable.forget_backups();
         }
         let whole =
-            Run::of(&format!("movable-{forgetful}"), &CASES).start_on_a_movable_clock(&movable);
+            Run::of(&format!("movable-{loses_backups}"), &CASES).start_on_a_movable_clock(&movable);
         assert_eq!(
             last.verdicts(),
             whole.verdicts(),
@@ -96,9 +96,9 @@ async fn the_verdicts_are_those_of_a_movable_clock() {
         );
         assert_eq!(
             last.verdicts().values().any(|verdict| verdict == "fail"),
-            forgetful
+            loses_backups
         );
-        assert_eq!(last.status, i32::from(forgetful), "{}", last.text);
+        assert_eq!(last.status, i32::from(loses_backups), "{}", last.text);
         // A complete run reports its verdicts again without sending a request.
         let requests = service.requests();
         let again = run.start(&service);
@@ -119,7 +119,7 @@ async fn the_verdicts_are_those_of_a_movable_clock() {
 
 #[test]
 fn whenever_it_is_killed_nothing_is_lost() {
-    side_by_side([2, 3, 4, 6, 9, 13, 17, 22].map(killed_at));
+    run_concurrently([2, 3, 4, 6, 9, 13, 17, 22].map(killed_at));
 }
 
 async fn killed_at(number: u64) {
@@ -143,7 +143,7 @@ async fn killed_at(number: u64) {
             "request {number}: {table} is not in FILE"
         );
     }
-    let last = to_its_end(&run, &service).await;
+    let last = run_to_completion(&run, &service).await;
     let all_pass = last.verdicts().values().all(|verdict| verdict == "pass");
     assert!(
         all_pass && last.verdicts().len() == 2,
@@ -155,7 +155,7 @@ async fn killed_at(number: u64) {
 
 #[test]
 fn a_case_killed_after_its_wait_resumes_or_restarts() {
-    side_by_side([2, 4, 6, 8].map(killed_late_at));
+    run_concurrently([2, 4, 6, 8].map(killed_late_at));
 }
 
 async fn killed_late_at(number: u64) {
@@ -163,12 +163,10 @@ async fn killed_late_at(number: u64) {
     let service = Service::start().await;
     let run = Run::of(&format!("killed-late-{number}"), &case);
     run.start(&service);
-    service
-        .let_pass_until(run.first_due_s().unwrap() + 0.5)
-        .await;
+    service.advance_to(run.first_due_s().unwrap() + 0.5).await;
     run.start(&service);
     let due_s = run.first_due_s().unwrap();
-    service.let_pass_until(due_s + 0.5).await;
+    service.advance_to(due_s + 0.5).await;
     service.kill_at(number);
     let killed = run.start(&service);
     assert_eq!(
@@ -179,7 +177,7 @@ async fn killed_late_at(number: u64) {
     let untouched = run.first_due_s() == Some(due_s);
     // The first requests are read-only, so the case stays suspended.
     assert!(untouched || number > 3, "request {number}");
-    let last = to_its_end(&run, &service).await;
+    let last = run_to_completion(&run, &service).await;
     assert_eq!(
         last.verdicts()[case[0]],
         "pass",
@@ -197,10 +195,10 @@ async fn a_failure_after_a_late_resumption_is_indeterminate() {
     let first = run.start(&service);
     let due_s = run.first_due_s().expect(&first.text);
     // The minute before the deletion, then the 34 days.
-    service.let_pass_until(due_s + 0.5).await;
+    service.advance_to(due_s + 0.5).await;
     let second = run.start(&service);
     let due_s = run.first_due_s().expect(&second.text);
-    service.let_pass_until(due_s + 10.0 * 86_400.0).await;
+    service.advance_to(due_s + 10.0 * 86_400.0).await;
     let ended = run.start(&service);
     assert_eq!(ended.status, 3, "{}", ended.text);
     assert!(
@@ -215,7 +213,7 @@ async fn a_failure_after_a_late_resumption_is_indeterminate() {
         "{}",
         ended.text
     );
-    let last = to_its_end(&run, &service).await;
+    let last = run_to_completion(&run, &service).await;
     assert_eq!(last.verdicts()["system-backup/there-after-34-days"], "pass");
 }
 
@@ -227,7 +225,7 @@ async fn a_mismatch_before_the_wait_still_fails_the_case() {
         {"call": "ListTables", "expect": {"body": {"Before": 1}}}, {"wait_s": 86400},
         {"call": "ListTables", "expect": {"body": {"After": 1}}}]}"#;
     std::fs::write(run.corpus().join(format!("cases/{id}.json")), case).unwrap();
-    let text = to_its_end(&run, &service).await.text;
+    let text = run_to_completion(&run, &service).await.text;
     assert!(
         text.contains("/Before: 1") && text.contains("/After: 1"),
         "{text}"
@@ -243,9 +241,9 @@ async fn sweep_keeps_the_resources_of_suspended_cases() {
     assert!(!tables.is_empty() && tables.iter().all(|table| table.starts_with("lb-r")));
     let (url, file) = (service.url(), run.file().display().to_string());
     let sweep = |more: &[&str]| {
-        let mut words = vec!["sweep", "--endpoint", &url, "--older-than", "0s"];
-        words.extend(more);
-        lookback(&service, &words)
+        let mut args = vec!["sweep", "--endpoint", &url, "--older-than", "0s"];
+        args.extend(more);
+        lookback(&service, &args)
     };
     let ended = sweep(&[]);
     assert_eq!(ended.status, 0, "{}", ended.text);
@@ -291,16 +289,14 @@ async fn a_case_that_lost_its_table_restarts() {
     let tables = run.tables();
     assert!(tables.len() >= 2, "{tables:?}");
     service.delete(&tables[0]).await;
-    service
-        .let_pass_until(run.first_due_s().unwrap() - 8.0)
-        .await;
+    service.advance_to(run.first_due_s().unwrap() - 8.0).await;
     let ended = run.start(&service);
     assert!(
         ended.text.contains(" is gone; the case starts again"),
         "{}",
         ended.text
     );
-    let last = to_its_end(&run, &service).await;
+    let last = run_to_completion(&run, &service).await;
     assert!(
         last.verdicts().values().all(|verdict| verdict == "pass"),
         "{}",
@@ -314,19 +310,19 @@ async fn a_file_that_is_damaged_or_foreign_stays_as_it_is() {
     let run = Run::of("foreign", &["survival/forty-days-later"]);
     run.start(&service);
     let whole = std::fs::read(run.file()).unwrap();
-    let refused = |bytes: &[u8], words: &[&str], told: &str| {
+    let refused = |bytes: &[u8], args: &[&str], message: &str| {
         std::fs::write(run.file(), bytes).unwrap();
         let requests = service.requests();
-        let ended = run.start_with(&service, words);
+        let ended = run.start_with(&service, args);
         assert_eq!(ended.status, 2, "{}", ended.text);
         assert!(
-            ended.text.starts_with("error: --resume ") && ended.text.contains(told),
+            ended.text.starts_with("error: --resume ") && ended.text.contains(message),
             "{}",
             ended.text
         );
         assert_eq!(ended.text.lines().count(), 1, "{}", ended.text);
         assert_eq!(std::fs::read(run.file()).unwrap(), bytes);
-        assert_eq!(service.requests(), requests, "{told}");
+        assert_eq!(service.requests(), requests, "{message}");
     };
     let (url, file) = (service.url(), run.file().display().to_string());
     let aws = [
@@ -391,12 +387,12 @@ async fn an_edited_case_is_reported() {
     let lacks = r#"{ "target": "still", "lacks": ["movable-clock"] }"#;
     std::fs::write(corpus.join("targets/still.json"), lacks).unwrap();
     let (url, file) = (service.url(), run.file().display().to_string());
-    let words = ["--endpoint", &url, "--target", "still", "--resume", &file];
-    let first = run.start_with(&service, &words);
+    let args = ["--endpoint", &url, "--target", "still", "--resume", &file];
+    let first = run.start_with(&service, &args);
     assert_eq!(first.verdicts()["own/waits"], "pending", "{}", first.text);
     let before = std::fs::read(run.file()).unwrap();
     std::fs::write(&case, text(3601)).unwrap();
-    let refused = run.start_with(&service, &words);
+    let refused = run.start_with(&service, &args);
     assert_eq!(refused.status, 2);
     assert!(
         refused
@@ -409,10 +405,8 @@ async fn an_edited_case_is_reported() {
     std::fs::write(&case, text(3600)).unwrap();
     // It waits in the first round, then in the second, and then reads what both have put.
     for verdict in ["pending", "pass"] {
-        service
-            .let_pass_until(run.first_due_s().unwrap() + 0.5)
-            .await;
-        let ended = run.start_with(&service, &words);
+        service.advance_to(run.first_due_s().unwrap() + 0.5).await;
+        let ended = run.start_with(&service, &args);
         assert_eq!(ended.verdicts()["own/waits"], verdict, "{}", ended.text);
     }
     assert_clean(&service).await;

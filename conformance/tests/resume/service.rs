@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use lookback_conformance::run::Answer as Reading;
+use lookback_conformance::run::Answer as ParsedAnswer;
 use lookback_conformance::server::backend::Backend;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Running, Server};
@@ -24,7 +24,7 @@ struct Shared {
     /// The client's process id; 0 between invocations.
     process: AtomicU32,
     /// Makes every restore fail with BackupNotFoundException.
-    forgetful: AtomicBool,
+    loses_backups: AtomicBool,
 }
 
 impl Shared {
@@ -41,12 +41,12 @@ impl Shared {
     }
 }
 
-struct Watched {
+struct InstrumentedModel {
     model: Model,
     shared: Arc<Shared>,
 }
 
-impl Backend for Watched {
+impl Backend for InstrumentedModel {
     fn answer(
         &mut self,
         now_us: i64,
@@ -59,7 +59,7 @@ impl Backend for Watched {
             kill(self.shared.process());
         }
         let restores = target.is_some_and(|target| target.contains("RestoreTableFromBackup"));
-        if restores && self.shared.forgetful.load(Ordering::SeqCst) {
+        if restores && self.shared.loses_backups.load(Ordering::SeqCst) {
             let error = ServiceError::new(ErrorCode::BackupNotFoundException, "Backup not found");
             return Answer::of_error(&error);
         }
@@ -72,9 +72,9 @@ impl Backend for Watched {
 }
 
 fn kill(process: u32) {
-    let words = format!("kill -s KILL {process}");
+    let args = format!("kill -s KILL {process}");
     let sent = std::process::Command::new("sh")
-        .args(["-c", &words])
+        .args(["-c", &args])
         .status();
     assert!(sent.unwrap().success());
 }
@@ -90,7 +90,7 @@ pub struct Service {
 impl Service {
     pub async fn start() -> Self {
         let shared = Arc::new(Shared::default());
-        let backend = Watched {
+        let backend = InstrumentedModel {
             model: Model::new(Settings::default()),
             shared: shared.clone(),
         };
@@ -119,7 +119,7 @@ impl Service {
     }
 
     pub fn forget_backups(&self) {
-        self.shared.forgetful.store(true, Ordering::SeqCst);
+        self.shared.loses_backups.store(true, Ordering::SeqCst);
     }
 
     pub fn requests(&self) -> u64 {
@@ -139,13 +139,13 @@ impl Service {
     }
 
     /// Advances the clock to this time, in seconds since the Unix epoch.
-    pub async fn let_pass_until(&self, instant_s: f64) {
+    pub async fn advance_to(&self, instant_s: f64) {
         let left_s = instant_s - self.clock.now().await.unwrap();
-        self.let_pass_s(left_s.max(0.0)).await;
+        self.advance_s(left_s.max(0.0)).await;
     }
 
     /// Advances the clock.
-    pub async fn let_pass_s(&self, seconds: f64) {
+    pub async fn advance_s(&self, seconds: f64) {
         self.clock.advance(seconds).await.unwrap();
     }
 
@@ -171,8 +171,8 @@ impl Service {
         self.ask("DeleteTable", json!({ "TableName": table })).await;
     }
 
-    async fn ask(&self, operation: &str, body: Value) -> Reading {
-        Reading::new(
+    async fn ask(&self, operation: &str, body: Value) -> ParsedAnswer {
+        ParsedAnswer::new(
             self.endpoint
                 .call(&Request::of(operation, &body))
                 .await

@@ -89,7 +89,10 @@ pub async fn clean_up(
     signals: &mut Signals,
     on_progress: impl FnMut(&str),
 ) -> Option<Result<CleanupReport, String>> {
-    let held = options.keeper.as_ref().map(|keeper| keeper.held());
+    let held = options
+        .keeper
+        .as_ref()
+        .map(|keeper| keeper.suspended_prefixes());
     let filter = ResourceFilter {
         held: held.unwrap_or_default(),
         ..ResourceFilter::of_run(&options.prefix)

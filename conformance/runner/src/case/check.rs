@@ -53,7 +53,7 @@ fn table(at: &str, spec: &TableSpec, found: &mut Vec<Problem>) {
         if key.is_some_and(|key| !right(key)) {
             found.push(Problem::new(
                 format!("{at}/{member}"),
-                "this is no key",
+                "this is not a key",
                 "write attribute:type, such as pk:S",
             ));
         }
@@ -163,7 +163,7 @@ fn request(at: &str, raw: &Raw, found: &mut Vec<Problem>) {
     for name in raw.headers.keys().filter(|name| !token(name)) {
         found.push(Problem::new(
             format!("{at}/headers/{name}"),
-            "this is no header name",
+            "this is not a header name",
             "use letters, digits, `-`",
         ));
     }
@@ -223,7 +223,7 @@ fn export(place: &str, step: &ExportStep, found: &mut Vec<Problem>) {
         if !list.is_array() && !named {
             found.push(Problem::new(
                 format!("{place}/{name}"),
-                "this is no list",
+                "this is not a list",
                 "give a list, or the name of one",
             ));
         }
@@ -243,7 +243,7 @@ fn each(place: &str, step: &EachStep, found: &mut Vec<Problem>) {
     if rounds == 0 {
         found.push(Problem::new(
             format!("{place}/each"),
-            "there is nothing to go through",
+            "`each` has no values",
             "list at least one value",
         ));
     }
@@ -256,7 +256,7 @@ fn each(place: &str, step: &EachStep, found: &mut Vec<Problem>) {
         found.push(Problem::new(
             format!("{place}/each/{name}"),
             "the lists of one `each` have different lengths",
-            "names are taken in step: give each list the same number of values",
+            "the lists advance together: give each list the same number of values",
         ));
     }
     if step.steps.is_empty() {
@@ -278,7 +278,7 @@ fn positive(place: &str, member: &str, quantity: Option<&Quantity>, found: &mut 
     if wrong {
         found.push(Problem::new(
             format!("{place}/{member}"),
-            "this is no time",
+            "this is not a time",
             "give seconds, 0 or more",
         ));
     }
@@ -296,7 +296,7 @@ fn pointers<'a>(
     {
         found.push(Problem::new(
             format!("{place}/{member}"),
-            format!("{pointer} is no JSON pointer"),
+            format!("{pointer} is not a JSON pointer"),
             "a pointer starts with /, as in /BackupDetails/BackupArn",
         ));
     }
@@ -311,7 +311,7 @@ fn expectation(at: &str, expectation_given: Option<&Expectation>, found: &mut Ve
     if matches!(&given.status, Some(Quantity::Binding(text)) if !text.starts_with("${")) {
         found.push(Problem::new(
             format!("{at}/status"),
-            "this is no HTTP status",
+            "this is not an HTTP status",
             "write a number without quotes",
         ));
     }
@@ -338,7 +338,7 @@ fn expectation(at: &str, expectation_given: Option<&Expectation>, found: &mut Ve
         found.push(Problem::new(
             format!("{at}/headers/{name}"),
             "header names are in lower case",
-            "write it so",
+            "write the name in lower case",
         ));
     }
     for text in given.message.iter().flat_map(|message| message.texts()) {

@@ -197,7 +197,7 @@ mod tests {
                 text,
                 r#"{"items": "${t}", "are": [{"$data": "text"}]}"#,
                 3,
-                "no dataset",
+                "not a dataset",
             ),
             (
                 text,

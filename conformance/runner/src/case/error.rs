@@ -2,7 +2,7 @@
 
 use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode};
 
-use super::locate::Places;
+use super::locate::JsonSpans;
 use super::walk::Problem;
 
 /// An invalid case file.
@@ -27,7 +27,7 @@ pub struct CaseError {
 impl CaseError {
     /// The error for a problem at a JSON pointer.
     pub fn at_pointer(file: &str, text: &str, problem: &Problem) -> Self {
-        let (offset, length) = Places::of(text).find(&problem.pointer).unwrap_or((0, 1));
+        let (offset, length) = JsonSpans::of(text).find(&problem.pointer).unwrap_or((0, 1));
         // A long value is marked at its start only: a screen of underlining hides the text.
         Self::at_offset(
             file,

@@ -114,7 +114,7 @@ mod tests {
     use crate::case::load;
 
     /// The error message for a case with this single step.
-    fn wrong(step: &str) -> String {
+    fn error_of(step: &str) -> String {
         let text = format!(
             r#"{{ "title": "t", "clauses": ["IMPORT-001"], "buckets": ["files"], "steps": [ {step} ] }}"#
         );
@@ -137,7 +137,7 @@ mod tests {
 
     #[test]
     fn errors_in_s3_steps_are_located() {
-        for (step, told) in [
+        for (step, message) in [
             (
                 r#"{ "put": "a", "bucket": "${files}" }"#,
                 "puts `lines` or `text`",
@@ -153,18 +153,24 @@ mod tests {
             (r#"{ "objects": "${other}" }"#, "nothing binds ${other}"),
             (
                 r#"{ "object": "a", "bucket": "${files}", "bind": { "x": "text" } }"#,
-                "is no JSON pointer",
+                "is not a JSON pointer",
             ),
             (
                 r#"{ "object": "a", "bucket": "${files}", "expect": { "status": 404 } }"#,
                 "has no status, error or headers",
             ),
-            (r#"{ "export": "arn", "are": "items" }"#, "this is no list"),
-            (r#"{ "export": "arn", "within_s": -1 }"#, "this is no time"),
+            (
+                r#"{ "export": "arn", "are": "items" }"#,
+                "this is not a list",
+            ),
+            (
+                r#"{ "export": "arn", "within_s": -1 }"#,
+                "this is not a time",
+            ),
             (r#"{ "export": "arn", "ar": [] }"#, "unknown field `ar`"),
         ] {
-            let error = wrong(step);
-            assert!(error.contains(told), "{step}: {error}");
+            let error = error_of(step);
+            assert!(error.contains(message), "{step}: {error}");
             assert!(error.starts_with("name.json:1:"), "{step}: {error}");
         }
     }

@@ -116,7 +116,7 @@ pub fn reference(list: Option<&Vec<Value>>) -> Option<&Value> {
 /// Parses a dataset after substitution.
 pub fn dataset(value: &Value) -> Result<Dataset, String> {
     if !value.is_object() {
-        return Err(format!("{value} is no dataset"));
+        return Err(format!("{value} is not a dataset"));
     }
     let dataset = Dataset::deserialize(value).map_err(|error| error.to_string())?;
     dataset.problem().map_or(Ok(dataset), Err)
@@ -129,7 +129,7 @@ impl Case {
     }
 
     /// Whether the case uses a dataset of many or large items, which needs far more memory than any other.
-    pub(crate) fn has_bulk_data(&self) -> bool {
+    pub fn has_bulk_data(&self) -> bool {
         fn contains_bulk(value: &Value) -> bool {
             match value {
                 Value::Array(values) => values.iter().any(contains_bulk),
@@ -268,7 +268,7 @@ fn check_list<T: DeserializeOwned>(
     };
     let at = format!("{place}/{member}/0");
     if list.is_some_and(|list| list.len() > 1) {
-        return Err(Problem::new(at, "`$data` stands alone in its list", HELP));
+        return Err(Problem::new(at, "`$data` must be alone in its list", HELP));
     }
     check(typed(&at, element.clone())?).map_err(|why| Problem::new(at, why, HELP))
 }

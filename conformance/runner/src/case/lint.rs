@@ -8,6 +8,9 @@ use super::typed::untyped;
 use super::{CallStep, Case, Step};
 use crate::corpus::Corpus;
 
+#[allow(deprecated)]
+pub use crate::compat::idle_records;
+
 /// A lint warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
@@ -54,12 +57,12 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
             found.push(Finding::new(
                 &case.id,
                 format!(
-                    "writes {name} without its type, as no service has it; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
+                    "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
                 ),
             ));
         }
-        let mut free = BTreeSet::new();
-        names(case, &case.steps, &mut free, &mut found);
+        let mut prefixed_bindings = BTreeSet::new();
+        names(case, &case.steps, &mut prefixed_bindings, &mut found);
     }
     found
 }
@@ -88,7 +91,7 @@ pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
 }
 
 /// Finds records that no case cites and that have no reason for it in `later`.
-pub fn idle_records(corpus: &Corpus) -> Vec<Finding> {
+pub fn uncited_records(corpus: &Corpus) -> Vec<Finding> {
     let cited: BTreeSet<&str> = corpus
         .cases
         .iter()
@@ -103,11 +106,18 @@ pub fn idle_records(corpus: &Corpus) -> Vec<Finding> {
 }
 
 /// Checks that the name of every created table starts with `${case}`.
-fn names(case: &Case, steps: &[Step], free: &mut BTreeSet<String>, found: &mut Vec<Finding>) {
+fn names(
+    case: &Case,
+    steps: &[Step],
+    prefixed_bindings: &mut BTreeSet<String>,
+    found: &mut Vec<Finding>,
+) {
     for step in steps {
         match step {
             Step::Call(call) => {
-                if let Some(name) = made(call).filter(|name| !prefixed(case, name, free)) {
+                if let Some(name) =
+                    created_table(call).filter(|name| !prefixed(case, name, prefixed_bindings))
+                {
                     let text = format!(
                         "{} makes the table {name}; its name must start with ${{case}}",
                         call.call
@@ -119,9 +129,9 @@ fn names(case: &Case, steps: &[Step], free: &mut BTreeSet<String>, found: &mut V
                 for (name, value) in &values.values {
                     if value
                         .as_str()
-                        .is_some_and(|text| prefixed(case, text, free))
+                        .is_some_and(|text| prefixed(case, text, prefixed_bindings))
                     {
-                        free.insert(name.clone());
+                        prefixed_bindings.insert(name.clone());
                     }
                 }
             }
@@ -130,31 +140,31 @@ fn names(case: &Case, steps: &[Step], free: &mut BTreeSet<String>, found: &mut V
                     if values.iter().all(|value| {
                         value
                             .as_str()
-                            .is_some_and(|text| prefixed(case, text, free))
+                            .is_some_and(|text| prefixed(case, text, prefixed_bindings))
                     }) {
-                        free.insert(name.clone());
+                        prefixed_bindings.insert(name.clone());
                     }
                 }
-                names(case, &each.steps, free, found);
+                names(case, &each.steps, prefixed_bindings, found);
             }
             _ => {}
         }
     }
 }
 
-fn prefixed(case: &Case, name: &str, free: &BTreeSet<String>) -> bool {
+fn prefixed(case: &Case, name: &str, prefixed_bindings: &BTreeSet<String>) -> bool {
     let whole = name
         .strip_prefix("${")
         .and_then(|rest| rest.split('}').next());
     name.starts_with("${case}")
         || whole.is_some_and(|binding| {
             let table = binding.strip_suffix(".arn").unwrap_or(binding);
-            case.tables.contains_key(table) || free.contains(binding)
+            case.tables.contains_key(table) || prefixed_bindings.contains(binding)
         })
 }
 
 /// The name of the table that a call is expected to create.
-fn made(call: &CallStep) -> Option<&str> {
+fn created_table(call: &CallStep) -> Option<&str> {
     let refused = call
         .expect
         .as_ref()

@@ -4,7 +4,7 @@ use serde_json::Value;
 use serde_json::error::Category;
 
 use super::error::CaseError;
-use super::locate::{Places, has_duplicates};
+use super::locate::{JsonSpans, has_duplicates};
 use super::walk::{Problem, steps_at, typed};
 use super::{Case, check, datasets};
 
@@ -44,7 +44,7 @@ pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<Case
             _ => Box::new(CaseError::not_json(file, text, &error)),
         })?;
     if has_duplicates(text, &value)
-        && let Some(pointer) = Places::of(text).duplicates.first()
+        && let Some(pointer) = JsonSpans::of(text).duplicates.first()
     {
         return Err(located(Problem::new(
             pointer,
@@ -165,7 +165,7 @@ mod tests {
     fn a_status_in_quotes_is_located() {
         let text =
             format!("{HEAD}{{\"call\": \"ListTables\",\n \"expect\": {{\"status\": \"400\"}}}}]}}");
-        assert_eq!(error(&text), "g/n.json:4:23: this is no HTTP status");
+        assert_eq!(error(&text), "g/n.json:4:23: this is not an HTTP status");
     }
 
     #[test]

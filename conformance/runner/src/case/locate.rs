@@ -9,15 +9,18 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+#[allow(deprecated)]
+pub use crate::compat::Places;
+
 /// The span of each value in a JSON text.
 #[derive(Clone, Debug, Default)]
-pub struct Places {
+pub struct JsonSpans {
     entries: Vec<(String, usize, usize)>,
     /// Pointers of members that the same object holds more than once.
     pub duplicates: Vec<String>,
 }
 
-impl Places {
+impl JsonSpans {
     /// Indexes a text. Invalid JSON gives an empty index.
     pub fn of(text: &str) -> Self {
         let mut places = Self::default();
@@ -116,33 +119,33 @@ impl<'t> Visitor<'t> for ReadParts {
 
 #[cfg(test)]
 mod tests {
-    use super::{Places, has_duplicates};
+    use super::{JsonSpans, has_duplicates};
 
     #[test]
     fn a_nested_value_is_found() {
         let text = r#"{"a": [1, {"b/c": "x"}]}"#;
-        let (from, length) = Places::of(text).find("/a/1/b~1c").unwrap();
+        let (from, length) = JsonSpans::of(text).find("/a/1/b~1c").unwrap();
         assert_eq!(&text[from..from + length], "\"x\"");
     }
 
     #[test]
     fn a_missing_value_falls_back_to_its_parent() {
         let text = r#"{"a": {"b": 1}}"#;
-        let (from, length) = Places::of(text).find("/a/zzz").unwrap();
+        let (from, length) = JsonSpans::of(text).find("/a/zzz").unwrap();
         assert_eq!(&text[from..from + length], r#"{"b": 1}"#);
     }
 
     #[test]
     fn a_member_below_is_found_by_name() {
         let text = r#"{"a": {"b": {"deep": 7}}}"#;
-        let (from, length) = Places::of(text).find("/a//deep").unwrap();
+        let (from, length) = JsonSpans::of(text).find("/a//deep").unwrap();
         assert_eq!(&text[from..from + length], "7");
     }
 
     #[test]
     fn a_duplicate_member_is_detected() {
         let doubled = r#"{"a": {"b": 1, "b": 2}}"#;
-        assert_eq!(Places::of(doubled).duplicates, ["/a/b"]);
+        assert_eq!(JsonSpans::of(doubled).duplicates, ["/a/b"]);
         for (text, expected) in [
             (doubled, true),
             (r#"{"a:\\": [{"b": "\": \\"}, {"b": ":"}]}"#, false),

@@ -62,7 +62,7 @@ pub fn step_at(pointer: &str, value: Value) -> Result<Step, Problem> {
                     several.len(),
                     several.join(", ")
                 ),
-                "make a step of each",
+                "split it into one step for each verb",
             ))
         }
     }

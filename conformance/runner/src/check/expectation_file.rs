@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use lookback_command::{NotMade, write};
+use lookback_command::{CommandError, write};
 
 use crate::case::Case;
 use crate::corpus::{CorpusError, Source};
@@ -146,7 +146,7 @@ impl ExpectationFile {
         runs: &[CaseRun],
         cases: &[Case],
         prefix: &str,
-    ) -> Result<String, NotMade> {
+    ) -> Result<String, CommandError> {
         let (Some(into), Some(known)) = (&self.destination, &mut self.known) else {
             return Ok(String::new());
         };

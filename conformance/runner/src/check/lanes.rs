@@ -5,7 +5,7 @@ use std::sync::Arc;
 use lookback_reference::Settings;
 
 use crate::case::Case;
-use crate::run::{CaseRun, Lost, Options, run_many};
+use crate::run::{CaseRun, Options, TargetLost, run_many};
 use crate::target::{Identities, Target, reference};
 
 /// The typical running time of a case with bulk data, relative to a case without generated data.
@@ -24,7 +24,7 @@ pub async fn run_in_two_lanes(
     cases: &[&Case],
     options: &Options,
     mut done: impl FnMut(&CaseRun),
-) -> Result<Vec<CaseRun>, Lost> {
+) -> Result<Vec<CaseRun>, TargetLost> {
     let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
     // The receiver outlives both lanes.
     let report = move |run: &CaseRun| drop(sender.send(run.clone()));
@@ -49,7 +49,7 @@ pub async fn run_in_two_lanes(
         progress
     );
     let mut runs = runs?;
-    runs.extend(more.map_err(|error| Lost(error.to_string()))??);
+    runs.extend(more.map_err(|error| TargetLost(error.to_string()))??);
     runs.sort_by(|one, other| one.id.cmp(&other.id));
     Ok(runs)
 }
@@ -77,21 +77,29 @@ fn divide<'a>(cases: &[&'a Case]) -> [Vec<&'a Case>; 2] {
 }
 
 /// Each bulk case gets a fresh server, because a server keeps the items of a deleted table in its SYSTEM backup.
-fn run_second_lane(settings: &Settings, identities: &Identities, cases: &[Case], options: &Options, mut done: impl FnMut(&CaseRun)) -> Result<Vec<CaseRun>, Lost> {
-let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-let runtime = runtime.map_err(|error| Lost(error.to_string()))?;
-let cases: Vec<&Case> = cases.iter().collect();
-runtime.block_on(async {
-let mut runs = Vec::new();
-for batch in cases.split_inclusive(|case| case.has_bulk_data()) {
-let server = reference::start(settings.clone(), identities.clone()).await;
-let server = server.map_err(|error| Lost(error.to_string()))?;
-let target: Arc<dyn Target> = Arc::new(server.endpoint);
-runs.extend(run_many(move || target.clone(), batch, 1, options, &mut done).await?);
-server.running.shutdown().await;
-}
-Ok(runs)
-})
+fn run_second_lane(
+    settings: &Settings,
+    identities: &Identities,
+    cases: &[Case],
+    options: &Options,
+    mut done: impl FnMut(&CaseRun),
+) -> Result<Vec<CaseRun>, TargetLost> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    let runtime = runtime.map_err(|error| TargetLost(error.to_string()))?;
+    let cases: Vec<&Case> = cases.iter().collect();
+    runtime.block_on(async {
+        let mut runs = Vec::new();
+        for batch in cases.split_inclusive(|case| case.has_bulk_data()) {
+            let server = reference::start(settings.clone(), identities.clone()).await;
+            let server = server.map_err(|error| TargetLost(error.to_string()))?;
+            let target: Arc<dyn Target> = Arc::new(server.endpoint);
+            runs.extend(run_many(move || target.clone(), batch, 1, options, &mut done).await?);
+            server.running.shutdown().await;
+        }
+        Ok(runs)
+    })
 }
 
 #[cfg(test)]

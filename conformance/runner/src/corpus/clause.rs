@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::How;
+
 /// One requirement.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Clause {
@@ -32,13 +34,13 @@ pub struct Clause {
 #[derive(Clone, Debug, Deserialize)]
 pub struct Observe {
     /// How long it takes to observe the clause.
-    pub how: How,
+    pub how: ObservationDelay,
 }
 
 /// How long it takes to observe the clause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum How {
+pub enum ObservationDelay {
     /// At once.
     Instant,
     /// After minutes.
@@ -52,7 +54,7 @@ pub enum How {
 impl Clause {
     /// Whether a client can observe it.
     pub fn observable(&self) -> bool {
-        self.observe.how != How::Never
+        self.observe.how != ObservationDelay::Never
     }
 }
 

@@ -48,7 +48,7 @@ pub(crate) fn stable(text: &str) -> String {
 /// The differences of one failing case.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Known(BTreeMap<String, u64>);
+pub struct KnownDifferences(BTreeMap<String, u64>);
 
 /// The parts of an entry.
 pub(crate) struct Entry<'a> {
@@ -73,7 +73,7 @@ impl<'a> Entry<'a> {
     }
 }
 
-impl Known {
+impl KnownDifferences {
     /// The differences of a failure.
     pub(crate) fn of(failure: &Failure) -> Self {
         let mut entries = BTreeMap::new();
@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn a_wrong_answer_may_vary_except_in_its_items_and_its_outcome() {
-        let known = Known::of(&failure("steps/1 Scan", "/ConsumedCapacity", "1"));
+        let known = KnownDifferences::of(&failure("steps/1 Scan", "/ConsumedCapacity", "1"));
         for (step, at, expected, standing) in [
             ("steps/1 Scan", "/ScannedCount", "1", Standing::Expected),
             ("steps/1 Scan", "/Items", "[]", Standing::Unexpected),

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::Standing;
 use super::standing::Rules;
 use crate::corpus::Corpus;
-use crate::run::{CaseRun, Expecting, Verdict};
-use crate::tier::strength::Grounds;
+use crate::run::{CaseRun, RerunPolicy, Verdict};
+use crate::tier::strength::CaseEvidence;
 use crate::tier::{Tier, finding};
 
 /// After so many verdicts were unexpected twice, the run has failed anyway and no further case is rerun.
@@ -18,7 +18,7 @@ const CONFIRMATIONS_MAX: usize = 10;
 pub struct Policy {
     pub(crate) rules: Rules,
     pub(crate) tier: Tier,
-    pub(crate) grounds: BTreeMap<String, Grounds>,
+    pub(crate) case_evidence: BTreeMap<String, CaseEvidence>,
 }
 
 impl Policy {
@@ -28,17 +28,17 @@ impl Policy {
         Self {
             rules: rules.clone(),
             tier,
-            grounds: cases
-                .map(|case| (case.id.clone(), Grounds::of(corpus, case)))
+            case_evidence: cases
+                .map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)))
                 .collect(),
         }
     }
 
     /// Decides which cases run a second time. With `confirm_all` there is no limit, for verdicts that are to be recorded.
-    pub fn into_rerun_policy(self, confirm_all: bool) -> Expecting {
+    pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
         // An expectation file cannot describe an intermittent failure, so a CI gate needs the second run even for wrong data.
         let is_gate = self.rules.expectations.is_some();
-        Expecting {
+        RerunPolicy {
             expects: Arc::new(move |run| match self.standing(run) {
                 Standing::Expected => true,
                 // Wrong data is a failure even if a second run passes.
@@ -75,8 +75,8 @@ impl Policy {
 
     /// How a verdict compares with the expected one.
     pub fn standing(&self, run: &CaseRun) -> Standing {
-        let grounds = self.grounds.get(&run.id);
-        let is_weak = grounds.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
+        let case_evidence = self.case_evidence.get(&run.id);
+        let is_weak = case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
         if self.rules.expected(&run.id) != Some(Verdict::Fail) {
             return self
                 .rules

@@ -90,7 +90,7 @@ impl Rules {
     }
 
     /// What is known to differ in a case that is listed as failing.
-    pub(crate) fn known(&self, id: &str) -> Option<&super::Known> {
+    pub(crate) fn known(&self, id: &str) -> Option<&super::KnownDifferences> {
         let known = self.expectations.as_ref()?.differences.get(id);
         known.filter(|_| self.expected(id) == Some(Verdict::Fail))
     }

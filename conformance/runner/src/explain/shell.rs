@@ -11,17 +11,17 @@ pub use lookback_command::quote;
 use crate::bind::text::{Piece, pieces};
 
 /// The longest repeated text that is written out, in characters.
-const WRITTEN_OUT: usize = 80;
+const INLINE_CHARS_MAX: usize = 80;
 /// Marks a numeric binding whose enclosing quotes must be removed.
-const BARE: char = '\u{1}';
+const UNQUOTE_MARK: char = '\u{1}';
 
 /// Tracks the numeric bindings, which are not quoted in JSON.
 #[derive(Clone, Debug, Default)]
-pub struct Names {
+pub struct NumericBindings {
     numbers: BTreeSet<String>,
 }
 
-impl Names {
+impl NumericBindings {
     /// Marks a binding as numeric.
     pub fn number(&mut self, name: &str) {
         self.numbers.insert(name.to_owned());
@@ -49,10 +49,10 @@ pub fn variable(name: &str) -> String {
 }
 
 /// A JSON value as one word, its bindings as variables: `'{"TableName":"'"$music"'"}'`.
-pub fn json_word(value: &Value, names: &Names) -> String {
-    let marked = bare(value, names).to_string();
-    let open = format!("\"{}", escaped(BARE));
-    let close = format!("{}\"", escaped(BARE));
+pub fn json_word(value: &Value, names: &NumericBindings) -> String {
+    let marked = mark_numbers(value, names).to_string();
+    let open = format!("\"{}", escaped(UNQUOTE_MARK));
+    let close = format!("{}\"", escaped(UNQUOTE_MARK));
     text_word(&marked.replace(&open, "").replace(&close, ""))
 }
 
@@ -61,21 +61,24 @@ fn escaped(letter: char) -> String {
 }
 
 /// Puts markers around each string that is exactly one numeric binding.
-fn bare(value: &Value, names: &Names) -> Value {
+fn mark_numbers(value: &Value, names: &NumericBindings) -> Value {
     match value {
         Value::String(text) => match pieces(text).as_slice() {
             [Piece::Name(name)] if names.is_number(name) => {
-                Value::String(format!("{BARE}{text}{BARE}"))
+                Value::String(format!("{UNQUOTE_MARK}{text}{UNQUOTE_MARK}"))
             }
             _ => value.clone(),
         },
-        Value::Array(values) => {
-            Value::Array(values.iter().map(|value| bare(value, names)).collect())
-        }
+        Value::Array(values) => Value::Array(
+            values
+                .iter()
+                .map(|value| mark_numbers(value, names))
+                .collect(),
+        ),
         Value::Object(members) => Value::Object(
             members
                 .iter()
-                .map(|(name, value)| (name.clone(), bare(value, names)))
+                .map(|(name, value)| (name.clone(), mark_numbers(value, names)))
                 .collect(),
         ),
         other => other.clone(),
@@ -88,7 +91,7 @@ pub fn text_word(text: &str) -> String {
     for piece in pieces(text) {
         match piece {
             Piece::Text(text) => word.push_str(&text.replace('\'', r"'\''")),
-            Piece::Name(name) => match written_out(name) {
+            Piece::Name(name) => match inline_value(name) {
                 Some(text) => word.push_str(&text.replace('\'', r"'\''")),
                 None => word.push_str(&format!("'\"{}\"'", expansion(name))),
             },
@@ -105,12 +108,12 @@ pub fn text_word(text: &str) -> String {
     word
 }
 
-fn written_out(name: &str) -> Option<String> {
+fn inline_value(name: &str) -> Option<String> {
     if let Some(text) = name.strip_prefix("base64:") {
         return Some(STANDARD.encode(text));
     }
     let (text, count) = repeated(name)?;
-    (text.len() * count <= WRITTEN_OUT).then(|| text.repeat(count))
+    (text.len() * count <= INLINE_CHARS_MAX).then(|| text.repeat(count))
 }
 
 fn repeated(name: &str) -> Option<(&str, usize)> {

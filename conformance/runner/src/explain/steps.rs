@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::condition;
-use super::shell::{Names, json_word, quote, text_word, variable};
+use super::shell::{NumericBindings, json_word, quote, text_word, variable};
 use crate::case::files::Compress;
 use crate::case::step::OtherCaller;
 use crate::case::{
@@ -41,7 +41,7 @@ impl Script {
         self.lines.join("\n")
     }
 
-    pub fn steps(&mut self, steps: &[Step], names: &mut Names) {
+    pub fn steps(&mut self, steps: &[Step], names: &mut NumericBindings) {
         for step in steps {
             match step {
                 Step::Call(step) => self.call(step, names),
@@ -82,7 +82,7 @@ impl Script {
         self.comment(&format!("{word}: {}", text.as_deref().unwrap_or("success")));
     }
 
-    fn call(&mut self, step: &CallStep, names: &mut Names) {
+    fn call(&mut self, step: &CallStep, names: &mut NumericBindings) {
         self.comment(step.note.as_deref().unwrap_or_default());
         let command = command(step, names);
         match &step.until {
@@ -130,7 +130,7 @@ impl Script {
         self.bind(&step.bind, names);
     }
 
-    fn bind(&mut self, pointers: &BTreeMap<String, String>, names: &mut Names) {
+    fn bind(&mut self, pointers: &BTreeMap<String, String>, names: &mut NumericBindings) {
         for (name, pointer) in pointers {
             if pointer.ends_with("DateTime") {
                 names.number(name);
@@ -187,7 +187,7 @@ impl Script {
         ));
     }
 
-    fn put(&mut self, step: &PutStep, names: &Names) {
+    fn put(&mut self, step: &PutStep, names: &NumericBindings) {
         let lines = step.lines.iter().flatten().map(|line| match line {
             Value::String(text) => text_word(text),
             other => json_word(other, names),
@@ -228,7 +228,7 @@ impl Script {
         self.line("  while read -r key; do s3 cp \"s3://$bucket/$key\" - | gzip -dc; done");
     }
 
-    fn pages(&mut self, step: &PagesStep, names: &mut Names) {
+    fn pages(&mut self, step: &PagesStep, names: &mut NumericBindings) {
         self.expected("expect of all pages together", step.expect.as_ref());
         self.line(&format!(
             "body={}; pages='[]'",
@@ -258,7 +258,7 @@ impl Script {
         self.bind(&step.bind, names);
     }
 
-    fn values(&mut self, step: &LetStep, names: &mut Names) {
+    fn values(&mut self, step: &LetStep, names: &mut NumericBindings) {
         for (name, value) in &step.values {
             if value.get("$add").is_some() {
                 names.number(name);
@@ -269,7 +269,7 @@ impl Script {
     }
 
     /// The word for a computed value; functions inside it become lines of their own.
-    fn computed(&mut self, value: &Value, names: &Names) -> String {
+    fn computed(&mut self, value: &Value, names: &NumericBindings) -> String {
         let function = value
             .as_object()
             .filter(|members| members.len() == 1)
@@ -304,7 +304,7 @@ impl Script {
         }
     }
 
-    fn each(&mut self, step: &EachStep, names: &mut Names) {
+    fn each(&mut self, step: &EachStep, names: &mut NumericBindings) {
         for round in 0..step.rounds() {
             for (name, values) in &step.each {
                 let Some(value) = values.get(round) else {
@@ -324,7 +324,7 @@ impl Script {
     }
 }
 
-fn command(step: &CallStep, names: &Names) -> String {
+fn command(step: &CallStep, names: &NumericBindings) -> String {
     let body = json_word(&step.input, names);
     if let Some(raw) = &step.raw {
         return curl(step, raw, &body);

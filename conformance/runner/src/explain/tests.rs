@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::script;
-use super::shell::{Names, json_word, quote, text_word};
+use super::shell::{NumericBindings, json_word, quote, text_word};
 use crate::case::load;
 
 fn explained(text: &str) -> String {
@@ -56,7 +56,7 @@ fn quotes_are_escaped() {
 
 #[test]
 fn a_numeric_binding_is_not_quoted() {
-    let mut names = Names::default();
+    let mut names = NumericBindings::default();
     names.number("at");
     let value = json!({ "From": "${at}", "Name": "${name}" });
     assert_eq!(

@@ -18,7 +18,7 @@ pub fn check(pattern: &Value) -> Result<(), (String, String)> {
     match pattern {
         Value::Object(members) => {
             if let Some(name) = members.keys().find(|name| name.starts_with('$')) {
-                let message = format!("the operator {name} does not stand alone");
+                let message = format!("the operator {name} must be the only member of its object");
                 return Err((format!("/{name}"), message));
             }
             members.iter().try_for_each(|(name, inner)| {
@@ -50,7 +50,7 @@ fn operator_is_right(name: &str, argument: &Value) -> Result<(), (String, String
             if kinds.contains(&kind.as_str()) {
                 Ok(())
             } else {
-                here(format!("{kind} is none of {}", kinds.join(", ")))
+                here(format!("{kind} is not one of {}", kinds.join(", ")))
             }
         }
         ("$one_of" | "$all" | "$unordered" | "$contains", Value::Array(patterns)) => all(patterns),
@@ -64,7 +64,7 @@ fn operator_is_right(name: &str, argument: &Value) -> Result<(), (String, String
         // The type of a bound value is known only at run time.
         (known, _) if bound && (NAMES.contains(&known) || known == "$item") => Ok(()),
         (known, _) if NAMES.contains(&known) || known == "$item" => {
-            here(format!("this is no argument for {known}"))
+            here(format!("this is not a valid argument for {known}"))
         }
         (unknown, _) => here(format!("there is no operator {unknown}")),
     }
@@ -84,5 +84,5 @@ pub fn check_regex(text: &str) -> Result<(), String> {
         .collect();
     Regex::new(&plain)
         .map(drop)
-        .map_err(|error| format!("this is no regular expression: {error}"))
+        .map_err(|error| format!("this is not a regular expression: {error}"))
 }

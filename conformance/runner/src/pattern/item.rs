@@ -9,13 +9,13 @@ use super::difference::shown;
 
 /// The canonical form of an attribute value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Form {
+enum Canonical {
     Text(String),
     Number(Number),
     Bytes(Vec<u8>),
-    Set(String, Vec<Form>),
-    List(Vec<Form>),
-    Map(Vec<(String, Form)>),
+    Set(String, Vec<Canonical>),
+    List(Vec<Canonical>),
+    Map(Vec<(String, Canonical)>),
     Bool(bool),
     Null,
     /// An invalid attribute value, compared as text.
@@ -62,7 +62,7 @@ pub(crate) fn unmatched(
 
 /// Whether two attribute values are equal.
 pub fn equal(one: &Value, other: &Value) -> bool {
-    form(one) == form(other)
+    canonical(one) == canonical(other)
 }
 
 /// Whether `item` has at least the attributes of `wanted`.
@@ -74,36 +74,41 @@ pub fn has(wanted: &Value, item: &Value) -> bool {
     })
 }
 
-fn form(value: &Value) -> Form {
+fn canonical(value: &Value) -> Canonical {
     let single = value
         .as_object()
         .filter(|members| members.len() == 1)
         .and_then(|members| members.iter().next());
-    let formed = single.and_then(|(descriptor, inner)| match (descriptor.as_str(), inner) {
-        ("S", Value::String(text)) => Some(Form::Text(text.clone())),
-        ("N", Value::String(text)) => Number::parse(text).ok().map(Form::Number),
-        ("B", Value::String(text)) => STANDARD.decode(text).ok().map(Form::Bytes),
-        ("BOOL", Value::Bool(truth)) => Some(Form::Bool(*truth)),
-        ("NULL", Value::Bool(_)) => Some(Form::Null),
-        ("L", Value::Array(values)) => Some(Form::List(values.iter().map(form).collect())),
-        ("M", Value::Object(members)) => Some(Form::Map(
-            members.iter().map(|(n, v)| (n.clone(), form(v))).collect(),
+    let parsed = single.and_then(|(descriptor, inner)| match (descriptor.as_str(), inner) {
+        ("S", Value::String(text)) => Some(Canonical::Text(text.clone())),
+        ("N", Value::String(text)) => Number::parse(text).ok().map(Canonical::Number),
+        ("B", Value::String(text)) => STANDARD.decode(text).ok().map(Canonical::Bytes),
+        ("BOOL", Value::Bool(truth)) => Some(Canonical::Bool(*truth)),
+        ("NULL", Value::Bool(_)) => Some(Canonical::Null),
+        ("L", Value::Array(values)) => {
+            Some(Canonical::List(values.iter().map(canonical).collect()))
+        }
+        ("M", Value::Object(members)) => Some(Canonical::Map(
+            members
+                .iter()
+                .map(|(n, v)| (n.clone(), canonical(v)))
+                .collect(),
         )),
         ("SS" | "NS" | "BS", Value::Array(values)) => {
             let kind = descriptor.get(..1).unwrap_or_default();
             let wrap = |value: &Value| {
-                form(&Value::Object(Map::from_iter([(
+                canonical(&Value::Object(Map::from_iter([(
                     kind.to_owned(),
                     value.clone(),
                 )])))
             };
-            let mut elements: Vec<Form> = values.iter().map(wrap).collect();
+            let mut elements: Vec<Canonical> = values.iter().map(wrap).collect();
             elements.sort();
-            Some(Form::Set(kind.to_owned(), elements))
+            Some(Canonical::Set(kind.to_owned(), elements))
         }
         _ => None,
     });
-    formed.unwrap_or_else(|| Form::Other(value.to_string()))
+    parsed.unwrap_or_else(|| Canonical::Other(value.to_string()))
 }
 
 #[cfg(test)]

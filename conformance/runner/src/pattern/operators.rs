@@ -65,7 +65,7 @@ pub(super) fn compare(
         _ => {}
     }
     let Some(value) = actual else {
-        found.push(Difference::new(at, in_words(name, argument), None));
+        found.push(Difference::new(at, describe(name, argument), None));
         return;
     };
     let holds = match name {
@@ -100,11 +100,11 @@ pub(super) fn compare(
         _ => false,
     };
     if !holds {
-        found.push(Difference::new(at, in_words(name, argument), actual));
+        found.push(Difference::new(at, describe(name, argument), actual));
     }
 }
 
-fn in_words(name: &str, argument: &Value) -> String {
+fn describe(name: &str, argument: &Value) -> String {
     match name {
         "$any" => "something".to_owned(),
         "$type" => format!("a value of type {}", argument.as_str().unwrap_or_default()),

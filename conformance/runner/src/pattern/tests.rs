@@ -2,7 +2,7 @@ use serde_json::{Value, json};
 
 use super::{check, differences, matches};
 
-fn said(pattern: Value, actual: Value) -> Vec<String> {
+fn messages(pattern: Value, actual: Value) -> Vec<String> {
     differences(&pattern, Some(&actual))
         .iter()
         .map(ToString::to_string)
@@ -14,7 +14,7 @@ fn a_difference_names_the_place() {
     let pattern = json!({ "BackupDetails": { "BackupStatus": "CREATING" } });
     let actual = json!({ "BackupDetails": { "BackupStatus": "AVAILABLE", "BackupName": "n" } });
     assert_eq!(
-        said(pattern, actual),
+        messages(pattern, actual),
         [r#"at /BackupDetails/BackupStatus: expected "CREATING", got "AVAILABLE""#]
     );
 }
@@ -26,7 +26,7 @@ fn an_object_asks_for_at_least_its_members() {
         Some(&json!({ "a": 1.0, "b": 2 }))
     ));
     assert_eq!(
-        said(json!({ "a": 1 }), json!({})),
+        messages(json!({ "a": 1 }), json!({})),
         ["at /a: expected 1, got nothing"]
     );
 }
@@ -35,7 +35,7 @@ fn an_object_asks_for_at_least_its_members() {
 fn an_array_asks_for_length_and_order() {
     assert!(!matches(&json!([1, 2]), Some(&json!([2, 1]))));
     assert_eq!(
-        said(json!([1]), json!([1, 2])),
+        messages(json!([1]), json!([1, 2])),
         ["expected 1 elements: [1], got 2: [1,2]"]
     );
 }
@@ -63,7 +63,7 @@ fn not_any_matches_an_absent_value() {
     let pattern = json!({ "a": { "$not": { "$any": true } } });
     assert!(matches(&pattern, Some(&json!({}))));
     assert_eq!(
-        said(pattern, json!({ "a": 5 })),
+        messages(pattern, json!({ "a": 5 })),
         ["at /a: expected nothing, got 5"]
     );
 }
@@ -89,7 +89,7 @@ fn types_are_distinguished() {
 fn a_regex_is_searched() {
     assert!(matches(&json!({ "$regex": "b+" }), Some(&json!("abba"))));
     assert_eq!(
-        said(json!({ "$regex": "^b" }), json!("abba")),
+        messages(json!({ "$regex": "^b" }), json!("abba")),
         [r#"expected a text with /^b/, got "abba""#]
     );
 }
@@ -111,7 +111,7 @@ fn one_of_all_and_not() {
 #[test]
 fn exactly_refuses_a_further_member() {
     assert_eq!(
-        said(json!({ "$exactly": { "a": 1 } }), json!({ "a": 1, "b": 2 })),
+        messages(json!({ "$exactly": { "a": 1 } }), json!({ "a": 1, "b": 2 })),
         ["at /b: expected no such member, got 2"]
     );
 }
@@ -134,7 +134,7 @@ fn unordered_finds_a_pairing_where_the_first_fit_fails() {
     assert!(matches(&pattern, Some(&json!([1, 2]))));
     assert!(!matches(&pattern, Some(&json!([1]))));
     assert_eq!(
-        said(json!({ "$unordered": [1] }), json!([1, 7])),
+        messages(json!({ "$unordered": [1] }), json!([1, 7])),
         ["at /1: expected no further element, got 7"]
     );
 }
@@ -194,7 +194,7 @@ fn an_invalid_operator_is_located() {
         check(&json!({ "$any": true, "b": 1 }))
             .unwrap_err()
             .1
-            .contains("does not stand alone")
+            .contains("must be the only member of its object")
     );
     assert!(check(&json!({ "$near": ["${now}", 60] })).is_ok());
     assert!(check(&json!({ "$at_least": "${created}" })).is_ok());

@@ -2,7 +2,7 @@
 
 use lookback_command::sanitised;
 
-use super::moved::Move;
+use super::moved::CaseChange;
 use super::{CaseReport, Outcome, Report, causes};
 use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
@@ -52,7 +52,7 @@ fn word(case: &CaseReport) -> &'static str {
 
 fn why(case: &CaseReport) -> String {
     match (&case.failure, &case.reason) {
-        (Some(failure), _) => failure.told(),
+        (Some(failure), _) => failure.summary(),
         (None, Some(reason)) => reason.clone(),
         (None, None) => {
             "the expectations say that it does not pass; --update-expectations takes it out of them"
@@ -69,12 +69,16 @@ fn escaped(text: &str) -> String {
 }
 
 /// The job summary: levels, figures, changes since the baseline, and each unexpected verdict with its repeat command.
-pub fn summary(report: &Report, moved: Option<&[Move]>) -> String {
+pub fn summary(report: &Report, moved: Option<&[CaseChange]>) -> String {
     summary_with_outcome(report, moved, &Outcome::of(report))
 }
 
 /// Renders the report with a given outcome, which may cover more than the cases, such as a soak.
-pub fn summary_with_outcome(report: &Report, moved: Option<&[Move]>, outcome: &Outcome) -> String {
+pub fn summary_with_outcome(
+    report: &Report,
+    moved: Option<&[CaseChange]>,
+    outcome: &Outcome,
+) -> String {
     let (name, figures) = (&report.target.name, &report.figures);
     let unexpected: Vec<&CaseReport> = unexpected(report).collect();
     let mut text = format!(
@@ -108,23 +112,23 @@ pub fn summary_with_outcome(report: &Report, moved: Option<&[Move]>, outcome: &O
         text.push('\n');
     }
     if let Some(moved) = moved {
-        text.push_str(&since(moved));
+        text.push_str(&baseline_changes(moved));
     }
-    for (place, case) in unexpected.iter().enumerate() {
-        let told = told(case);
-        if text.len() + told.len() > SUMMARY_BYTES_MAX {
-            let left = unexpected.len() - place;
+    for (index, case) in unexpected.iter().enumerate() {
+        let details = details(case);
+        if text.len() + details.len() > SUMMARY_BYTES_MAX {
+            let left = unexpected.len() - index;
             text.push_str(&format!("And {left} more, in the log.\n\n"));
             break;
         }
-        text.push_str(&told);
+        text.push_str(&details);
     }
     sanitised(&text)
 }
 
-fn since(moved: &[Move]) -> String {
+fn baseline_changes(moved: &[CaseChange]) -> String {
     let mut text = String::new();
-    let mut list = |name: &str, moves: Vec<&Move>| {
+    let mut list = |name: &str, moves: Vec<&CaseChange>| {
         if !moves.is_empty() {
             text.push_str(&format!("**{name}: {}**\n\n", moves.len()));
             for one in moves.iter().take(MOVED_MAX) {
@@ -146,7 +150,7 @@ fn since(moved: &[Move]) -> String {
     }
 }
 
-fn told(case: &CaseReport) -> String {
+fn details(case: &CaseReport) -> String {
     let why = shortened(&why(case), CASE_CHARS_MAX).replace("```", "'''");
     format!(
         "<details><summary><b>{}</b> {}: {}</summary>\n\n{} ({}, {})\n\n```text\n{why}\n```\n\n```sh\n{}\n```\n\n</details>\n\n",

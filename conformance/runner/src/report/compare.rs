@@ -7,6 +7,9 @@ use crate::corpus::Corpus;
 use crate::expectations::Expectations;
 use crate::run::Verdict;
 
+#[allow(deprecated)]
+pub use crate::compat::placed;
+
 /// The markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- table:begin -->\n", "<!-- table:end -->");
 
@@ -121,7 +124,7 @@ pub fn totals(columns: &[Column]) -> String {
 }
 
 /// Replaces the part of `text` between two markers; `None` if they are missing.
-pub fn placed(text: &str, (begin, end): (&str, &str), section: &str) -> Option<String> {
+pub fn replace_section(text: &str, (begin, end): (&str, &str), section: &str) -> Option<String> {
     let (before, rest) = text.split_once(begin)?;
     let (_, after) = rest.split_once(end)?;
     Some(format!("{before}{begin}{section}{end}{after}"))

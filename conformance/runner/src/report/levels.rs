@@ -234,16 +234,25 @@ mod tests {
 
     #[test]
     fn a_level_is_reached_when_all_its_cases_pass() {
-        let said = |level: LevelReport| (level.is_reached(), level.distance());
-        let away = |words: &str| (false, words.to_owned());
-        assert_eq!(said(level("restores", 0, 0, 0)), away("not measured"));
-        assert_eq!(said(level("restores", 9, 0, 0)), away("not measured"));
-        assert_eq!(said(level("restores", 9, 8, 0)), away("1 not attempted"));
-        assert_eq!(said(level("restores", 9, 7, 2)), away("2 fail"));
-        let both = level("restores", 9, 6, 2);
-        assert_eq!(said(both), away("2 fail, 1 not attempted"));
+        let progress = |level: LevelReport| (level.is_reached(), level.distance());
+        let unreached = |words: &str| (false, words.to_owned());
         assert_eq!(
-            said(level("restores", 9, 9, 0)),
+            progress(level("restores", 0, 0, 0)),
+            unreached("not measured")
+        );
+        assert_eq!(
+            progress(level("restores", 9, 0, 0)),
+            unreached("not measured")
+        );
+        assert_eq!(
+            progress(level("restores", 9, 8, 0)),
+            unreached("1 not attempted")
+        );
+        assert_eq!(progress(level("restores", 9, 7, 2)), unreached("2 fail"));
+        let both = level("restores", 9, 6, 2);
+        assert_eq!(progress(both), unreached("2 fail, 1 not attempted"));
+        assert_eq!(
+            progress(level("restores", 9, 9, 0)),
             (true, "reached".to_owned())
         );
     }
@@ -252,12 +261,12 @@ mod tests {
     fn one_case_reaches_no_level() {
         let report = report(&Rules::default());
         let restores = &report.levels[1];
-        // restore/mended passes, restore/away is unsupported, restore/slow has no verdict.
+        // restore/passes passes, restore/away is unsupported, restore/slow has no verdict.
         assert_eq!((restores.cases, restores.passed), (3, 1));
         let passed: Vec<CaseReport> = report.cases.into_iter().collect();
         let passed: Vec<CaseReport> = passed
             .into_iter()
-            .filter(|case| case.id == "restore/mended")
+            .filter(|case| case.id == "restore/passes")
             .collect();
         let levels = LevelReport::all(&corpus(), &passed);
         assert_eq!(levels[1].distance(), "2 not attempted");
@@ -295,8 +304,8 @@ mod tests {
             ..level("survives", 9, 9, 0)
         };
         assert!(badge(&[level("restores", 9, 9, 0), unsoaked]).contains("\"brightgreen\""));
-        let told = badge(&[level("restores", 9, 8, 0), level("rewinds", 9, 0, 0)]);
-        assert!(told.contains("\"lightgrey\""), "{told}");
-        assert!(told.contains("no level run in full"), "{told}");
+        let json = badge(&[level("restores", 9, 8, 0), level("rewinds", 9, 0, 0)]);
+        assert!(json.contains("\"lightgrey\""), "{json}");
+        assert!(json.contains("no level run in full"), "{json}");
     }
 }

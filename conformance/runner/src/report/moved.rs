@@ -5,14 +5,17 @@ use std::collections::BTreeMap;
 use super::outcome::{FAILED, NOT_JUDGED};
 use super::terminal::counted;
 use super::{CaseReport, Figures, Outcome, Report};
-use crate::expectations::Known;
+use crate::expectations::KnownDifferences;
 use crate::run::Verdict;
 use crate::run::verdict::MISSED;
 use crate::tier::Tier;
 
+#[allow(deprecated)]
+pub use crate::compat::Move;
+
 /// A case whose verdict changed, that still fails but has a new data difference, or that only one run has.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Move {
+pub struct CaseChange {
     /// The case.
     pub id: String,
     /// The title of the case.
@@ -23,7 +26,7 @@ pub struct Move {
     pub to: Option<Verdict>,
 }
 
-impl Move {
+impl CaseChange {
     /// Whether this is a regression. An indeterminate or omitted case is not one.
     pub fn is_loss(&self) -> bool {
         matches!(
@@ -42,7 +45,7 @@ impl Move {
 }
 
 /// Every changed case, sorted by id.
-pub fn moves(before: &Report, now: &Report) -> Vec<Move> {
+pub fn moves(before: &Report, now: &Report) -> Vec<CaseChange> {
     let mut cases: BTreeMap<&str, (Option<&CaseReport>, Option<&CaseReport>)> = BTreeMap::new();
     for case in &before.cases {
         cases.entry(&case.id).or_default().0 = Some(case);
@@ -62,7 +65,7 @@ pub fn moves(before: &Report, now: &Report) -> Vec<Move> {
         }
         let is_worse = from.zip(to).is_some_and(|(from, to)| loses_more(from, to));
         let (from, to) = (from.map(|case| case.verdict), to.map(|case| case.verdict));
-        (from != to || is_worse).then(|| Move {
+        (from != to || is_worse).then(|| CaseChange {
             id: id.to_owned(),
             title: title.unwrap_or_default(),
             from,
@@ -74,7 +77,7 @@ pub fn moves(before: &Report, now: &Report) -> Vec<Move> {
 
 /// Whether a failing case has a difference in its data that it did not have before.
 fn loses_more(before: &CaseReport, now: &CaseReport) -> bool {
-    let known = |case: &CaseReport| case.failure.as_ref().map(Known::of);
+    let known = |case: &CaseReport| case.failure.as_ref().map(KnownDifferences::of);
     known(before)
         .zip(known(now))
         .is_some_and(|(before, now)| now.beyond(&before).any(|it| it.tier == Some(Tier::Data)))
@@ -132,7 +135,7 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
 pub fn text(before: &Report, now: &Report) -> String {
     let moves = moves(before, now);
     let mut lines = Vec::new();
-    let mut section = |name: &str, chosen: Vec<&Move>| {
+    let mut section = |name: &str, chosen: Vec<&CaseChange>| {
         if !chosen.is_empty() {
             lines.push(format!("{name} ({})", chosen.len()));
             lines.extend(chosen.iter().map(|one| {
@@ -157,12 +160,12 @@ pub fn text(before: &Report, now: &Report) -> String {
         "passes now",
         moves.iter().filter(|one| one.is_gain()).collect(),
     );
-    let others: Vec<&Move> = moves
+    let others: Vec<&CaseChange> = moves
         .iter()
         .filter(|one| !one.is_loss() && !one.is_gain())
         .collect();
-    let both = |one: &&&Move| one.from.is_some() && one.to.is_some();
-    let changed: Vec<&Move> = others.iter().filter(both).copied().collect();
+    let both = |one: &&&CaseChange| one.from.is_some() && one.to.is_some();
+    let changed: Vec<&CaseChange> = others.iter().filter(both).copied().collect();
     section("another verdict", changed);
     let only = |now: bool| {
         others

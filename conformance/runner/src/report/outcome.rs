@@ -1,6 +1,6 @@
 //! The one outcome of a run, which the exit status, the terminal and every report share.
 
-use lookback_command::{INTERRUPTED, NOT_MADE};
+use lookback_command::{EXIT_ERROR, INTERRUPTED};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -104,7 +104,7 @@ impl Outcome {
     #[must_use]
     pub fn and(self, status: u8, text: &str) -> Self {
         let rank = |status: &u8| {
-            [0, NOT_JUDGED, FAILED, NOT_MADE, INTERRUPTED]
+            [0, NOT_JUDGED, FAILED, EXIT_ERROR, INTERRUPTED]
                 .iter()
                 .position(|it| it == status)
                 .unwrap_or(usize::MAX)

@@ -46,7 +46,7 @@ pub fn with_outcome(
                 (cases::of(report, corpus, &causes))
             }
         }
-        p.said role="status" {}
+        p.sr-only role="status" {}
         script { (PreEscaped(include_str!("page/page.js"))) }
     };
     let title = format!("{}: Lookback", head::name(&report.target));

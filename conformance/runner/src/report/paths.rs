@@ -6,25 +6,25 @@ use super::Report;
 use super::compare::title;
 use crate::case::Case;
 use crate::corpus::Corpus;
-use crate::expectations::{Expectations, Known};
+use crate::expectations::{Expectations, KnownDifferences};
 use crate::run::Verdict;
 use crate::run::verdict::NOT_SHOWN;
 use crate::tier::Tier;
 use crate::tier::finding::{self, NOT_COMPARED, NOT_RETURNED};
 use crate::tier::path::{Path, has_hard_data};
-use crate::tier::strength::Grounds;
+use crate::tier::strength::CaseEvidence;
 
 /// The markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
 
 /// What one case shows about its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Shown {
+enum PathResult {
     Right,
     Wrong,
     NotOffered,
     /// The items were not compared.
-    Open,
+    NotCompared,
     /// The run left the case out, lacked a clock, region, account or S3 for it, or never saw the state that it is about.
     LeftOut,
 }
@@ -61,9 +61,9 @@ impl Row {
             title(&report.target.name, &report.target.versions),
             corpus,
             |case| {
-                runs.get(&case.id).map_or(Shown::LeftOut, |run| {
-                    let known = run.failure.as_ref().map(Known::of);
-                    shown(
+                runs.get(&case.id).map_or(PathResult::LeftOut, |run| {
+                    let known = run.failure.as_ref().map(KnownDifferences::of);
+                    path_result(
                         corpus,
                         case,
                         run.verdict,
@@ -80,8 +80,8 @@ impl Row {
         Self::new(title(&file.target, &file.versions), corpus, |case| {
             file.expectations
                 .get(&case.id)
-                .map_or(Shown::Right, |listed| {
-                    shown(
+                .map_or(PathResult::Right, |listed| {
+                    path_result(
                         corpus,
                         case,
                         listed.verdict,
@@ -92,7 +92,7 @@ impl Row {
         })
     }
 
-    fn new(title: String, corpus: &Corpus, shown: impl Fn(&Case) -> Shown) -> Self {
+    fn new(title: String, corpus: &Corpus, path_result: impl Fn(&Case) -> PathResult) -> Self {
         let cells = columns().map(|column| {
             let cases = corpus
                 .cases
@@ -101,7 +101,7 @@ impl Row {
             let data = cases.filter(|case| Tier::of_case(case) == Tier::Data);
             cell(
                 &data
-                    .map(|case| (has_hard_data(&case.id), shown(case)))
+                    .map(|case| (has_hard_data(&case.id), path_result(case)))
                     .collect::<Vec<_>>(),
             )
         });
@@ -121,15 +121,15 @@ impl Row {
 const NOT_OFFERED: &str = "not offered";
 const NOT_JUDGED: &str = "not judged";
 
-fn shown(
+fn path_result(
     corpus: &Corpus,
     case: &Case,
     verdict: Verdict,
     reason: &str,
-    known: Option<&Known>,
-) -> Shown {
+    known: Option<&KnownDifferences>,
+) -> PathResult {
     let known = match (verdict, known) {
-        (Verdict::Pass, _) => return Shown::Right,
+        (Verdict::Pass, _) => return PathResult::Right,
         (Verdict::Unsupported, _)
             if [
                 NOT_SHOWN,
@@ -141,20 +141,20 @@ fn shown(
             .iter()
             .any(|it| reason.starts_with(it)) =>
         {
-            return Shown::LeftOut;
+            return PathResult::LeftOut;
         }
-        (Verdict::Unsupported, _) => return Shown::NotOffered,
+        (Verdict::Unsupported, _) => return PathResult::NotOffered,
         (Verdict::Fail, Some(known)) => known,
-        _ => return Shown::Open,
+        _ => return PathResult::NotCompared,
     };
-    let grounds = Grounds::of(corpus, case);
+    let case_evidence = CaseEvidence::of(corpus, case);
     let data: Vec<_> = known
         .entries()
         .filter(|it| it.tier == Some(Tier::Data))
         .collect();
-    let is_strong = !grounds.own.is_weak()
+    let is_strong = !case_evidence.own.is_weak()
         || data.iter().any(|it| {
-            grounds
+            case_evidence
                 .of_data(it.path(), it.place != NOT_RETURNED)
                 .is_some()
         });
@@ -162,26 +162,26 @@ fn shown(
     let is_on_path = !data.is_empty() && data.iter().all(|it| it.path().is_some());
     let has = |place: &str| known.entries().any(|it| it.place == place);
     if is_on_path && is_strong {
-        Shown::Wrong
+        PathResult::Wrong
     } else if has(NOT_COMPARED) && has(&finding::ending(Verdict::Unsupported)) {
-        Shown::NotOffered
+        PathResult::NotOffered
     } else if has(NOT_COMPARED) || !data.is_empty() {
-        Shown::Open
+        PathResult::NotCompared
     } else {
-        Shown::Right
+        PathResult::Right
     }
 }
 
 /// Combines the results of a path's cases. The flag marks `data-*` cases, which "right data" requires.
-fn cell(cases: &[(bool, Shown)]) -> &'static str {
-    let any = |wanted| cases.iter().any(|(_, shown)| *shown == wanted);
+fn cell(cases: &[(bool, PathResult)]) -> &'static str {
+    let any = |wanted| cases.iter().any(|(_, path_result)| *path_result == wanted);
     let has_hard = cases.iter().any(|(is_hard, _)| *is_hard);
     let deciding = |wanted| cases.contains(&(has_hard, wanted));
-    if any(Shown::Wrong) {
+    if any(PathResult::Wrong) {
         "**wrong data**"
-    } else if deciding(Shown::Right) && !deciding(Shown::Open) {
+    } else if deciding(PathResult::Right) && !deciding(PathResult::NotCompared) {
         "right data"
-    } else if any(Shown::NotOffered) && !any(Shown::Right) {
+    } else if any(PathResult::NotOffered) && !any(PathResult::Right) {
         NOT_OFFERED
     } else {
         NOT_JUDGED

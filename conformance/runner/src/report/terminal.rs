@@ -13,6 +13,9 @@ use crate::tier::Tier;
 pub use case::{details, headline};
 use lines::Lines;
 
+#[allow(deprecated)]
+pub use crate::compat::laid_out;
+
 /// The length limit of requests and answers, in characters. The other formats show more.
 const SHOWN_CHARS_MAX: usize = 240;
 /// How many ids of unexpected cases, and of unsettled ones, are listed at the end.
@@ -37,24 +40,24 @@ pub fn text(report: &Report, verbose: bool) -> String {
         verbose,
         ..Layout::default()
     };
-    laid_out(report, layout)
+    with_layout(report, layout)
 }
 
 /// Renders the report with a layout.
-pub fn laid_out(report: &Report, layout: Layout) -> String {
+pub fn with_layout(report: &Report, layout: Layout) -> String {
     with_outcome(report, layout, &Outcome::of(report))
 }
 
 /// Renders the report with a given outcome, which may cover more than the cases, such as a soak.
 pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> String {
     let mut parts = Vec::new();
-    let told = causes::ordered(report).into_iter().filter(|case| {
+    let detailed = causes::ordered(report).into_iter().filter(|case| {
         matches!(
             case.standing,
             Standing::Unexpected | Standing::Unsettled | Standing::Weak
         ) || (layout.verbose && case.verdict != Verdict::Pass)
     });
-    parts.extend(told.map(|case| match layout.groups {
+    parts.extend(detailed.map(|case| match layout.groups {
         true => {
             let shown = case::shown(case, SHOWN_CHARS_MAX, layout.columns);
             actions::group(&headline(case), &shown)
@@ -167,8 +170,8 @@ fn summary(report: &Report, outcome: &Outcome, columns: Option<usize>) -> String
     // A hand-picked selection says nothing about a level.
     if !report.profile.starts_with("selection") {
         let levels = report.levels.iter().filter(|level| level.is_measured());
-        for (place, level) in levels.enumerate() {
-            let name = if place == 0 { "levels" } else { "" };
+        for (index, level) in levels.enumerate() {
+            let name = if index == 0 { "levels" } else { "" };
             lines.line(name, &format!("{:<9} {}", level.name, level.distance()));
         }
     }

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use super::{About, Figures, Report, TargetReport, compare, json, junit, terminal};
+use super::{Figures, Report, RunInfo, TargetReport, compare, json, junit, terminal};
 use crate::case::load;
 use crate::corpus::Corpus;
 use crate::expectations::standing::Rules;
@@ -33,7 +33,7 @@ pub(super) fn corpus() -> Corpus {
             ),
             case("backup/weak", "B-002", ""),
             case("restore/away", "B-001", ""),
-            case("restore/mended", "B-001", ""),
+            case("restore/passes", "B-001", ""),
             case("restore/slow", "B-001", ""),
             case("wire/fine", "B-001", ""),
         ],
@@ -79,15 +79,15 @@ pub(super) fn report(rules: &Rules) -> Report {
         run("backup/hidden", Verdict::Unspecified),
         run("backup/weak", Verdict::Fail),
         run("restore/away", Verdict::Unsupported),
-        run("restore/mended", Verdict::Pass),
+        run("restore/passes", Verdict::Pass),
         run("restore/slow", Verdict::Indeterminate),
         run("wire/fine", Verdict::Pass),
     ];
-    let about = About {
+    let about = RunInfo {
         target: TargetReport {
-            name: "somebody".to_owned(),
+            name: "emulator".to_owned(),
             url: Some("http://127.0.0.1:9".to_owned()),
-            versions: vec!["somebody 1.0".to_owned()],
+            versions: vec!["emulator 1.0".to_owned()],
             movable_clock: false,
         },
         profile: "full".to_owned(),
@@ -109,7 +109,7 @@ fn known() -> Rules {
         expectations: BTreeMap::from([
             ("backup/creating".to_owned(), expected(Verdict::Fail)),
             ("restore/away".to_owned(), expected(Verdict::Unsupported)),
-            ("restore/mended".to_owned(), expected(Verdict::Fail)),
+            ("restore/passes".to_owned(), expected(Verdict::Fail)),
         ]),
         ..Expectations::default()
     };
@@ -168,7 +168,7 @@ fn the_two_figures_have_one_denominator() {
 fn the_exit_status_says_what_happened() {
     assert_eq!(report(&known()).exit_status(), 1);
     let mut calm = report(&known());
-    calm.cases.retain(|case| case.id != "restore/mended");
+    calm.cases.retain(|case| case.id != "restore/passes");
     assert_eq!(calm.exit_status(), 3);
     calm.cases.retain(|case| case.id != "restore/slow");
     assert_eq!(calm.exit_status(), 0);

@@ -74,7 +74,7 @@ pub enum ResumeError {
     },
     /// A case was edited or removed after it had started.
     #[error(
-        "{path}: /state/cases/{id}: the case {what} since it was begun; use the corpus of then (--corpus), or give another \
+        "{path}: /state/cases/{id}: the case {what} since it was begun; use the original corpus (--corpus), or give another \
          FILE and delete what the run has made (lookback sweep --prefix {prefix}- --older-than 0s)"
     )]
     Changed {

@@ -17,7 +17,7 @@ use super::state::State;
 /// The format version. It increases when a member is removed or changes its meaning.
 pub const VERSION: u64 = 3;
 /// The first bytes of every state file.
-const HEAD: &[u8] = b"{\n  \"format\": \"lookback-resume\",\n";
+const HEADER: &[u8] = b"{\n  \"format\": \"lookback-resume\",\n";
 
 /// A state file that is locked until this value is dropped.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub struct StateFile {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Written<S> {
+struct Envelope<S> {
     format: String,
     version: u64,
     tool: String,
@@ -43,7 +43,7 @@ impl StateFile {
     pub fn lock(path: &Path) -> Result<Self, ResumeError> {
         // Resolves symbolic links, so that the rename replaces the file and not the link.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-        let lock_path = beside(&path, ".lock");
+        let lock_path = with_suffix(&path, ".lock");
         let failed = |error: io::Error| ResumeError::Io {
             path: lock_path.clone(),
             reason: error.to_string(),
@@ -70,11 +70,11 @@ impl StateFile {
             }
         }
         // The process id is only used in the error message of a second process.
-        let noted = lock
+        let saved = lock
             .set_len(0)
             .and_then(|()| lock.rewind())
             .and_then(|()| writeln!(lock, "{}", std::process::id()));
-        noted.map_err(failed)?;
+        saved.map_err(failed)?;
         Ok(Self { path, _lock: lock })
     }
 
@@ -106,7 +106,7 @@ impl StateFile {
     }
 
     fn replace(&self, bytes: &[u8]) -> io::Result<()> {
-        let new = beside(&self.path, ".new");
+        let new = with_suffix(&self.path, ".new");
         let mut file = File::create(&new)?;
         file.write_all(bytes)?;
         file.sync_all()?;
@@ -137,7 +137,7 @@ fn sync_folder(_: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn beside(path: &Path, ending: &str) -> PathBuf {
+fn with_suffix(path: &Path, ending: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(ending);
     PathBuf::from(name)
@@ -145,7 +145,7 @@ fn beside(path: &Path, ending: &str) -> PathBuf {
 
 /// Serialises the state.
 fn text(state: &State) -> Result<String, serde_json::Error> {
-    serde_json::to_string_pretty(&Written {
+    serde_json::to_string_pretty(&Envelope {
         format: "lookback-resume".to_owned(),
         version: VERSION,
         tool: concat!("lookback ", env!("CARGO_PKG_VERSION")).to_owned(),
@@ -158,7 +158,7 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
     let path = path.to_owned();
     let bytes = lookback_files::text_begin(bytes).map_or(bytes, |begin| bytes.split_at(begin).1);
     // A file that is truncated within the header counts as damaged.
-    if !bytes.starts_with(HEAD) && !HEAD.starts_with(bytes) {
+    if !bytes.starts_with(HEADER) && !HEADER.starts_with(bytes) {
         return Err(ResumeError::NotOurs { path });
     }
     let damaged = |error: serde_json::Error| ResumeError::Damaged {
@@ -166,7 +166,7 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
         place: format!("{}:{}", error.line(), error.column()),
         reason: error.to_string(),
     };
-    let head: Written<IgnoredAny> = serde_json::from_slice(bytes).map_err(damaged)?;
+    let head: Envelope<IgnoredAny> = serde_json::from_slice(bytes).map_err(damaged)?;
     if !(1..=VERSION).contains(&head.version) {
         return Err(ResumeError::Newer {
             path,
@@ -175,7 +175,7 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
             known: VERSION,
         });
     }
-    let file: Written<State> = serde_json::from_slice(bytes).map_err(damaged)?;
+    let file: Envelope<State> = serde_json::from_slice(bytes).map_err(damaged)?;
     Ok(file.state)
 }
 

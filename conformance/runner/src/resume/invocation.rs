@@ -3,23 +3,23 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::resume::file::StateFile;
 use crate::resume::state::{Stage, State};
-use crate::resume::{Keeper, Waiting};
-use crate::run::{CaseRun, Options, instant, is_gone};
+use crate::resume::{ResumeStore, Waiting};
+use crate::run::{CaseRun, Options, format_timestamp, is_gone};
 use crate::target::Target;
 
 /// Reads a state file for `lookback sweep`. The returned [`StateFile`] holds the lock.
 ///
 /// # Errors
 /// The file is missing, locked, damaged or not a state file.
-pub fn read(path: &Path) -> Result<(StateFile, State), NotMade> {
+pub fn read(path: &Path) -> Result<(StateFile, State), CommandError> {
     if !path.is_file() {
-        return Err(NotMade(format!(
+        return Err(CommandError(format!(
             "--resume {}: there is no such file; give the FILE of a check --resume",
             path.display()
         )));
@@ -30,8 +30,8 @@ pub fn read(path: &Path) -> Result<(StateFile, State), NotMade> {
 }
 
 /// The cases without a verdict, among those in the state file and those requested now.
-pub fn unjudged<'c>(keeper: &Keeper, corpus: &'c Corpus, asked: &[&'c Case]) -> Vec<&'c Case> {
-    let state = keeper.state();
+pub fn unjudged<'c>(store: &ResumeStore, corpus: &'c Corpus, asked: &[&'c Case]) -> Vec<&'c Case> {
+    let state = store.state();
     let judged = |id: &str| {
         let entry = state.cases.get(id);
         entry.is_some_and(|entry| matches!(entry.stage, Stage::Judged(_)))
@@ -46,12 +46,12 @@ pub fn unjudged<'c>(keeper: &Keeper, corpus: &'c Corpus, asked: &[&'c Case]) -> 
 }
 
 /// The message for a run that is already complete, or `None` if work remains.
-pub fn completion_notice(keeper: &Keeper, unjudged: &[&Case]) -> Option<String> {
-    (unjudged.is_empty() && keeper.state().finished).then(|| {
+pub fn completion_notice(store: &ResumeStore, unjudged: &[&Case]) -> Option<String> {
+    (unjudged.is_empty() && store.state().finished).then(|| {
         format!(
             "nothing is left: all {} cases in {} are judged and reported; delete it, or give another FILE, to begin again\n",
-            keeper.state().cases.len(),
-            keeper.path().display()
+            store.state().cases.len(),
+            store.path().display()
         )
     })
 }
@@ -61,63 +61,63 @@ pub fn completion_notice(keeper: &Keeper, unjudged: &[&Case]) -> Option<String> 
 /// # Errors
 /// The target's clock is movable, all suspended cases have lost their tables, or the file cannot be written.
 pub async fn prepare(
-    keeper: &Keeper,
+    store: &ResumeStore,
     target: &dyn Target,
     options: &Options,
     cases: &[&Case],
     warn: impl Fn(&str),
-) -> Result<(), NotMade> {
+) -> Result<(), CommandError> {
     if target.describe().movable_clock {
-        return Err(NotMade(
+        return Err(CommandError(
             "--resume: the clock of this target can be moved, and no case has to wait; leave --resume out".to_owned(),
         ));
     }
-    let lost = cases_with_lost_tables(keeper, target).await?;
-    let unwritten = |why: String| NotMade(format!("--resume {why}"));
-    keeper
+    let lost = cases_with_lost_tables(store, target).await?;
+    let write_error = |why: String| CommandError(format!("--resume {why}"));
+    store
         .begin_run(&options.prefix, cases)
-        .map_err(unwritten)?;
+        .map_err(write_error)?;
     for (id, table) in lost {
         warn(&format!(
             "{id}: the table {table} is gone; the case starts again"
         ));
-        keeper.give_up_waiting(&id).map_err(unwritten)?;
+        store.give_up_waiting(&id).map_err(write_error)?;
     }
-    for (id, mut made) in keeper.leftovers() {
-        made.find_backups(target).await;
-        let left = made.delete(target, options).await;
+    for (id, mut created) in store.leftovers() {
+        created.find_backups(target).await;
+        let left = created.delete(target, options).await;
         for line in &left {
             warn(&format!(
                 "left by {id}: {line}; lookback sweep --resume {} deletes it",
-                keeper.path().display()
+                store.path().display()
             ));
         }
-        keeper.cleaned(&id).map_err(unwritten)?;
+        store.record_cleanup(&id).map_err(write_error)?;
     }
     Ok(())
 }
 
 /// The id of each suspended case that has lost a table, with the ARN of that table.
 async fn cases_with_lost_tables(
-    keeper: &Keeper,
+    store: &ResumeStore,
     target: &dyn Target,
-) -> Result<Vec<(String, String)>, NotMade> {
-    let (mut lost, mut looked_at) = (Vec::new(), 0);
-    for (id, waiting) in waiting(&keeper.state()) {
-        looked_at += usize::from(!waiting.stands.is_empty());
-        for stood in &waiting.stands {
-            if is_gone(target, stood).await {
-                lost.push((id.clone(), stood.arn.clone()));
+) -> Result<Vec<(String, String)>, CommandError> {
+    let (mut lost, mut checked) = (Vec::new(), 0);
+    for (id, waiting) in waiting(&store.state()) {
+        checked += usize::from(!waiting.stands.is_empty());
+        for existing in &waiting.stands {
+            if is_gone(target, existing).await {
+                lost.push((id.clone(), existing.arn.clone()));
                 break;
             }
         }
     }
     // A single table may have been deleted. If every case has lost one, this is probably another account or service.
     match lost.first() {
-        Some((id, arn)) if lost.len() == looked_at => Err(NotMade(format!(
-            "--resume {}: none of the tables that its {looked_at} waiting cases had made is there, such as {arn} of {id}: this is \
+        Some((id, arn)) if lost.len() == checked => Err(CommandError(format!(
+            "--resume {}: none of the tables that its {checked} waiting cases created still exists, such as {arn} of {id}: this is \
              another account, or the service has lost its state; use the credentials that the run began with, or give another FILE",
-            keeper.path().display()
+            store.path().display()
         ))),
         _ => Ok(lost),
     }
@@ -134,10 +134,10 @@ fn waiting(state: &State) -> Vec<(String, Waiting)> {
 }
 
 /// Adds the verdicts of earlier invocations to those of this one, sorted by id.
-pub fn with_earlier_verdicts(keeper: &Keeper, runs: Vec<CaseRun>) -> Vec<CaseRun> {
+pub fn with_earlier_verdicts(store: &ResumeStore, runs: Vec<CaseRun>) -> Vec<CaseRun> {
     let known: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
     let mut all = runs;
-    let before = keeper.verdicts().into_iter();
+    let before = store.verdicts().into_iter();
     all.extend(before.filter(|run| !known.contains(&run.id)));
     all.sort_by(|one, other| one.id.cmp(&other.id));
     all
@@ -147,18 +147,18 @@ pub fn with_earlier_verdicts(keeper: &Keeper, runs: Vec<CaseRun>) -> Vec<CaseRun
 ///
 /// # Errors
 /// The file could not be written, now or while the cases were run.
-pub fn finish(keeper: &Keeper) -> Result<String, NotMade> {
-    let unwritten = |why: String| NotMade(format!("--resume {why}"));
-    if let Some(why) = keeper.failure() {
-        return Err(unwritten(why));
+pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
+    let write_error = |why: String| CommandError(format!("--resume {why}"));
+    if let Some(why) = store.failure() {
+        return Err(write_error(why));
     }
-    let path = keeper.path().display().to_string();
-    if keeper.reported().map_err(unwritten)? {
+    let path = store.path().display().to_string();
+    if store.finish_if_complete().map_err(write_error)? {
         return Ok(format!(
             "every case in {path} is judged: nothing is left to do\n"
         ));
     }
-    let state = keeper.state();
+    let state = store.state();
     let waiting = waiting(&state);
     let first = waiting
         .iter()
@@ -174,7 +174,7 @@ pub fn finish(keeper: &Keeper) -> Result<String, NotMade> {
         text.push_str(&format!(
             "{} cases started; the first falls due at {}; run the same command again then ({path} keeps the results)\n",
             waiting.len(),
-            instant(first)
+            format_timestamp(first)
         ));
     }
     if open > 0 {

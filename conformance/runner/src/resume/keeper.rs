@@ -6,14 +6,17 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::error::ResumeError;
 use super::file::StateFile;
-use super::state::{About, Entry, Stage, State, Waiting, hash, is_unchanged};
+use super::state::{Entry, Stage, State, TargetIdentity, Waiting, hash, is_unchanged};
 use crate::case::Case;
-use crate::run::{CaseRun, Made, Verdict};
+use crate::run::{CaseRun, CreatedResources, Verdict};
 use crate::target::Request;
+
+#[allow(deprecated)]
+pub use crate::compat::Keeper;
 
 /// Serialises the updates of a state file. After a failed update the caller must send no further request.
 #[derive(Debug)]
-pub struct Keeper {
+pub struct ResumeStore {
     file: StateFile,
     inner: Mutex<Inner>,
 }
@@ -27,12 +30,12 @@ struct Inner {
     continued: BTreeSet<String>,
 }
 
-impl Keeper {
+impl ResumeStore {
     /// Locks and reads the state file of a run on this target, or starts with an empty state.
     ///
     /// # Errors
     /// The file is locked, damaged, not a state file, or belongs to another target.
-    pub fn open(path: &Path, about: &About) -> Result<Self, ResumeError> {
+    pub fn open(path: &Path, about: &TargetIdentity) -> Result<Self, ResumeError> {
         let file = StateFile::lock(path)?;
         let state = file.read()?;
         let state = state.unwrap_or_else(|| State {
@@ -121,7 +124,7 @@ impl Keeper {
     }
 
     /// The prefix, resources and saved position of a suspended case.
-    pub fn waiting(&self, id: &str) -> Option<(String, Made, Waiting)> {
+    pub fn waiting(&self, id: &str) -> Option<(String, CreatedResources, Waiting)> {
         let inner = self.inner();
         let entry = inner.state.cases.get(id)?;
         match &entry.stage {
@@ -146,7 +149,7 @@ impl Keeper {
     ///
     /// # Errors
     /// The file cannot be written; the request must not be sent.
-    pub fn before(&self, id: &str, prefix: &str, request: &Request) -> Result<(), String> {
+    pub fn record_request(&self, id: &str, prefix: &str, request: &Request) -> Result<(), String> {
         if is_read(&request.operation) {
             return Ok(());
         }
@@ -164,11 +167,11 @@ impl Keeper {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn put_aside(
+    pub fn suspend(
         &self,
         id: &str,
         prefix: &str,
-        made: &Made,
+        made: &CreatedResources,
         waiting: Waiting,
     ) -> Result<(), String> {
         self.entry(id, |entry| {
@@ -182,7 +185,7 @@ impl Keeper {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn judged(&self, run: &CaseRun, made: &Made) -> Result<(), String> {
+    pub fn record_verdict(&self, run: &CaseRun, made: &CreatedResources) -> Result<(), String> {
         self.entry(&run.id, |entry| {
             entry.made = made.clone();
             entry.stage = Stage::Judged(run.clone());
@@ -195,7 +198,7 @@ impl Keeper {
     /// The file cannot be written.
     pub fn reopen(&self, id: &str) -> Result<(), String> {
         self.entry(id, |entry| {
-            entry.made = Made::default();
+            entry.made = CreatedResources::default();
             entry.stage = Stage::Open;
         })
     }
@@ -209,7 +212,7 @@ impl Keeper {
     }
 
     /// The resources that finished or interrupted cases have left, by case id.
-    pub fn leftovers(&self) -> Vec<(String, Made)> {
+    pub fn leftovers(&self) -> Vec<(String, CreatedResources)> {
         let inner = self.inner();
         let left = inner
             .state
@@ -228,9 +231,9 @@ impl Keeper {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn cleaned(&self, id: &str) -> Result<(), String> {
+    pub fn record_cleanup(&self, id: &str) -> Result<(), String> {
         self.entry(id, |entry| {
-            entry.made = Made::default();
+            entry.made = CreatedResources::default();
             if matches!(entry.stage, Stage::Begun) {
                 entry.stage = Stage::Open;
             }
@@ -252,15 +255,15 @@ impl Keeper {
     }
 
     /// The name prefixes of suspended cases, whose resources must not be deleted.
-    pub fn held(&self) -> BTreeSet<String> {
-        self.inner().state.held()
+    pub fn suspended_prefixes(&self) -> BTreeSet<String> {
+        self.inner().state.suspended_prefixes()
     }
 
     /// Marks the run as finished if every case has a verdict, and returns whether it did.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn reported(&self) -> Result<bool, String> {
+    pub fn finish_if_complete(&self) -> Result<bool, String> {
         let all = self.inner().state.cases.values().all(
             |entry| matches!(&entry.stage, Stage::Judged(run) if run.verdict != Verdict::Pending),
         );
@@ -301,7 +304,7 @@ impl Keeper {
 
 impl State {
     /// The name prefixes of suspended cases, whose resources must not be deleted.
-    pub fn held(&self) -> BTreeSet<String> {
+    pub fn suspended_prefixes(&self) -> BTreeSet<String> {
         let waiting = self
             .cases
             .values()

@@ -7,14 +7,17 @@ use serde_json::Value;
 
 use crate::bind::Bindings;
 use crate::case::Case;
-use crate::run::{CaseRun, Made, Observed};
+use crate::run::{CaseRun, CreatedResources, Observed};
 use crate::target::Caller;
+
+#[allow(deprecated)]
+pub use crate::compat::{Stands, resume::About};
 
 /// The progress of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct State {
     /// The service under test.
-    pub about: About,
+    pub about: TargetIdentity,
     /// The name prefix of each invocation: `lb-r<run id>`.
     pub runs: Vec<String>,
     /// Everything is judged, and has been reported.
@@ -25,7 +28,7 @@ pub struct State {
 
 /// Identifies the target of a run. Only the same target can resume it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct About {
+pub struct TargetIdentity {
     /// The value of `--target`, or else the kind of connection.
     pub target: String,
     /// `--endpoint`; empty where the SDK finds it.
@@ -36,7 +39,7 @@ pub struct About {
     pub access_key: String,
 }
 
-impl About {
+impl TargetIdentity {
     /// Its members by name.
     pub fn members(&self) -> [(&'static str, &str); 4] {
         [
@@ -57,8 +60,8 @@ pub struct Entry {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub prefix: String,
     /// The resources that it may have created and has not deleted.
-    #[serde(default, skip_serializing_if = "Made::is_empty")]
-    pub made: Made,
+    #[serde(default, skip_serializing_if = "CreatedResources::is_empty")]
+    pub made: CreatedResources,
     /// The progress of a case.
     pub stage: Stage,
 }
@@ -101,12 +104,12 @@ pub struct Waiting {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<Observed>,
     /// The tables that existed at suspension, and must still exist at resumption.
-    pub stands: Vec<Stands>,
+    pub stands: Vec<ExistingTable>,
 }
 
 /// A table that existed when its case was suspended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Stands {
+pub struct ExistingTable {
     /// Its owner.
     pub caller: Caller,
     /// Its name.
@@ -116,23 +119,23 @@ pub struct Stands {
 }
 
 /// The descriptive members of a case, which may be edited during a run.
-const WORDS: [&str; 5] = ["$schema", "title", "clauses", "records", "why"];
+const DESCRIPTIVE_MEMBERS: [&str; 5] = ["$schema", "title", "clauses", "records", "why"];
 
 /// A checksum of the executable parts of a case, in eight hexadecimal digits.
 pub fn hash(case: &Case) -> String {
     let mut executed = case.source.clone();
     if let Value::Object(members) = &mut executed {
-        members.retain(|name, _| !WORDS.contains(&name.as_str()));
+        members.retain(|name, _| !DESCRIPTIVE_MEMBERS.contains(&name.as_str()));
     }
-    digits(&executed)
+    checksum(&executed)
 }
 
 /// Whether a case matches a saved checksum. Version 1 of the format hashed the whole case.
-pub fn is_unchanged(case: &Case, noted: &str) -> bool {
-    hash(case) == noted || digits(&case.source) == noted
+pub fn is_unchanged(case: &Case, saved: &str) -> bool {
+    hash(case) == saved || checksum(&case.source) == saved
 }
 
-fn digits(value: &Value) -> String {
+fn checksum(value: &Value) -> String {
     format!("{:08x}", crc32fast::hash(value.to_string().as_bytes()))
 }
 
@@ -150,10 +153,10 @@ mod tests {
 
     #[test]
     fn descriptions_may_change_and_steps_may_not() {
-        let noted = hash(&case("one", "ListTables"));
-        assert!(is_unchanged(&case("another", "ListTables"), &noted));
-        assert!(!is_unchanged(&case("one", "ListBackups"), &noted));
-        let whole = digits(&case("one", "ListTables").source);
+        let saved = hash(&case("one", "ListTables"));
+        assert!(is_unchanged(&case("another", "ListTables"), &saved));
+        assert!(!is_unchanged(&case("one", "ListBackups"), &saved));
+        let whole = checksum(&case("one", "ListTables").source);
         assert!(is_unchanged(&case("one", "ListTables"), &whole));
     }
 }

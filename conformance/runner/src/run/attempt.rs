@@ -8,11 +8,11 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use super::case::run_in;
+use super::case::run_attempt;
 use super::session::Session;
 use super::slots::Slot;
 use super::transient::{Probe, Transient};
-use super::{CaseRun, Failure, Lost, Options, Verdict};
+use super::{CaseRun, Failure, Options, TargetLost, Verdict};
 use crate::case::Case;
 use crate::target::{Caller, Target};
 
@@ -25,7 +25,7 @@ const NUMBER_STEP: usize = 100_000;
 
 /// A write that got HTTP 5xx and was retried, so that it may have been applied twice.
 #[derive(Clone, Debug)]
-pub(super) struct Uncertain {
+pub(super) struct AmbiguousWrite {
     pub path: Vec<usize>,
     /// What is reported if this happens in every attempt.
     pub failure: Failure,
@@ -47,7 +47,7 @@ pub(super) struct Attempt<'a> {
     /// Set to ask for another attempt.
     next: &'a OnceLock<Plan>,
     /// The first write that may have been applied twice.
-    pub uncertain: Option<Uncertain>,
+    pub ambiguous_write: Option<AmbiguousWrite>,
     /// Tables that may have backups whose ARN was never returned.
     pub backed_up: BTreeSet<(Caller, String)>,
     /// The latest transient status that the case has triggered. A wait or a poll clears it.
@@ -63,7 +63,7 @@ pub(super) async fn run(
     number: usize,
     options: &Options,
     slot: &Slot,
-) -> Result<CaseRun, Lost> {
+) -> Result<CaseRun, TargetLost> {
     let (mut plan, mut leftovers, mut took_s) = (Plan::default(), Vec::new(), 0.0);
     let mut attempts = 0;
     loop {
@@ -71,20 +71,20 @@ pub(super) async fn run(
         let attempt = Attempt {
             plan,
             next: &next,
-            uncertain: None,
+            ambiguous_write: None,
             backed_up: BTreeSet::new(),
             transient: None,
             next_probe: None,
         };
         let number = number + attempts * NUMBER_STEP;
-        let run = run_in(target, case, number, options, slot, attempt).await;
-        let mut run = run.map_err(|Lost(step)| Lost(format!("{}, {step}", case.id)))?;
+        let run = run_attempt(target, case, number, options, slot, attempt).await;
+        let mut run = run.map_err(|TargetLost(step)| TargetLost(format!("{}, {step}", case.id)))?;
         attempts += 1;
         leftovers.append(&mut run.leftovers);
         took_s += run.took_s;
         // A case that took days is started again by the next run.
-        let keeper = options.keeper.as_ref();
-        let was_continued = keeper.is_some_and(|keeper| keeper.was_continued(&case.id));
+        let store = options.keeper.as_ref();
+        let was_continued = store.is_some_and(|store| store.was_continued(&case.id));
         match next.into_inner() {
             Some(next) if attempts < ATTEMPTS_MAX && !was_continued => plan = next,
             _ => {
@@ -102,7 +102,9 @@ impl Session<'_> {
     /// Finalises the result of this attempt, and requests another attempt if that could settle it.
     pub(super) async fn conclude(&mut self, run: CaseRun) -> CaseRun {
         for (caller, table) in std::mem::take(&mut self.attempt.backed_up) {
-            self.made.adopt_backups(self.target, caller, &table).await;
+            self.created
+                .adopt_backups(self.target, caller, &table)
+                .await;
         }
         if matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
             || self.check_interrupted().is_err()
@@ -110,11 +112,11 @@ impl Session<'_> {
             return run;
         }
         let attempt = &mut self.attempt;
-        let Some(Uncertain {
+        let Some(AmbiguousWrite {
             path,
             failure,
             status,
-        }) = attempt.uncertain.take()
+        }) = attempt.ambiguous_write.take()
         else {
             if let probe @ Some(_) = attempt.next_probe.take() {
                 attempt.next.get_or_init(|| Plan {
@@ -146,7 +148,7 @@ impl Session<'_> {
         }
         let reason = format!(
             "a write may have been applied twice, so that nothing after it is judged: {}",
-            failure.told()
+            failure.summary()
         );
         CaseRun {
             verdict: Verdict::Indeterminate,

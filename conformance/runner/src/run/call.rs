@@ -82,7 +82,7 @@ impl Session<'_> {
         if let Some(transient) = unproven {
             self.control(transient, step).await?;
         }
-        let mut moment = None;
+        let mut delay = None;
         loop {
             let answer = self.ask(request, &expectation).await?;
             if step.observe {
@@ -99,11 +99,11 @@ impl Session<'_> {
             if let Some(transient) = unproven.take().filter(|_| !answer.is_server_error()) {
                 self.prove(transient, step, request, &answer).await?;
             }
-            let goes_on = self.takes_a_moment(&expectation, &mut moment).await;
-            if !matches!(goes_on, Ok(true)) {
+            let should_retry = self.wait_for_propagation(&expectation, &mut delay).await;
+            if !matches!(should_retry, Ok(true)) {
                 self.note_mismatch(request, &expectation, &answer);
             }
-            if !goes_on? {
+            if !should_retry? {
                 return Err(self.unmet(step, &answer, differences));
             }
         }
@@ -138,8 +138,8 @@ impl Session<'_> {
         };
         let mut poll = Poll::new(self, within_s, every_s);
         // Such a step cannot fail, so more time would not produce a verdict.
-        let judges_nothing = step.else_unspecified.is_some() || step.not_promised.is_some();
-        if judges_nothing {
+        let cannot_fail = step.else_unspecified.is_some() || step.not_promised.is_some();
+        if cannot_fail {
             poll = poll.without_verdict();
         }
         loop {
@@ -157,13 +157,11 @@ impl Session<'_> {
                 return Err(self.fail(meanwhile));
             }
             if !poll.pause(self).await? {
-                let over = poll.over(self.fail(differences.clone()));
+                let timed_out = poll.timed_out(self.fail(differences.clone()));
                 self.note_mismatch(request, &expectation, &answer);
-                return Err(match over {
+                return Err(match timed_out {
                     Stop::Fail(_) => self.unmet(step, &answer, differences),
-                    Stop::Indeterminate(_) if judges_nothing => {
-                        self.unmet(step, &answer, differences)
-                    }
+                    Stop::Indeterminate(_) if cannot_fail => self.unmet(step, &answer, differences),
                     cut_short => cut_short,
                 });
             }

@@ -8,9 +8,9 @@ use super::attempt::{self, Attempt};
 use super::omitted_indexes::OmittedIndexes;
 use super::session::{Session, Stop};
 use super::slots::Slot;
-use super::teardown::Made;
+use super::teardown::CreatedResources;
 use super::verdict::{CONTINUED_LATE, CaseRun, Failure, Verdict};
-use super::{Lost, Options, suspend};
+use super::{Options, TargetLost, suspend};
 use crate::bind::Bindings;
 use crate::case::{Case, Need, Step};
 use crate::target::Target;
@@ -24,44 +24,44 @@ pub async fn run_case(
     case: &Case,
     number: usize,
     options: &Options,
-) -> Result<CaseRun, Lost> {
+) -> Result<CaseRun, TargetLost> {
     attempt::run(target, case, number, options, &Slot::default()).await
 }
 
 /// Runs one attempt of a case.
-pub(super) async fn run_in(
+pub(super) async fn run_attempt(
     target: &dyn Target,
     case: &Case,
     number: usize,
     options: &Options,
     slot: &Slot,
     attempt: Attempt<'_>,
-) -> Result<CaseRun, Lost> {
+) -> Result<CaseRun, TargetLost> {
     let started = Instant::now();
-    let keeper = options.keeper.as_deref();
-    if let Some(why) = lacking(target, case, options) {
-        let run = run_of(case, Verdict::Unsupported, Some(why), None, started);
+    let store = options.keeper.as_deref();
+    if let Some(why) = unmet_requirement(target, case, options) {
+        let run = case_result(case, Verdict::Unsupported, Some(why), None, started);
         // The store remembers a write error, and reports it at the end of the run.
-        drop(keeper.map(|keeper| keeper.judged(&run, &Made::default())));
+        drop(store.map(|store| store.record_verdict(&run, &CreatedResources::default())));
         return Ok(run);
     }
     let mut session = session(target, case, number, options, slot, attempt);
-    let outcome = match keeper.and_then(|keeper| Some((keeper, keeper.waiting(&case.id)?))) {
+    let outcome = match store.and_then(|store| Some((store, store.waiting(&case.id)?))) {
         None => steps(&mut session).await,
-        Some((keeper, held)) => {
+        Some((store, held)) => {
             let waiting = held.2.clone();
-            match session.go_on(keeper, held).await {
-                Ok(Some(())) => run_on(&mut session).await,
+            match session.resume(store, held).await {
+                Ok(Some(())) => run_remaining_steps(&mut session).await,
                 Ok(None) => return Ok(suspend::pending(&case.id, &waiting, started)),
                 Err(stop) => Err(stop),
             }
         }
     };
-    let outcome = match (outcome, keeper) {
-        (Err(Stop::Lost(why)), _) => return Err(Lost(why)),
+    let outcome = match (outcome, store) {
+        (Err(Stop::TargetLost(why)), _) => return Err(TargetLost(why)),
         // A later run would not know that a write may have been applied twice.
-        (Err(Stop::Pause(pause)), Some(keeper)) if session.attempt.uncertain.is_none() => {
-            match session.put_aside(keeper, pause, started).await {
+        (Err(Stop::Pause(pause)), Some(store)) if session.attempt.ambiguous_write.is_none() => {
+            match session.suspend(store, pause, started).await {
                 Ok(run) => return Ok(run),
                 Err(stop) => Err(stop),
             }
@@ -72,7 +72,7 @@ pub(super) async fn run_in(
     let (verdict, reason, failure) = verdict(case, outcome, session.late_s);
     let run = CaseRun {
         observed: std::mem::take(&mut session.observed),
-        ..run_of(case, verdict, reason, failure, started)
+        ..case_result(case, verdict, reason, failure, started)
     };
     let run = session.conclude(run).await;
     Ok(end(session, run).await)
@@ -81,26 +81,26 @@ pub(super) async fn run_in(
 /// Saves the verdict, then deletes the case's resources. The verdict comes first because it may have taken days.
 async fn end(session: Session<'_>, run: CaseRun) -> CaseRun {
     let (target, options, id) = (session.target, session.options, &session.case.id);
-    let Some(keeper) = options.keeper.as_deref() else {
-        let leftovers = session.made.delete(target, options).await;
+    let Some(store) = options.keeper.as_deref() else {
+        let leftovers = session.created.delete(target, options).await;
         return CaseRun { leftovers, ..run };
     };
     let has_verdict = run.verdict != Verdict::Indeterminate;
     let is_interrupted = options.shared.interrupted.load(Ordering::Relaxed);
-    if !has_verdict && !run.is_late() && keeper.waiting(id).is_some() {
+    if !has_verdict && !run.is_late() && store.waiting(id).is_some() {
         // Nothing has changed since the case was suspended, so it can be resumed again.
         return run;
     }
     // The store remembers a write error, and reports it at the end of the run.
-    if has_verdict || !(is_interrupted || keeper.was_continued(id)) {
-        drop(keeper.judged(&run, &session.made));
+    if has_verdict || !(is_interrupted || store.was_continued(id)) {
+        drop(store.record_verdict(&run, &session.created));
     }
-    let leftovers = session.made.delete(target, options).await;
+    let leftovers = session.created.delete(target, options).await;
     let run = CaseRun { leftovers, ..run };
-    if !has_verdict && (is_interrupted || keeper.was_continued(id)) {
-        drop(keeper.reopen(id));
+    if !has_verdict && (is_interrupted || store.was_continued(id)) {
+        drop(store.reopen(id));
     } else if run.leftovers.is_empty() {
-        drop(keeper.cleaned(id));
+        drop(store.record_cleanup(id));
     }
     run
 }
@@ -130,14 +130,14 @@ fn session<'a>(
         attempt,
         prefix,
         bindings,
-        made: Made::default(),
+        created: CreatedResources::default(),
         observed: Vec::new(),
         mismatches: Default::default(),
         omitted_indexes: OmittedIndexes::of(case, &options.shared.lacks),
         missing_name: None,
         place: Vec::new(),
         path: Vec::new(),
-        reentry: None,
+        resume_point: None,
         late_s: 0.0,
         changed_s: BTreeMap::new(),
         label: String::new(),
@@ -148,11 +148,11 @@ fn session<'a>(
 
 async fn steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.prepare().await?;
-    run_on(session).await
+    run_remaining_steps(session).await
 }
 
 /// Runs the remaining steps.
-async fn run_on(session: &mut Session<'_>) -> Result<(), Stop> {
+async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.place.push("steps".to_owned());
     let case = session.case;
     session.run_steps(&case.steps).await
@@ -168,13 +168,13 @@ fn verdict(
         (Ok(()), Some(reason)) => (Verdict::Unspecified, Some(reason.clone()), None),
         // The case was resumed late, so a time-limited guarantee may have expired.
         (Err(Stop::Fail(failure)), _) if late_s > 0.0 => {
-            let why = format!("{CONTINUED_LATE} by {late_s:.0} s: {}", failure.told());
+            let why = format!("{CONTINUED_LATE} by {late_s:.0} s: {}", failure.summary());
             (Verdict::Indeterminate, Some(why), None)
         }
         (Err(Stop::Blocked), _) => (Verdict::Fail, None, None),
         (Err(Stop::Fail(failure)), None) => (Verdict::Fail, None, Some(*failure)),
         (Err(Stop::Fail(failure)), Some(reason)) => {
-            let why = format!("{reason}; recorded at {}", failure.told());
+            let why = format!("{reason}; recorded at {}", failure.summary());
             (Verdict::Unspecified, Some(why), None)
         }
         (Err(Stop::Unsupported(why)), _) => (Verdict::Unsupported, Some(why), None),
@@ -183,7 +183,7 @@ fn verdict(
         (Err(Stop::NotShown(why) | Stop::NotPromised(why)), _) => {
             (Verdict::Unspecified, Some(why), None)
         }
-        (Err(Stop::Indeterminate(why) | Stop::Lost(why)), _) => {
+        (Err(Stop::Indeterminate(why) | Stop::TargetLost(why)), _) => {
             (Verdict::Indeterminate, Some(why), None)
         }
         // The case could not be suspended; `conclude` adds the reason.
@@ -191,7 +191,7 @@ fn verdict(
     }
 }
 
-fn run_of(
+fn case_result(
     case: &Case,
     verdict: Verdict,
     reason: Option<String>,
@@ -211,7 +211,7 @@ fn run_of(
 }
 
 /// The reason why the target cannot run the case, if that is known without a request.
-fn lacking(target: &dyn Target, case: &Case, options: &Options) -> Option<String> {
+fn unmet_requirement(target: &dyn Target, case: &Case, options: &Options) -> Option<String> {
     let description = target.describe();
     if let Some(need) = case
         .needs

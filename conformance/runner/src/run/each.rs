@@ -6,7 +6,7 @@ use crate::pattern::difference::{shortened, shown};
 
 impl Session<'_> {
     pub(super) async fn run_each(&mut self, step: &EachStep) -> Result<(), Stop> {
-        let entered = self.reentered();
+        let entered = self.next_resume_index();
         for round in entered.unwrap_or(0)..step.rounds() {
             let mut tried = Vec::new();
             for (name, values) in &step.each {

@@ -8,7 +8,7 @@ use lookback_protocol::value::Item;
 use serde_json::{Map, Value, json};
 
 use super::Answer;
-use super::files::{plain, read_answer};
+use super::files::{decompress, read_answer};
 use super::generated::ExportCheck;
 use super::listed::{ListedItems, record_differences};
 use super::poll::Poll;
@@ -16,7 +16,7 @@ use super::session::{Session, Stop};
 use crate::case::files::ExportStep;
 use crate::pattern::Difference;
 use crate::target::Request;
-use crate::target::buckets::{Fetched, Listed, Trouble};
+use crate::target::buckets::{FetchedObject, ListedObject, S3Error};
 
 /// The default of `within_s`, in seconds.
 const WITHIN_S: f64 = 1800.0;
@@ -87,7 +87,7 @@ impl Session<'_> {
             }
             if !poll.pause(self).await? {
                 let late = Difference::words(place, "COMPLETED", "IN_PROGRESS".to_owned());
-                return Err(poll.over(self.fail(vec![late])));
+                return Err(poll.timed_out(self.fail(vec![late])));
             }
         }
     }
@@ -109,14 +109,14 @@ impl Session<'_> {
         let id = arn.rsplit('/').next().unwrap_or_default();
         let folder = format!("{root}{id}/");
         let listed = self.buckets()?.list(&bucket, &root).await;
-        let listed = listed.map_err(|trouble| self.trouble(trouble))?;
-        let mut objects = Objects {
+        let listed = listed.map_err(|error| self.s3_error(error))?;
+        let mut objects = ExportReader {
             session: self,
             bucket: &bucket,
-            wrong: Wrong::default(),
+            wrong: Inconsistencies::default(),
         };
-        let summary = objects.checked(&folder, "manifest-summary").await?;
-        let files = objects.checked(&folder, "manifest-files").await?;
+        let summary = objects.manifest(&folder, "manifest-summary").await?;
+        let files = objects.manifest(&folder, "manifest-files").await?;
         let entries = files
             .as_ref()
             .map(|files| files.1.lines().map(entry).collect::<Vec<_>>());
@@ -127,8 +127,9 @@ impl Session<'_> {
         let mut keys: Vec<String> = named.map(str::to_owned).collect();
         if entries.is_none() {
             // Without a manifest, every data file under the prefix is read, even those of other exports.
-            let data =
-                |object: &&Listed| object.key.contains("/data/") && object.key.ends_with(".gz");
+            let data = |object: &&ListedObject| {
+                object.key.contains("/data/") && object.key.ends_with(".gz")
+            };
             keys = listed
                 .iter()
                 .filter(data)
@@ -137,15 +138,15 @@ impl Session<'_> {
         }
         let mut data = Vec::new();
         for key in keys {
-            let told = entries
+            let expected = entries
                 .iter()
                 .flatten()
                 .find(|entry| entry.get("dataFileS3Key").and_then(Value::as_str) == Some(&key));
-            if let Some(object) = objects.data_file(&key, told, content).await? {
+            if let Some(object) = objects.data_file(&key, expected, content).await? {
                 data.push(object);
             }
         }
-        let wrong = objects.wrong.told();
+        let wrong = objects.wrong.to_json();
         let below = |key: &str| key.replace(&root, "").replace(id, "ID");
         let sum = |list: &[Value], member: &str| -> Value {
             list.iter()
@@ -185,7 +186,7 @@ struct Content {
 
 /// Inconsistencies between the manifests and the data files.
 #[derive(Default)]
-struct Wrong {
+struct Inconsistencies {
     checksums: Vec<String>,
     md5s: Vec<String>,
     etags: Vec<String>,
@@ -193,30 +194,30 @@ struct Wrong {
     lines: Vec<String>,
 }
 
-impl Wrong {
-    fn told(&self) -> Value {
+impl Inconsistencies {
+    fn to_json(&self) -> Value {
         json!({ "checksums": self.checksums, "md5s": self.md5s, "etags": self.etags, "counts": self.counts, "lines": self.lines })
     }
 }
 
 /// Reads the objects of one export.
-struct Objects<'s, 'a> {
+struct ExportReader<'s, 'a> {
     session: &'s Session<'a>,
     bucket: &'s str,
-    wrong: Wrong,
+    wrong: Inconsistencies,
 }
 
-impl Objects<'_, '_> {
-    async fn fetch(&self, key: &str) -> Result<Option<Fetched>, Stop> {
+impl ExportReader<'_, '_> {
+    async fn fetch(&self, key: &str) -> Result<Option<FetchedObject>, Stop> {
         match self.session.buckets()?.get(self.bucket, key).await {
             Ok(object) => Ok(Some(object)),
-            Err(Trouble::Missing(_)) => Ok(None),
-            Err(trouble) => Err(self.session.trouble(trouble)),
+            Err(S3Error::Missing(_)) => Ok(None),
+            Err(error) => Err(self.session.s3_error(error)),
         }
     }
 
     /// Returns the key and the text of a manifest, and verifies its checksum file (EXPORT-FORMAT-018).
-    async fn checked(
+    async fn manifest(
         &mut self,
         folder: &str,
         name: &str,
@@ -225,16 +226,20 @@ impl Objects<'_, '_> {
         let Some(object) = self.fetch(&key).await? else {
             return Ok(None);
         };
-        let beside = match self.fetch(&format!("{folder}{name}.md5")).await? {
-            Some(beside) => Some(beside),
+        let checksum_file = match self.fetch(&format!("{folder}{name}.md5")).await? {
+            Some(checksum_file) => Some(checksum_file),
             // The Developer Guide uses this name (EXPORT-FORMAT-003).
             None => self.fetch(&format!("{folder}{name}.checksum")).await?,
         };
-        let told = beside.map(|beside| String::from_utf8_lossy(&beside.bytes).trim().to_owned());
-        if told != Some(Md5::of(&object.bytes).to_base64()) {
+        let expected = checksum_file.map(|checksum_file| {
+            String::from_utf8_lossy(&checksum_file.bytes)
+                .trim()
+                .to_owned()
+        });
+        if expected != Some(Md5::of(&object.bytes).to_base64()) {
             self.wrong.checksums.push(format!(
                 "{name}: {}",
-                told.unwrap_or_else(|| "no checksum".to_owned())
+                expected.unwrap_or_else(|| "no checksum".to_owned())
             ));
         }
         Ok(Some((
@@ -247,7 +252,7 @@ impl Objects<'_, '_> {
     async fn data_file(
         &mut self,
         key: &str,
-        told: Option<&Value>,
+        expected: Option<&Value>,
         content: &mut Content,
     ) -> Result<Option<Value>, Stop> {
         let Some(object) = self.fetch(key).await? else {
@@ -258,11 +263,11 @@ impl Objects<'_, '_> {
         };
         let md5 = Md5::of(&object.bytes).to_base64();
         let mut count = 0_u64;
-        match plain(&object.bytes).map(String::from_utf8) {
+        match decompress(&object.bytes).map(String::from_utf8) {
             Ok(Ok(text)) => {
                 for line in text.split_inclusive('\n') {
                     count += 1;
-                    if let Err(why) = take(key, line, content) {
+                    if let Err(why) = parse_line(key, line, content) {
                         self.wrong.lines.push(format!("{key}, line {count}: {why}"));
                     }
                 }
@@ -270,15 +275,15 @@ impl Objects<'_, '_> {
             Ok(Err(error)) => self.wrong.lines.push(format!("{key}: {error}")),
             Err(error) => self.wrong.lines.push(format!("{key}: {error}")),
         }
-        if let Some(told) = told {
-            let says = |member: &str| told.get(member).cloned().unwrap_or(Value::Null);
-            if says("md5Checksum") != json!(md5) {
+        if let Some(expected) = expected {
+            let stated = |member: &str| expected.get(member).cloned().unwrap_or(Value::Null);
+            if stated("md5Checksum") != json!(md5) {
                 self.wrong.md5s.push(key.to_owned());
             }
-            if says("etag") != json!(object.etag) {
+            if stated("etag") != json!(object.etag) {
                 self.wrong.etags.push(key.to_owned());
             }
-            if says("itemCount") != json!(count) {
+            if stated("itemCount") != json!(count) {
                 self.wrong.counts.push(key.to_owned());
             }
         }
@@ -295,7 +300,7 @@ fn entry(line: &str) -> Value {
 }
 
 /// Parses a line of a data file into `content`.
-fn take(key: &str, line: &str, content: &mut Content) -> Result<(), String> {
+fn parse_line(key: &str, line: &str, content: &mut Content) -> Result<(), String> {
     let is_ion = key.ends_with(".ion.gz");
     if let Some(check) = &mut content.check {
         return check.add(
@@ -312,7 +317,7 @@ fn take(key: &str, line: &str, content: &mut Content) -> Result<(), String> {
         .ok_or("the line has no line feed at its end")?;
     content.lines.push(text.to_owned());
     let record = if is_ion {
-        of_ion(Format::Ion.read_record(text.as_bytes())?)
+        ion_to_json(Format::Ion.read_record(text.as_bytes())?)
     } else {
         serde_json::from_str::<Value>(text).map_err(|error| error.to_string())?
     };
@@ -339,7 +344,7 @@ fn take(key: &str, line: &str, content: &mut Content) -> Result<(), String> {
 }
 
 /// Converts an Ion record to DynamoDB JSON.
-fn of_ion(record: ExportRecord) -> Value {
+fn ion_to_json(record: ExportRecord) -> Value {
     let wire = |item: &Item| {
         let mut text = Vec::new();
         lookback_protocol::wire::write_item(item, &mut text);
@@ -370,19 +375,19 @@ mod tests {
 
     use super::*;
 
-    fn taken(key: &str, line: &str) -> Result<Content, String> {
+    fn parse(key: &str, line: &str) -> Result<Content, String> {
         let mut content = Content::default();
-        take(key, line, &mut content).map(|()| content)
+        parse_line(key, line, &mut content).map(|()| content)
     }
 
     #[test]
     fn items_of_both_formats_are_the_same() {
-        let json = taken(
+        let json = parse(
             "x.json.gz",
             "{\"Item\":{\"pk\":{\"S\":\"a\"},\"n\":{\"N\":\"2.5\"}}}\n",
         )
         .unwrap();
-        let ion = taken("x.ion.gz", "$ion_1_0 {Item:{pk:\"a\",n:2.5}}\n").unwrap();
+        let ion = parse("x.ion.gz", "$ion_1_0 {Item:{pk:\"a\",n:2.5}}\n").unwrap();
         assert_eq!(
             json.items,
             [json!({ "pk": { "S": "a" }, "n": { "N": "2.5" } })]
@@ -393,7 +398,7 @@ mod tests {
     #[test]
     fn a_record_has_its_images_and_its_time() {
         let line = "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1700000000123456\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}},\"NewImage\":{\"pk\":{\"S\":\"a\"}}}\n";
-        let content = taken("x.json.gz", line).unwrap();
+        let content = parse("x.json.gz", line).unwrap();
         let image = json!({ "pk": { "S": "a" } });
         let wanted = json!({ "keys": image, "new": image, "at_us": 1_700_000_000_123_456_i64, "at_s": 1_700_000_000.123456 });
         assert_eq!(content.records, [wanted]);
@@ -401,13 +406,13 @@ mod tests {
 
     #[test]
     fn malformed_lines_are_reported() {
-        for (line, told) in [
+        for (line, expected) in [
             ("{\"Item\":{}}", "no line feed"),
             ("{}\n", "neither Item nor Keys"),
             ("x\n", "expected value"),
         ] {
-            let why = taken("x.json.gz", line).err().unwrap();
-            assert!(why.contains(told), "{line}: {why}");
+            let why = parse("x.json.gz", line).err().unwrap();
+            assert!(why.contains(expected), "{line}: {why}");
         }
     }
 }

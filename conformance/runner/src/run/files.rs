@@ -15,7 +15,7 @@ use crate::case::files::{Compress, ObjectStep, ObjectsStep, PutStep};
 use crate::case::{Case, Expectation, generated};
 use crate::pattern::Difference;
 use crate::target::RawAnswer;
-use crate::target::buckets::{Buckets, Fetched, Trouble};
+use crate::target::buckets::{Buckets, FetchedObject, S3Error};
 
 /// The reason for an unsupported case if no S3 endpoint is known.
 pub(super) const NO_S3: &str = "needs S3: --s3-endpoint";
@@ -32,14 +32,14 @@ impl<'a> Session<'a> {
     }
 
     /// Maps an S3 error to the end of the case. Only a missing bucket or object is a failure.
-    pub(super) fn trouble(&self, trouble: Trouble) -> Stop {
-        match trouble {
-            Trouble::NoS3(place) => Stop::Unsupported(format!("no S3 at {place}: --s3-endpoint")),
-            Trouble::Unreachable(error) => Stop::Indeterminate(format!("{}: {error}", self.step())),
-            Trouble::Missing(what) => {
-                self.fail_words(&format!("the {what}"), "nothing of that name")
+    pub(super) fn s3_error(&self, error: S3Error) -> Stop {
+        match error {
+            S3Error::NoS3(place) => Stop::Unsupported(format!("no S3 at {place}: --s3-endpoint")),
+            S3Error::Unreachable(error) => Stop::Indeterminate(format!("{}: {error}", self.step())),
+            S3Error::Missing(what) => {
+                self.fail_with(&format!("the {what}"), "nothing of that name")
             }
-            Trouble::Refused(words) => Stop::Indeterminate(format!("{}: {words}", self.step())),
+            S3Error::Refused(words) => Stop::Indeterminate(format!("{}: {words}", self.step())),
         }
     }
 
@@ -49,16 +49,16 @@ impl<'a> Session<'a> {
         for name in &case.buckets {
             self.label = format!("preparation of bucket {name}");
             let real = format!("{}-{name}", self.prefix).to_ascii_lowercase();
-            let made = self.buckets()?.create(&real).await;
+            let created = self.buckets()?.create(&real).await;
             // After any other error the bucket may exist.
-            if !matches!(made, Err(Trouble::NoS3(_))) {
-                self.made.note_bucket(&real);
+            if !matches!(created, Err(S3Error::NoS3(_))) {
+                self.created.note_bucket(&real);
             }
-            made.map_err(|trouble| match trouble {
-                Trouble::Refused(words) | Trouble::Missing(words) => {
-                    Stop::Unsupported(format!("no bucket can be made there: {words}"))
+            created.map_err(|error| match error {
+                S3Error::Refused(words) | S3Error::Missing(words) => {
+                    Stop::Unsupported(format!("cannot create a bucket: {words}"))
                 }
-                other => self.trouble(other),
+                other => self.s3_error(other),
             })?;
             self.bindings.set(name, real);
         }
@@ -93,7 +93,7 @@ impl<'a> Session<'a> {
 
     async fn put_object(&self, bucket: &str, key: &str, bytes: Vec<u8>) -> Result<(), Stop> {
         let put = self.buckets()?.put(bucket, key, bytes).await;
-        put.map_err(|trouble| self.trouble(trouble))
+        put.map_err(|error| self.s3_error(error))
     }
 
     pub(super) async fn run_objects(&mut self, step: &ObjectsStep) -> Result<(), Stop> {
@@ -102,7 +102,7 @@ impl<'a> Session<'a> {
             .text(step.prefix.as_deref().unwrap_or_default())
             .await?;
         let listed = self.buckets()?.list(&bucket, &prefix).await;
-        let listed = listed.map_err(|trouble| self.trouble(trouble))?;
+        let listed = listed.map_err(|error| self.s3_error(error))?;
         let keys: Vec<&str> = listed.iter().map(|object| object.key.as_str()).collect();
         let sizes = listed
             .iter()
@@ -117,14 +117,14 @@ impl<'a> Session<'a> {
         let key = self.text(&step.object).await?;
         let bucket = self.text(&step.bucket).await?;
         let fetched = self.fetch(&bucket, &key).await?;
-        self.judge_read(facts(&fetched), step.expect.as_ref(), &step.bind)
+        self.judge_read(properties(&fetched), step.expect.as_ref(), &step.bind)
             .await
     }
 
     /// Downloads an object.
-    pub(super) async fn fetch(&self, bucket: &str, key: &str) -> Result<Fetched, Stop> {
+    pub(super) async fn fetch(&self, bucket: &str, key: &str) -> Result<FetchedObject, Stop> {
         let fetched = self.buckets()?.get(bucket, key).await;
-        fetched.map_err(|trouble| self.trouble(trouble))
+        fetched.map_err(|error| self.s3_error(error))
     }
 
     /// Checks data from S3 as if it were the body of an answer.
@@ -171,8 +171,8 @@ pub(super) fn read_answer(body: Value) -> Answer {
 }
 
 /// The properties of an object that a step can check.
-fn facts(object: &Fetched) -> Value {
-    let plain = plain(&object.bytes);
+fn properties(object: &FetchedObject) -> Value {
+    let plain = decompress(&object.bytes);
     let gzip = object.bytes.starts_with(&[0x1f, 0x8b]);
     let text = plain
         .as_ref()
@@ -187,7 +187,7 @@ fn facts(object: &Fetched) -> Value {
 }
 
 /// Decompresses gzip; returns other bytes unchanged.
-pub(super) fn plain(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
+pub(super) fn decompress(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
     if !bytes.starts_with(&[0x1f, 0x8b]) {
         return Ok(bytes.to_vec());
     }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use serde_json::{Value, json};
 
-use super::send::comes_back;
+use super::send::wait_to_reconnect;
 use super::teardown::table_pointer;
 use super::{CaseRun, Options, Verdict};
 use crate::case::{Case, Step};
@@ -95,14 +95,14 @@ impl Health {
         case: &Case,
         run: CaseRun,
     ) -> CaseRun {
-        let has_suffered = run.is_server_error() || run.verdict == Verdict::Indeterminate;
+        let is_affected = run.is_server_error() || run.verdict == Verdict::Indeterminate;
         let may_have_harmed =
             run.verdict == Verdict::Fail || !run.leftovers.is_empty() || is_risky(&case.steps);
         let mut is_culprit = false;
-        if (has_suffered || may_have_harmed) && !self.is_broken() && !options.is_interrupted() {
+        if (is_affected || may_have_harmed) && !self.is_broken() && !options.is_interrupted() {
             let cleared = self.suspects().ended.clone();
             // The first listing is cheap everywhere; ListBackups has a low rate limit.
-            let probes = if has_suffered || is_risky(&case.steps) {
+            let probes = if is_affected || is_risky(&case.steps) {
                 self.probes.len()
             } else {
                 1
@@ -125,7 +125,7 @@ impl Health {
             reason @ Some(_) if is_culprit && run.verdict == Verdict::Fail => {
                 CaseRun { reason, ..run }
             }
-            reason @ Some(_) if is_culprit || has_suffered => CaseRun {
+            reason @ Some(_) if is_culprit || is_affected => CaseRun {
                 verdict: Verdict::Indeterminate,
                 reason,
                 failure: None,
@@ -190,7 +190,7 @@ impl Health {
                         error.to_string()
                     }
                 };
-                if timeouts > 2 || !comes_back(options, &mut tries).await {
+                if timeouts > 2 || !wait_to_reconnect(options, &mut tries).await {
                     return Some(format!("{} gets {got}", request.operation));
                 }
             }

@@ -58,7 +58,7 @@ impl Session<'_> {
                 return Ok(());
             }
             if !poll.pause(self).await? {
-                return Err(poll.over(self.fail(differences)));
+                return Err(poll.timed_out(self.fail(differences)));
             }
         }
     }
@@ -92,13 +92,12 @@ impl Session<'_> {
             match answer.at("/LastEvaluatedKey").filter(|key| key.is_object()) {
                 Some(key) => {
                     let advanced = cursors.advance(key);
-                    advanced
-                        .map_err(|got| self.fail_words("a Scan that ends", &got.to_string()))?;
+                    advanced.map_err(|got| self.fail_with("a Scan that ends", &got.to_string()))?;
                     body.insert("ExclusiveStartKey".to_owned(), key.clone())
                 }
                 None => return Ok(items),
             };
         }
-        Err(self.fail_words("a Scan that ends", &format!("more than {PAGES_MAX} pages")))
+        Err(self.fail_with("a Scan that ends", &format!("more than {PAGES_MAX} pages")))
     }
 }

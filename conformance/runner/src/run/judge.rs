@@ -64,14 +64,14 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
 
 /// The differences between an expectation and an answer; empty if it holds.
 pub fn differences(expectation: &Expectation, answer: &Answer) -> Vec<Difference> {
-    judged(expectation, answer, true)
+    compare(expectation, answer, true)
 }
 
 /// `implies_success`: HTTP 200 is expected unless a status or an error is given. It is false for a variant of `any_of` whose
 /// enclosing expectation gives one.
-fn judged(expectation: &Expectation, answer: &Answer, alone: bool) -> Vec<Difference> {
+fn compare(expectation: &Expectation, answer: &Answer, implies_success: bool) -> Vec<Difference> {
     let mut found = Vec::new();
-    outcome(expectation, answer, alone, &mut found);
+    outcome(expectation, answer, implies_success, &mut found);
     if let Some(pattern) = &expectation.body {
         match &answer.json {
             Some(json) => found.extend(pattern::differences(pattern, Some(json))),
@@ -107,12 +107,22 @@ fn judged(expectation: &Expectation, answer: &Answer, alone: bool) -> Vec<Differ
         ));
     }
     let open = expectation.error.is_none() && expectation.status.is_none();
-    variants(&expectation.any_of, answer, alone && open, &mut found);
+    variants(
+        &expectation.any_of,
+        answer,
+        implies_success && open,
+        &mut found,
+    );
     found
 }
 
 /// Checks the status, the error type and the message.
-fn outcome(expectation: &Expectation, answer: &Answer, alone: bool, found: &mut Vec<Difference>) {
+fn outcome(
+    expectation: &Expectation,
+    answer: &Answer,
+    implies_success: bool,
+    found: &mut Vec<Difference>,
+) {
     let mut named = true;
     if let Some(error) = &expectation.error {
         named = answer
@@ -125,7 +135,7 @@ fn outcome(expectation: &Expectation, answer: &Answer, alone: bool, found: &mut 
     let explicit = expectation.status.as_ref().and_then(Quantity::number);
     let implied = match (&expectation.error, expectation.any_of.is_empty()) {
         (Some(_), _) => Some(400.0).filter(|_| named),
-        (None, true) if alone => Some(200.0),
+        (None, true) if implies_success => Some(200.0),
         (None, _) => None,
     };
     if let Some(status) = explicit
@@ -166,15 +176,20 @@ fn crc(wanted: Crc, answer: &Answer, found: &mut Vec<Difference>) {
 }
 
 /// One of the variants must hold; otherwise the one that came closest is reported.
-fn variants(list: &[Expectation], answer: &Answer, alone: bool, found: &mut Vec<Difference>) {
-    let judged: Vec<Vec<Difference>> = list
+fn variants(
+    list: &[Expectation],
+    answer: &Answer,
+    implies_success: bool,
+    found: &mut Vec<Difference>,
+) {
+    let results: Vec<Vec<Difference>> = list
         .iter()
-        .map(|variant| judged(variant, answer, alone))
+        .map(|variant| compare(variant, answer, implies_success))
         .collect();
-    if judged.is_empty() || judged.iter().any(Vec::is_empty) {
+    if results.is_empty() || results.iter().any(Vec::is_empty) {
         return;
     }
-    if let Some((index, closest)) = judged
+    if let Some((index, closest)) = results
         .into_iter()
         .enumerate()
         .min_by_key(|(_, differences)| distance(differences))
@@ -208,5 +223,4 @@ fn any(texts: &OneOrMany) -> String {
 }
 
 #[cfg(test)]
-#[path = "judge_tests.rs"]
 mod tests;

@@ -9,14 +9,14 @@ use futures::stream::FuturesUnordered;
 use super::health::{Health, is_risky};
 use super::poll::estimated_idle_s;
 use super::slots::Slots;
-use super::{CaseRun, Options, again, attempt};
+use super::{CaseRun, Options, attempt, rerun};
 use crate::case::Case;
 use crate::target::Target;
 
 /// The target has become unreachable. The text names the case and the step.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the target cannot be reached any more, at {0}")]
-pub struct Lost(pub String);
+pub struct TargetLost(pub String);
 
 /// Runs the cases, `jobs` at a time, each on a target from `target`. The results are sorted by id.
 ///
@@ -31,35 +31,35 @@ pub async fn run_many(
     jobs: usize,
     options: &Options,
     mut done: impl FnMut(&CaseRun),
-) -> Result<Vec<CaseRun>, Lost> {
+) -> Result<Vec<CaseRun>, TargetLost> {
     let health = &Health::of(target().as_ref()).await;
     let numbered = cases.iter().copied().enumerate();
     let (risky, usual): (Vec<_>, Vec<_>) = numbered.partition(|(_, case)| is_risky(&case.steps));
-    let mut runs = side_by_side(&target, usual, jobs, options, health, &mut done).await?;
+    let mut runs = run_concurrently(&target, usual, jobs, options, health, &mut done).await?;
     runs.sort_by(|one, other| one.id.cmp(&other.id));
-    again::look(&target, cases, &mut runs, options, health).await?;
+    rerun::rerun_suspects(&target, cases, &mut runs, options, health).await?;
     if !risky.is_empty() {
         health.checkpoint(target().as_ref(), options).await;
     }
     let mut last = Vec::new();
     for case in risky {
-        last.extend(side_by_side(&target, vec![case], 1, options, health, &mut done).await?);
+        last.extend(run_concurrently(&target, vec![case], 1, options, health, &mut done).await?);
     }
-    again::look(&target, cases, &mut last, options, health).await?;
+    rerun::rerun_suspects(&target, cases, &mut last, options, health).await?;
     runs.extend(last);
     runs.sort_by(|one, other| one.id.cmp(&other.id));
     Ok(runs)
 }
 
 /// Runs the cases, each with the number for its resource names. The results are in order of completion.
-pub(super) async fn side_by_side(
+pub(super) async fn run_concurrently(
     target: &impl Fn() -> Arc<dyn Target>,
     mut cases: Vec<(usize, &Case)>,
     jobs: usize,
     options: &Options,
     health: &Health,
     mut done: impl FnMut(&CaseRun),
-) -> Result<Vec<CaseRun>, Lost> {
+) -> Result<Vec<CaseRun>, TargetLost> {
     if !target().describe().movable_clock {
         cases.sort_by_cached_key(|(_, case)| Reverse(estimated_idle_s(case) as u64));
     }

@@ -28,7 +28,7 @@ const TRANSIENT: [&str; 6] = [
     "IN_PROGRESS",
 ];
 /// The binding that stores the mismatches while a case is suspended. No `${name}` can refer to it.
-const KEPT: &str = "{mismatches}";
+const SAVED_MISMATCHES: &str = "{mismatches}";
 
 /// What has gone wrong in a case so far.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -264,7 +264,7 @@ impl Session<'_> {
     pub(super) fn store_mismatches(&mut self) {
         if !self.mismatches.failures.is_empty() {
             self.bindings.set(
-                KEPT,
+                SAVED_MISMATCHES,
                 serde_json::to_value(&self.mismatches).unwrap_or_default(),
             );
         }
@@ -272,7 +272,7 @@ impl Session<'_> {
 
     /// Restores the mismatches of a resumed case.
     pub(super) fn load_mismatches(&mut self) -> Result<(), Stop> {
-        if let Some(kept) = self.bindings.take(KEPT) {
+        if let Some(kept) = self.bindings.take(SAVED_MISMATCHES) {
             self.mismatches = serde_json::from_value(kept).map_err(|error| {
                 Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}"))
             })?;

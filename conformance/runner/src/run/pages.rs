@@ -19,11 +19,11 @@ impl Session<'_> {
             Some(expectation) => self.expectation(expectation).await?,
             None => Expectation::default(),
         };
-        let mut moment = None;
+        let mut delay = None;
         loop {
             match self.follow(step, &expectation).await {
                 Err(Stop::Fail(failure)) => {
-                    if !self.takes_a_moment(&expectation, &mut moment).await? {
+                    if !self.wait_for_propagation(&expectation, &mut delay).await? {
                         return Err(Stop::Fail(failure));
                     }
                 }
@@ -49,7 +49,7 @@ impl Session<'_> {
                 Some(Value::Array(page)) => collected.extend(page.iter().cloned()),
                 None => {}
                 Some(other) => {
-                    return Err(self.fail_words("an array of entries", &other.to_string()));
+                    return Err(self.fail_with("an array of entries", &other.to_string()));
                 }
             }
             let cursor = answer
@@ -60,12 +60,12 @@ impl Session<'_> {
                 return self.judge_all(step, expectation, collected, &answer);
             };
             let advanced = cursors.advance(&cursor);
-            advanced.map_err(|got| self.fail_words("a listing that ends", &got.to_string()))?;
+            advanced.map_err(|got| self.fail_with("a listing that ends", &got.to_string()))?;
             if let Value::Object(members) = &mut body {
                 members.insert(step.as_input.clone(), cursor);
             }
         }
-        Err(self.fail_words(
+        Err(self.fail_with(
             "a listing that ends",
             &format!("more than {PAGES_MAX} pages"),
         ))

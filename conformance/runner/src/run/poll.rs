@@ -19,7 +19,7 @@ const LONGEST_S: f64 = 5.0;
 const LONGEST_VIRTUAL_S: f64 = 20.0;
 
 /// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
-const DAYS_LONG_S: f64 = 3600.0;
+const SUSPENDABLE_S_MIN: f64 = 3600.0;
 
 /// How long an answer may stay the same before a poll that cannot end with a verdict is given up, in seconds.
 const UNCHANGED_S: f64 = 20.0;
@@ -102,7 +102,7 @@ pub(super) struct Poll {
     /// The last answer, and how long the poll had lasted when it first came.
     seen: Option<(Vec<u8>, f64)>,
     /// Whether a time-out fails the case. Only such a poll is extended beyond the run's limit for polls.
-    judges: bool,
+    can_fail: bool,
     /// Whether more time would not change the answer.
     is_final: bool,
 }
@@ -112,8 +112,8 @@ impl Poll {
     pub fn new(session: &mut Session<'_>, within_s: f64, every_s: Option<f64>) -> Self {
         let is_virtual = session.is_virtual();
         session.attempt.transient = None;
-        let reentry = session.reentry.take();
-        let before_s = reentry.map_or(0.0, |reentry| reentry.polled_s);
+        let resume_point = session.resume_point.take();
+        let before_s = resume_point.map_or(0.0, |resume_point| resume_point.polled_s);
         let left_s = (within_s - before_s).max(0.0);
         let allowed_s = if is_virtual {
             left_s
@@ -121,8 +121,9 @@ impl Poll {
             left_s.min(session.options.poll_s_max())
         };
         // A case cannot be suspended during its preparation.
-        let can_pause =
-            session.options.keeper.is_some() && !session.path.is_empty() && within_s >= DAYS_LONG_S;
+        let can_pause = session.options.keeper.is_some()
+            && !session.path.is_empty()
+            && within_s >= SUSPENDABLE_S_MIN;
         let longest_s = if is_virtual {
             LONGEST_VIRTUAL_S
         } else {
@@ -142,7 +143,7 @@ impl Poll {
             longest_s,
             is_virtual,
             seen: None,
-            judges: true,
+            can_fail: true,
             is_final: false,
         }
     }
@@ -150,7 +151,7 @@ impl Poll {
     /// Marks a poll whose time-out is not a failure.
     pub fn without_verdict(self) -> Self {
         Self {
-            judges: false,
+            can_fail: false,
             ..self
         }
     }
@@ -176,7 +177,7 @@ impl Poll {
             let stuck = &session.options.shared.stuck_polls;
             if self.passed_s >= extended_s {
                 stuck.fetch_add(1, Ordering::Relaxed);
-            } else if self.judges && stuck.load(Ordering::Relaxed) < STUCK_POLLS_MAX {
+            } else if self.can_fail && stuck.load(Ordering::Relaxed) < STUCK_POLLS_MAX {
                 self.allowed_s = extended_s;
             }
             return false;
@@ -189,8 +190,8 @@ impl Poll {
         let unchanged_s = self.passed_s - since_s;
         // A case that polls for hours waits for something that no status announces.
         let final_s = final_after_s(&request.operation, answer)
-            .filter(|final_s| *final_s <= wait_s_max && self.within_s < DAYS_LONG_S);
-        if !self.judges || (final_s.is_none() && own_s > wait_s_max) {
+            .filter(|final_s| *final_s <= wait_s_max && self.within_s < SUSPENDABLE_S_MIN);
+        if !self.can_fail || (final_s.is_none() && own_s > wait_s_max) {
             return unchanged_s > UNCHANGED_S;
         }
         self.allowed_s = extended_s;
@@ -199,7 +200,7 @@ impl Poll {
     }
 
     /// Whether the run's time limit is shorter than the case's.
-    fn is_cut(&self) -> bool {
+    fn is_limited_by_run(&self) -> bool {
         self.allowed_s < self.within_s - self.before_s
     }
 
@@ -239,16 +240,16 @@ impl Poll {
 
     /// The result of a time-out: `fail` if the case's own limit was reached or the answer is final. Otherwise the case is
     /// suspended or indeterminate.
-    pub fn over(&self, fail: Stop) -> Stop {
-        if self.is_cut() && self.can_pause {
+    pub fn timed_out(&self, fail: Stop) -> Stop {
+        if self.is_limited_by_run() && self.can_pause {
             return Stop::Pause(Pause::Poll {
                 polled_s: self.before_s + self.started.elapsed().as_secs_f64(),
                 within_s: self.within_s,
             });
         }
-        if self.is_cut() && !self.is_final {
+        if self.is_limited_by_run() && !self.is_final {
             let last = match &fail {
-                Stop::Fail(failure) => failure.told(),
+                Stop::Fail(failure) => failure.summary(),
                 _ => String::new(),
             };
             return Stop::Indeterminate(format!(

@@ -49,12 +49,12 @@ impl Session<'_> {
                     .map(str::to_owned);
             }
             if spec.settle {
-                self.settle(&real).await?;
+                self.wait_for_backups(&real).await?;
             }
             for item in &spec.items {
                 let item = self.value(&Value::Object(item.clone())).await?;
                 let request = Request::of("PutItem", &json!({ "TableName": real, "Item": item }));
-                self.prepared(request).await?;
+                self.send_for_preparation(request).await?;
             }
         }
         self.label = "preparation".to_owned();
@@ -83,7 +83,7 @@ impl Session<'_> {
         }
     }
 
-    async fn prepared(&mut self, request: Request) -> Result<(), Stop> {
+    async fn send_for_preparation(&mut self, request: Request) -> Result<(), Stop> {
         let answer = self.send(request.clone(), |_| false).await?;
         self.check_prepared(&request, &answer)
     }
@@ -105,7 +105,7 @@ impl Session<'_> {
     }
 
     /// Waits until backups can be taken. After one time-out, the rest of the run skips this wait.
-    async fn settle(&mut self, name: &str) -> Result<(), Stop> {
+    async fn wait_for_backups(&mut self, name: &str) -> Result<(), Stop> {
         let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": name }));
         if self.options.shared.lacks.of_request(&request).is_some() {
             return Ok(());
@@ -115,7 +115,7 @@ impl Session<'_> {
             if self
                 .options
                 .shared
-                .settle_is_hopeless
+                .skips_backup_wait
                 .load(Ordering::Relaxed)
             {
                 return Ok(());
@@ -130,7 +130,7 @@ impl Session<'_> {
                 if answer.not_implemented().is_some() {
                     self.options
                         .shared
-                        .settle_is_hopeless
+                        .skips_backup_wait
                         .store(true, Ordering::Relaxed);
                 }
                 return Ok(());
@@ -138,7 +138,7 @@ impl Session<'_> {
             if !poll.pause(self).await? {
                 self.options
                     .shared
-                    .settle_is_hopeless
+                    .skips_backup_wait
                     .store(true, Ordering::Relaxed);
             }
         }

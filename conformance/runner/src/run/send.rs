@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::Answer;
 use super::Options;
-use super::attempt::Uncertain;
-use super::moment;
+use super::attempt::AmbiguousWrite;
+use super::propagation;
 use super::session::{Session, Stop};
 use crate::pattern::Difference;
 use crate::resume::keeper::is_read;
@@ -16,7 +16,7 @@ use crate::target::{Request, Unreachable};
 const TRIES: u32 = 6;
 
 /// Pauses with exponential backoff before a reconnection. Returns false if no attempt is left.
-pub async fn comes_back(options: &Options, tries: &mut u32) -> bool {
+pub async fn wait_to_reconnect(options: &Options, tries: &mut u32) -> bool {
     *tries += 1;
     if *tries >= TRIES {
         return false;
@@ -60,7 +60,7 @@ impl Session<'_> {
                 break answer;
             }
             if answer.is_throttle() && std::mem::take(&mut is_once_a_minute) {
-                self.pass_by_and_by(60.0).await?;
+                self.wait_interruptibly(60.0).await?;
             }
             let retries = backoff.retries(self.target, &answer).await;
             if !retries.map_err(|error| Stop::Indeterminate(error.to_string()))? {
@@ -75,7 +75,7 @@ impl Session<'_> {
             self.reconcile(request, &answer).await;
             if answer.raw.status < 500 {
                 let (path, failure) = (self.path.clone(), *failure);
-                self.attempt.uncertain.get_or_insert(Uncertain {
+                self.attempt.ambiguous_write.get_or_insert(AmbiguousWrite {
                     path,
                     failure,
                     status,
@@ -94,11 +94,11 @@ impl Session<'_> {
 
     async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
         self.last = Some((request.clone(), None));
-        let answer = match self.reach(request).await {
+        let answer = match self.call_with_reconnect(request).await {
             Ok(raw) => Answer::new(raw),
             Err(stop) => {
                 // The request may have taken effect anyway.
-                self.made.note_sent(request);
+                self.created.note_sent(request);
                 let table = self.backed_up_table(request);
                 self.attempt
                     .backed_up
@@ -106,7 +106,7 @@ impl Session<'_> {
                 return Err(stop);
             }
         };
-        self.made.note_answer(request, &answer);
+        self.created.note_answer(request, &answer);
         let json = answer
             .json
             .as_ref()
@@ -118,7 +118,7 @@ impl Session<'_> {
         self.last = Some((request.clone(), Some(kept)));
         if answer.is_ok() {
             self.options.shared.lacks.note_accepted(request);
-            if moment::is_followed(&request.operation) {
+            if propagation::starts_delay(&request.operation) {
                 let now_s = self.clock_s().await?;
                 self.changed_s.insert(request.operation.clone(), now_s);
             }
@@ -134,12 +134,12 @@ impl Session<'_> {
         ) {
             return;
         }
-        self.made.note_if_named(request, &self.prefix);
+        self.created.note_if_named(request, &self.prefix);
         if let Some(table) = self.backed_up_table(request) {
             // A case that counts a hundred backups would rarely get through an attempt without a duplicate.
             if answer.at("/BackupDetails/BackupArn").is_some() {
                 let strays = self
-                    .made
+                    .created
                     .adopt_backups(self.target, request.caller, &table)
                     .await;
                 // The clean-up tries again, and reports what is left.
@@ -160,14 +160,17 @@ impl Session<'_> {
         name.starts_with(&self.prefix).then(|| name.to_owned())
     }
 
-    async fn reach(&self, request: &Request) -> Result<crate::target::RawAnswer, Stop> {
+    async fn call_with_reconnect(
+        &self,
+        request: &Request,
+    ) -> Result<crate::target::RawAnswer, Stop> {
         let mut tries = 0;
         loop {
             match self.target.call(request).await {
                 Ok(raw) => return Ok(raw),
                 Err(Unreachable::Refused(why)) => {
-                    if !comes_back(self.options, &mut tries).await {
-                        return Err(Stop::Lost(format!(
+                    if !wait_to_reconnect(self.options, &mut tries).await {
+                        return Err(Stop::TargetLost(format!(
                             "{}: cannot connect ({why})",
                             self.step()
                         )));

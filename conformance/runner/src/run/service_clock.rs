@@ -21,7 +21,7 @@ pub async fn service_now_s(target: &dyn Target) -> Result<f64, Unreachable> {
 }
 
 /// Smaller clock offsets are ignored, because the header has a resolution of one second.
-const SAME_S: f64 = 1.5;
+const TOLERANCE_S: f64 = 1.5;
 
 /// How far the target's clock is ahead of [`Target::now`], in seconds; 0 within the tolerance.
 pub async fn clock_ahead_s(target: &dyn Target) -> Result<f64, Unreachable> {
@@ -29,5 +29,9 @@ pub async fn clock_ahead_s(target: &dyn Target) -> Result<f64, Unreachable> {
     let middle_s = service_now_s(target).await? + 0.5;
     // The header was written at some time during the call, so latency must not count as an offset.
     let ahead_s = middle_s - middle_s.max(before_s).min(target.now().await?);
-    Ok(if ahead_s.abs() > SAME_S { ahead_s } else { 0.0 })
+    Ok(if ahead_s.abs() > TOLERANCE_S {
+        ahead_s
+    } else {
+        0.0
+    })
 }

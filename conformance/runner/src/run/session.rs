@@ -13,8 +13,8 @@ use super::mismatch::Mismatches;
 use super::omitted_indexes::OmittedIndexes;
 use super::service_clock::clock_ahead_s;
 use super::slots::Slot;
-use super::suspend::{Pause, Reentry};
-use super::teardown::Made;
+use super::suspend::{Pause, ResumePoint};
+use super::teardown::CreatedResources;
 use super::verdict::{Failure, Observed};
 use crate::bind::{BindError, Bindings, mentions};
 use crate::case::{Case, Expectation, Quantity};
@@ -43,7 +43,7 @@ pub(super) enum Stop {
     /// The step takes so long that a later invocation must resume it.
     Pause(Pause),
     /// The target is unreachable, which ends the whole run.
-    Lost(String),
+    TargetLost(String),
 }
 
 /// A running case.
@@ -57,7 +57,7 @@ pub(super) struct Session<'a> {
     /// The value of `${case}`.
     pub prefix: String,
     pub bindings: Bindings,
-    pub made: Made,
+    pub created: CreatedResources,
     pub observed: Vec<Observed>,
     pub mismatches: Mismatches,
     pub omitted_indexes: OmittedIndexes,
@@ -68,7 +68,7 @@ pub(super) struct Session<'a> {
     /// The current position as indices into `steps`. An `each` adds its round and the index into `do`.
     pub path: Vec<usize>,
     /// Set in a resumed case until the suspended step is reached.
-    pub reentry: Option<Reentry>,
+    pub resume_point: Option<ResumePoint>,
     /// How late the case was resumed, in seconds.
     pub late_s: f64,
     /// What the current step does.
@@ -112,7 +112,7 @@ impl Session<'_> {
     }
 
     /// A failure at the current step, with a single difference.
-    pub fn fail_words(&self, expected: &str, got: &str) -> Stop {
+    pub fn fail_with(&self, expected: &str, got: &str) -> Stop {
         self.fail(vec![Difference::words("", expected, got)])
     }
 
@@ -121,13 +121,13 @@ impl Session<'_> {
         if let BindError::Unknown(name) = error {
             self.missing_name = Some(name.clone());
         }
-        self.fail_words(expected, &error.to_string())
+        self.fail_with(expected, &error.to_string())
     }
 
     /// Binds `${now}` if one of the values uses it.
     pub async fn read_clock(&mut self, values: &[&Value]) -> Result<(), Stop> {
         // A resumed poll repeats its original request.
-        if self.reentry.is_some() && self.bindings.get("now").is_some() {
+        if self.resume_point.is_some() && self.bindings.get("now").is_some() {
             return Ok(());
         }
         if values.iter().any(|value| mentions(value, "now")) {
@@ -184,7 +184,7 @@ impl Session<'_> {
                 let value = self.value(&Value::from(text.as_str())).await?;
                 value
                     .as_f64()
-                    .ok_or_else(|| self.fail_words("a number", &value.to_string()))
+                    .ok_or_else(|| self.fail_with("a number", &value.to_string()))
             }
         }
     }

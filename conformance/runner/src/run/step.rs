@@ -13,7 +13,7 @@ impl Session<'_> {
         steps: &'s [Step],
     ) -> BoxFuture<'s, Result<(), Stop>> {
         Box::pin(async move {
-            let first = self.reentered().unwrap_or(0);
+            let first = self.next_resume_index().unwrap_or(0);
             for (index, step) in steps.iter().enumerate().skip(first) {
                 self.check_interrupted()?;
                 self.place.push(index.to_string());

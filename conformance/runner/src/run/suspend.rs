@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use super::Answer;
 use super::service_clock::service_now_s;
 use super::session::{Session, Stop};
-use super::teardown::Made;
+use super::teardown::CreatedResources;
 use super::verdict::{CaseRun, Verdict};
-use crate::resume::state::Stands;
-use crate::resume::{Keeper, Waiting};
+use crate::resume::state::ExistingTable;
+use crate::resume::{ResumeStore, Waiting};
 use crate::target::{Request, Target};
 
 /// The minimum grace period for resuming a case, in seconds.
@@ -32,7 +32,7 @@ pub(super) enum Pause {
 
 /// The position and remaining time of the suspended step.
 #[derive(Clone, Debug)]
-pub(super) struct Reentry {
+pub(super) struct ResumePoint {
     path: VecDeque<usize>,
     /// What is left of a wait, in seconds.
     pub left_s: f64,
@@ -42,27 +42,27 @@ pub(super) struct Reentry {
 
 impl Session<'_> {
     /// While a case is being resumed, the index at which to enter the next list of steps or rounds.
-    pub(super) fn reentered(&mut self) -> Option<usize> {
-        self.reentry.as_mut()?.path.pop_front()
+    pub(super) fn next_resume_index(&mut self) -> Option<usize> {
+        self.resume_point.as_mut()?.path.pop_front()
     }
 
     /// Saves the resources that a request may create to the state file. Call it before sending.
     pub(super) fn record(&self, request: &Request) -> Result<(), Stop> {
-        let Some(keeper) = &self.options.keeper else {
+        let Some(store) = &self.options.keeper else {
             return Ok(());
         };
-        keeper
-            .before(&self.case.id, &self.prefix, request)
+        store
+            .record_request(&self.case.id, &self.prefix, request)
             .map_err(Stop::Indeterminate)
     }
 
     /// Restores the saved state of a suspended case.
     ///
     /// Returns `Ok(None)` if the case is not due yet.
-    pub(super) async fn go_on(
+    pub(super) async fn resume(
         &mut self,
-        keeper: &Keeper,
-        (prefix, made, waiting): (String, Made, Waiting),
+        store: &ResumeStore,
+        (prefix, created, waiting): (String, CreatedResources, Waiting),
     ) -> Result<Option<()>, Stop> {
         let now_s = service_now_s(self.target)
             .await
@@ -70,14 +70,14 @@ impl Session<'_> {
         if waiting.due_s - now_s > self.options.wait_s_max {
             return Ok(None);
         }
-        keeper.note_continued(&self.case.id);
+        store.note_continued(&self.case.id);
         self.late_s = waiting.late_s.max(now_s - waiting.until_s).max(0.0);
         self.prefix = prefix;
-        self.made = made;
+        self.created = created;
         self.bindings = waiting.bindings;
         self.load_mismatches()?;
         self.observed = waiting.observed;
-        self.reentry = Some(Reentry {
+        self.resume_point = Some(ResumePoint {
             path: waiting.path.into(),
             left_s: (waiting.due_s - now_s).max(0.0),
             polled_s: waiting.polled_s + (now_s - waiting.since_s).max(0.0),
@@ -86,15 +86,15 @@ impl Session<'_> {
     }
 
     /// Saves the state of the case and returns a pending result.
-    pub(super) async fn put_aside(
+    pub(super) async fn suspend(
         &mut self,
-        keeper: &Keeper,
+        store: &ResumeStore,
         pause: Pause,
         started: Instant,
     ) -> Result<CaseRun, Stop> {
         let unreachable =
             |error: crate::target::Unreachable| Stop::Indeterminate(error.to_string());
-        let stands = stands(self.target, &self.made).await?;
+        let stands = existing_tables(self.target, &self.created).await?;
         // Rounds up, because the service reports whole seconds.
         let now_s = service_now_s(self.target).await.map_err(unreachable)? + 1.0;
         let (due_s, until_s, polled_s) = match pause {
@@ -118,8 +118,8 @@ impl Session<'_> {
             stands,
         };
         let run = pending(&self.case.id, &waiting, started);
-        keeper
-            .put_aside(&self.case.id, &self.prefix, &self.made, waiting)
+        store
+            .suspend(&self.case.id, &self.prefix, &self.created, waiting)
             .map_err(Stop::Indeterminate)?;
         Ok(run)
     }
@@ -130,8 +130,8 @@ pub(super) fn pending(id: &str, waiting: &Waiting, started: Instant) -> CaseRun 
     let reason = format!(
         "{}: falls due at {}, to be continued before {}",
         waiting.step,
-        instant(waiting.due_s),
-        instant(waiting.until_s)
+        format_timestamp(waiting.due_s),
+        format_timestamp(waiting.until_s)
     );
     CaseRun {
         id: id.to_owned(),
@@ -145,15 +145,18 @@ pub(super) fn pending(id: &str, waiting: &Waiting, started: Instant) -> CaseRun 
 }
 
 /// A time in whole seconds, rounded up, as `2026-01-01T00:00:00Z`.
-pub fn instant(seconds: f64) -> String {
+pub fn format_timestamp(seconds: f64) -> String {
     Timestamp::from_second(seconds.ceil() as i64)
         .map_or_else(|_| format!("{seconds} s"), |time| time.to_string())
 }
 
 /// The tables of a case that currently exist.
-async fn stands(target: &dyn Target, made: &Made) -> Result<Vec<Stands>, Stop> {
-    let mut stands = Vec::new();
-    for (caller, table) in made.tables() {
+async fn existing_tables(
+    target: &dyn Target,
+    created: &CreatedResources,
+) -> Result<Vec<ExistingTable>, Stop> {
+    let mut tables = Vec::new();
+    for (caller, table) in created.tables() {
         let request = Request {
             caller,
             ..Request::of("DescribeTable", &json!({ "TableName": table }))
@@ -161,21 +164,21 @@ async fn stands(target: &dyn Target, made: &Made) -> Result<Vec<Stands>, Stop> {
         let raw = target.call(&request).await;
         let answer = Answer::new(raw.map_err(|error| Stop::Indeterminate(error.to_string()))?);
         if let Some(arn) = answer.at("/Table/TableArn").and_then(Value::as_str) {
-            stands.push(Stands {
+            tables.push(ExistingTable {
                 caller,
                 table: table.to_owned(),
                 arn: arn.to_owned(),
             });
         }
     }
-    Ok(stands)
+    Ok(tables)
 }
 
 /// Whether a table that existed when its case was suspended has been deleted or replaced.
-pub async fn is_gone(target: &dyn Target, stood: &Stands) -> bool {
+pub async fn is_gone(target: &dyn Target, existing: &ExistingTable) -> bool {
     let request = Request {
-        caller: stood.caller,
-        ..Request::of("DescribeTable", &json!({ "TableName": stood.table }))
+        caller: existing.caller,
+        ..Request::of("DescribeTable", &json!({ "TableName": existing.table }))
     };
     // A missing answer, like a throttle, proves nothing about the table.
     let Ok(raw) = target.call(&request).await else {
@@ -183,7 +186,7 @@ pub async fn is_gone(target: &dyn Target, stood: &Stands) -> bool {
     };
     let answer = Answer::new(raw);
     match answer.at("/Table/TableArn").and_then(Value::as_str) {
-        Some(arn) => arn != stood.arn,
+        Some(arn) => arn != existing.arn,
         None => answer.error() == Some("ResourceNotFoundException"),
     }
 }

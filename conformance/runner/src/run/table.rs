@@ -41,7 +41,7 @@ impl Session<'_> {
             if !poll.pause(self).await? {
                 let got = now.map_or_else(|| answer.outline(), str::to_owned);
                 let difference = Difference::words("/Table/TableStatus", status, got);
-                return Err(poll.over(self.fail(vec![difference])));
+                return Err(poll.timed_out(self.fail(vec![difference])));
             }
         }
     }

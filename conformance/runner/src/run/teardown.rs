@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 
 use super::Answer;
 use super::Options;
-use super::send::comes_back;
+use super::send::wait_to_reconnect;
 use crate::aws::listing;
-use crate::target::buckets::{Buckets, Trouble};
+use crate::target::buckets::{Buckets, S3Error};
 use crate::target::{Caller, Request, Target, Unreachable, retry};
 
 /// The maximum number of attempts to delete one table or backup.
@@ -23,7 +23,7 @@ const BUCKET_PAUSES: u64 = 4;
 
 /// The tables, backups and buckets that a case has created and not yet deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Made {
+pub struct CreatedResources {
     tables: BTreeSet<(Caller, String)>,
     backups: BTreeSet<(Caller, String)>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -43,7 +43,7 @@ pub(super) fn table_pointer(operation: &str) -> Option<&'static str> {
     }
 }
 
-impl Made {
+impl CreatedResources {
     /// Whether there is nothing to delete.
     pub fn is_empty(&self) -> bool {
         let Self {
@@ -185,12 +185,12 @@ impl Made {
 }
 
 /// Deletes a bucket, with retries: a running export may add objects after it was emptied.
-async fn remove(target: &dyn Target, buckets: &dyn Buckets, name: &str) -> Result<(), Trouble> {
+async fn remove(target: &dyn Target, buckets: &dyn Buckets, name: &str) -> Result<(), S3Error> {
     let mut pauses = 1..=BUCKET_PAUSES;
     loop {
         let removed = buckets.remove(name).await;
         let is_written_to = match &removed {
-            Err(Trouble::Refused(why)) => why.contains("not empty") || why.contains("NotEmpty"),
+            Err(S3Error::Refused(why)) => why.contains("not empty") || why.contains("NotEmpty"),
             _ => false,
         };
         match pauses.next().filter(|_| is_written_to) {
@@ -224,7 +224,7 @@ async fn delete(
             }
             // If the request took effect, the retry gets a not-found error.
             Err(Unreachable::Refused(_) | Unreachable::Broken(_))
-                if comes_back(options, unreached).await =>
+                if wait_to_reconnect(options, unreached).await =>
             {
                 continue;
             }

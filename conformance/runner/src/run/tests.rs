@@ -8,14 +8,14 @@ use std::time::Duration;
 use futures::future::{BoxFuture, ready};
 use serde_json::{Value, json};
 
-use super::{CaseRun, Lost, Options, Verdict, run_case};
+use super::{CaseRun, Options, TargetLost, Verdict, run_case};
 use crate::case::{Case, Need, load};
 use crate::target::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 
 mod fairness;
 mod items;
 mod many;
-mod moments;
+mod propagation;
 
 type Scripted = Result<(u16, Value), Unreachable>;
 
@@ -23,7 +23,7 @@ type Scripted = Result<(u16, Value), Unreachable>;
 struct Fake {
     description: Description,
     answers: Mutex<VecDeque<Scripted>>,
-    asked: Mutex<Vec<Request>>,
+    requests: Mutex<Vec<Request>>,
     waited_s: Mutex<f64>,
 }
 
@@ -40,13 +40,13 @@ impl Fake {
         Self {
             description,
             answers: Mutex::new(answers.into_iter().collect()),
-            asked: Mutex::default(),
+            requests: Mutex::default(),
             waited_s: Mutex::default(),
         }
     }
 
     fn operations(&self) -> Vec<String> {
-        self.asked
+        self.requests
             .lock()
             .unwrap()
             .iter()
@@ -61,7 +61,7 @@ impl Target for Fake {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        self.asked.lock().unwrap().push(request.clone());
+        self.requests.lock().unwrap().push(request.clone());
         let mut answers = self.answers.lock().unwrap();
         let next = if answers.len() > 1 {
             answers.pop_front()
@@ -91,7 +91,7 @@ fn case(more: &str, steps: &str) -> Case {
     load::parse("g/n", "g/n.json", &text).unwrap()
 }
 
-async fn tried(fake: &Fake, case: &Case) -> Result<CaseRun, Lost> {
+async fn try_run(fake: &Fake, case: &Case) -> Result<CaseRun, TargetLost> {
     let options = Options {
         prefix: "lb-r".to_owned(),
         reconnect_pause: std::time::Duration::from_millis(1),
@@ -101,7 +101,7 @@ async fn tried(fake: &Fake, case: &Case) -> Result<CaseRun, Lost> {
 }
 
 async fn verdict(fake: &Fake, steps: &str) -> CaseRun {
-    tried(fake, &case("", steps)).await.unwrap()
+    try_run(fake, &case("", steps)).await.unwrap()
 }
 
 fn error(status: u16, name: &str) -> Scripted {
@@ -191,7 +191,7 @@ async fn a_time_out_is_indeterminate() {
 #[tokio::test]
 async fn an_unreachable_target_is_given_up_after_six_tries() {
     let fake = Fake::new([Err(Unreachable::Refused("refused".to_owned()))]);
-    assert!(tried(&fake, &case("", LIST)).await.is_err());
+    assert!(try_run(&fake, &case("", LIST)).await.is_err());
     assert_eq!(fake.operations().len(), 6);
 }
 
@@ -284,7 +284,7 @@ async fn a_long_wait_needs_a_movable_clock() {
 async fn an_unmet_need_is_unsupported() {
     let mut fake = Fake::new([Ok((200, json!({})))]);
     fake.description.lacks = [Need::TwoAccounts].into();
-    let run = tried(&fake, &case(r#", "needs": ["two-accounts"]"#, LIST))
+    let run = try_run(&fake, &case(r#", "needs": ["two-accounts"]"#, LIST))
         .await
         .unwrap();
     assert_eq!(run.reason.as_deref(), Some("needs two accounts"));
@@ -294,7 +294,7 @@ async fn an_unmet_need_is_unsupported() {
 #[tokio::test]
 async fn an_unspecified_case_never_fails_and_records_the_answer() {
     let fake = Fake::new([error(400, "ValidationException")]);
-    let run = tried(&fake, &case(r#", "unspecified": "sources disagree""#, LIST))
+    let run = try_run(&fake, &case(r#", "unspecified": "sources disagree""#, LIST))
         .await
         .unwrap();
     assert_eq!(run.verdict, Verdict::Unspecified);
@@ -308,7 +308,7 @@ async fn an_observed_answer_is_recorded_and_missing_bindings_are_null() {
     let fake = Fake::new([error(400, "ValidationException")]);
     let run = verdict(&fake, steps).await;
     assert_eq!((run.verdict, run.observed.len()), (Verdict::Pass, 2));
-    let body: Value = serde_json::from_slice(&fake.asked.lock().unwrap()[1].body).unwrap();
+    let body: Value = serde_json::from_slice(&fake.requests.lock().unwrap()[1].body).unwrap();
     assert_eq!(body, json!({ "ExclusiveStartTableName": null }));
 }
 
@@ -328,7 +328,7 @@ async fn a_request_is_sent_as_it_is_written() {
         "raw": {"body": "no json ${case}", "headers": {"Content-Type": null, "x-amz-target": "T"}, "method": "GET", "path": "/p"}}]"#;
     let fake = Fake::new([Ok((200, json!({})))]);
     verdict(&fake, steps).await;
-    let request = fake.asked.lock().unwrap()[0].clone();
+    let request = fake.requests.lock().unwrap()[0].clone();
     assert_eq!(request.body, b"no json lb-r-7");
     assert_eq!(
         (request.method.as_deref(), request.path.as_deref()),
@@ -366,26 +366,26 @@ async fn created_resources_are_deleted_and_leftovers_are_reported() {
 async fn clean_up_continues_after_a_reconnection() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
     let broken = || Err(Unreachable::Broken("closed".to_owned()));
-    let refused = || Err(Unreachable::Refused("nobody".to_owned()));
+    let refused = || Err(Unreachable::Refused("refused".to_owned()));
     let deleted = error(400, "ResourceNotFoundException");
     let fake = Fake::new([Ok((200, json!({}))), broken(), refused(), deleted]);
     assert_eq!(verdict(&fake, steps).await.leftovers, [""; 0]);
 
     let gone = std::iter::once(Ok((200, json!({})))).chain((0..6).map(|_| refused()));
     let run = verdict(&Fake::new(gone), steps).await;
-    assert_eq!(run.leftovers, ["table lb-r-7-t: nobody"]);
+    assert_eq!(run.leftovers, ["table lb-r-7-t: refused"]);
 }
 
 #[tokio::test]
 async fn clean_up_waits_only_once_for_an_unreachable_target() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-a"}},
         {"call": "CreateTable", "in": {"TableName": "${case}-b"}}]"#;
-    let made = || Ok((200, json!({})));
-    let refused = Err(Unreachable::Refused("nobody".to_owned()));
-    let fake = Fake::new([made(), made(), refused]);
+    let created = || Ok((200, json!({})));
+    let refused = Err(Unreachable::Refused("refused".to_owned()));
+    let fake = Fake::new([created(), created(), refused]);
     assert_eq!(verdict(&fake, steps).await.leftovers.len(), 2);
     // Six times for the first table, once for the second.
-    assert_eq!(fake.asked.lock().unwrap().len(), 2 + 6 + 1);
+    assert_eq!(fake.requests.lock().unwrap().len(), 2 + 6 + 1);
 }
 
 #[tokio::test]
@@ -397,7 +397,7 @@ async fn pages_are_followed_and_judged_together() {
         Ok((200, json!({ "S": [{ "a": 2 }] }))),
     ]);
     assert_eq!(verdict(&fake, steps).await.verdict, Verdict::Pass);
-    let body: Value = serde_json::from_slice(&fake.asked.lock().unwrap()[1].body).unwrap();
+    let body: Value = serde_json::from_slice(&fake.requests.lock().unwrap()[1].body).unwrap();
     assert_eq!(body, json!({ "Limit": 1, "E": "c" }));
 }
 
@@ -416,13 +416,13 @@ async fn values_are_computed_from_each_other_and_from_the_clock() {
                     {"call": "ListTables", "in": {"a": "${a}"}}]"#;
     let fake = Fake::new([Ok((200, json!({})))]);
     verdict(&fake, steps).await;
-    let body: Value = serde_json::from_slice(&fake.asked.lock().unwrap()[0].body).unwrap();
+    let body: Value = serde_json::from_slice(&fake.requests.lock().unwrap()[0].body).unwrap();
     assert_eq!(body, json!({ "a": 1_700_000_001.123 }));
 }
 
 #[tokio::test]
 async fn a_rejection_during_preparation_is_labelled() {
-    let run = tried(
+    let run = try_run(
         &Fake::new([error(400, "ValidationException")]),
         &case(r#", "tables": {"t": {}}"#, LIST),
     )
@@ -456,7 +456,7 @@ async fn items_are_read_to_the_last_page() {
         Ok((200, json!({ "Items": [{ "pk": { "S": "a" } }] }))),
     ]);
     assert_eq!(verdict(&fake, steps).await.verdict, Verdict::Pass);
-    let body: Value = serde_json::from_slice(&fake.asked.lock().unwrap()[0].body).unwrap();
+    let body: Value = serde_json::from_slice(&fake.requests.lock().unwrap()[0].body).unwrap();
     assert_eq!(body["ConsistentRead"], json!(true));
 }
 

@@ -19,7 +19,7 @@ use crate::target::Request;
 const MARGIN: f64 = 4.0;
 
 /// The operations that trigger a transient status, each with the pointer to its table name and the status.
-const BEGINNINGS: [(&str, &str, &str); 6] = [
+const TRIGGERS: [(&str, &str, &str); 6] = [
     ("CreateTable", "/TableName", "CREATING"),
     ("RestoreTableFromBackup", "/TargetTableName", "CREATING"),
     ("RestoreTableToPointInTime", "/TargetTableName", "CREATING"),
@@ -92,16 +92,16 @@ pub(super) fn without_progress(
 impl Transient {
     /// Whether a request may begin a status.
     pub fn may_begin(request: &Request) -> bool {
-        BEGINNINGS
+        TRIGGERS
             .iter()
             .any(|(operation, ..)| *operation == request.operation)
     }
 
     /// The status that an accepted request has begun.
     pub fn begun(request: &Request, answer: &Answer, since_s: f64) -> Option<Self> {
-        let mut beginnings = BEGINNINGS.into_iter().filter(|_| answer.is_ok());
+        let mut triggers = TRIGGERS.into_iter().filter(|_| answer.is_ok());
         let (_, pointer, status) =
-            beginnings.find(|(operation, ..)| *operation == request.operation)?;
+            triggers.find(|(operation, ..)| *operation == request.operation)?;
         let body = body(request);
         let table = body.pointer(pointer)?.clone();
         let index = body.pointer("/GlobalSecondaryIndexUpdates/0/Create/IndexName");

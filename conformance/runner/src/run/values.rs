@@ -31,7 +31,7 @@ impl Session<'_> {
                 }
             }
             if waiting.len() == before {
-                return Err(self.fail_words("a value", &problem.unwrap_or_default()));
+                return Err(self.fail_with("a value", &problem.unwrap_or_default()));
             }
             pending = waiting;
         }

@@ -67,9 +67,9 @@ pub struct Failure {
 
 impl Failure {
     /// The step and what differed, in one line.
-    pub fn told(&self) -> String {
-        let told: Vec<String> = self.differences.iter().map(ToString::to_string).collect();
-        format!("{}: {}", self.step, told.join("; "))
+    pub fn summary(&self) -> String {
+        let texts: Vec<String> = self.differences.iter().map(ToString::to_string).collect();
+        format!("{}: {}", self.step, texts.join("; "))
     }
 }
 

@@ -9,20 +9,20 @@ use crate::case::WaitStep;
 /// A case releases its slot during waits of at least this many seconds.
 const LONG_S: f64 = 2.5;
 /// The interval at which a waiting case checks for an interruption, in seconds.
-const LOOK_S: f64 = 0.5;
+const INTERRUPT_CHECK_S: f64 = 0.5;
 
 impl Session<'_> {
     pub(super) async fn run_wait(&mut self, step: &WaitStep) -> Result<(), Stop> {
         self.attempt.transient = None;
-        let seconds = match self.reentry.take() {
-            Some(reentry) => reentry.left_s,
+        let seconds = match self.resume_point.take() {
+            Some(resume_point) => resume_point.left_s,
             None => self.quantity(Some(&step.wait_s), 0.0).await?,
         };
         if Duration::try_from_secs_f64(seconds).is_err() {
-            return Err(self.fail_words("a time", &seconds.to_string()));
+            return Err(self.fail_with("a time", &seconds.to_string()));
         }
         if self.is_virtual() {
-            return self.pass(seconds).await;
+            return self.sleep(seconds).await;
         }
         if seconds > self.options.wait_s_max {
             return Err(match self.options.keeper {
@@ -31,25 +31,25 @@ impl Session<'_> {
             });
         }
         if seconds < LONG_S {
-            return self.pass(seconds).await;
+            return self.sleep(seconds).await;
         }
         self.slot.release().await;
-        let waited = self.pass_by_and_by(seconds).await;
+        let waited = self.wait_interruptibly(seconds).await;
         self.slot.acquire().await;
         waited
     }
 
-    pub(super) async fn pass_by_and_by(&self, seconds: f64) -> Result<(), Stop> {
+    pub(super) async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
         let mut left_s = seconds;
         while left_s > 0.0 {
             self.check_interrupted()?;
-            self.pass(left_s.min(LOOK_S)).await?;
-            left_s -= LOOK_S;
+            self.sleep(left_s.min(INTERRUPT_CHECK_S)).await?;
+            left_s -= INTERRUPT_CHECK_S;
         }
         Ok(())
     }
 
-    async fn pass(&self, seconds: f64) -> Result<(), Stop> {
+    async fn sleep(&self, seconds: f64) -> Result<(), Stop> {
         let passed = self.target.wait(Duration::from_secs_f64(seconds)).await;
         passed.map_err(|error| Stop::Indeterminate(error.to_string()))
     }

@@ -77,7 +77,10 @@ pub fn verdict_by(
     match findings.iter().any(|it| it.place == NOT_COMPARED) {
         true => (
             Verdict::Indeterminate,
-            Some(format!("the items were not compared: {}", failure.told())),
+            Some(format!(
+                "the items were not compared: {}",
+                failure.summary()
+            )),
         ),
         false => (Verdict::Pass, None),
     }

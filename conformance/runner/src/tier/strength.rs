@@ -12,7 +12,7 @@ use crate::run::Failure;
 
 /// The clauses that the failures of one case can rest on.
 #[derive(Clone, Debug)]
-pub struct Grounds {
+pub struct CaseEvidence {
     /// The strength of the case itself.
     pub own: Strength,
     /// The strongest clause that it cites.
@@ -20,7 +20,7 @@ pub struct Grounds {
     promises: Vec<(Path, Strength)>,
 }
 
-impl Grounds {
+impl CaseEvidence {
     pub fn of(corpus: &Corpus, case: &Case) -> Self {
         let own = corpus.strength(case);
         let strength = |id: &str| corpus.clauses.get(id).map(|clause| clause.strength);
@@ -80,9 +80,9 @@ mod tests {
     fn an_unknown_clause_does_not_make_lost_items_weak() {
         let text = r#"{"title": "t", "clauses": ["OURS-1"], "steps": [{"call": "ListTables"}]}"#;
         let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
-        let grounds = Grounds::of(&Corpus::load(&Source::BuiltIn).unwrap(), &case);
+        let case_evidence = CaseEvidence::of(&Corpus::load(&Source::BuiltIn).unwrap(), &case);
         assert_eq!(
-            grounds.of_data(Some(Path::Backup), true).unwrap().1,
+            case_evidence.of_data(Some(Path::Backup), true).unwrap().1,
             "CONSISTENCY-001"
         );
     }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::Tier;
 use super::path::Path;
-use crate::expectations::{Known, Standing};
+use crate::expectations::{KnownDifferences, Standing};
 use crate::pattern::Difference;
 use crate::report::levels::Level;
 use crate::report::paths::{self, Row};
@@ -190,7 +190,7 @@ fn only_large_counts_of_missing_items_may_vary() {
         ("changed", 300, 301, false),
     ] {
         let (standing, _) =
-            Known::of(&failure(kind, before)).compare(&failure(kind, now), Tier::Data);
+            KnownDifferences::of(&failure(kind, before)).compare(&failure(kind, now), Tier::Data);
         assert_eq!(
             standing == Standing::Expected,
             is_known,
@@ -305,7 +305,7 @@ async fn the_text_of_a_service_stays_text_in_every_report() {
     };
     for (text, own_commands) in [
         (terminal::text(&report, true), 0),
-        (terminal::laid_out(&report, log), 2),
+        (terminal::with_layout(&report, log), 2),
         (actions::annotations(&report), 1),
         (actions::summary(&report, None), 0),
         (junit::text(&report).unwrap(), 0),

@@ -8,11 +8,11 @@ use lookback_runner::check::run_in_two_lanes;
 
 use crate::case::Case;
 use crate::cli::at::At;
-use crate::cli::aws::Left;
+use crate::cli::aws::Completion;
 use crate::cli::progress::Progress;
 use crate::cli::setup::Setup;
 use crate::cli::soak::{self, args::SoakArgs};
-use crate::cli::{INTERRUPTED, NotMade};
+use crate::cli::{CommandError, INTERRUPTED};
 use crate::report::outcome::NOT_JUDGED;
 use crate::run::{CaseRun, Options, run_many};
 use crate::signals::Signals;
@@ -25,7 +25,7 @@ pub async fn run_cases(
     jobs: usize,
     options: &Options,
     mut signals: Signals,
-) -> Result<(Vec<CaseRun>, Left), NotMade> {
+) -> Result<(Vec<CaseRun>, Completion), CommandError> {
     // Concurrent cases would move each other's clock.
     let jobs = if setup.description.movable_clock {
         1
@@ -50,20 +50,20 @@ pub async fn run_cases(
     progress.finish();
     interrupt.abort();
     let runs =
-        runs.map_err(|lost| NotMade(format!("{lost}; check that the service still runs")))?;
+        runs.map_err(|lost| CommandError(format!("{lost}; check that the service still runs")))?;
     let interrupted = options.shared.interrupted.load(Ordering::Relaxed);
-    Ok((runs, Left::clean(interrupted)))
+    Ok((runs, Completion::clean(interrupted)))
 }
 
 /// Runs the soak with faults that a level requires in addition to its cases, and returns its exit status.
-pub async fn run_soak(at: &At, is_aws: bool) -> Result<u8, NotMade> {
+pub async fn run_soak(at: &At, is_aws: bool) -> Result<u8, CommandError> {
     if is_aws {
         eprintln!(
             "the level is not judged: it needs a soak under faults, which cannot run with --aws"
         );
         return Ok(NOT_JUDGED);
     }
-    let wrong = |error: clap::Error| NotMade(error.to_string());
+    let wrong = |error: clap::Error| CommandError(error.to_string());
     let command = SoakArgs::augment_args(clap::Command::new("soak"));
     let options = command.try_get_matches_from(["soak", "--faults"]);
     let mut soak = SoakArgs::from_arg_matches(&options.map_err(wrong)?).map_err(wrong)?;

@@ -2,23 +2,27 @@
 
 use std::sync::Arc;
 
-use lookback_reference::{Choices, Settings};
+use lookback_command::quote;
+use lookback_reference::Settings;
 use lookback_runner::check::{ExpectationFile, ExpectationFileError, Selection, add_case_file};
 
-use super::JOBS;
 use super::output::Output;
 use crate::case::lint;
-use crate::cli::NotMade;
+use crate::cli::CommandError;
 use crate::cli::args::{CheckArgs, Profile};
-use crate::cli::setup::Setup;
+use crate::cli::aws;
+use crate::cli::setup::{Setup, model_settings};
 use crate::corpus::{Corpus, Source};
 use crate::expectations::standing::Rules;
 use crate::expectations::{OWN, Policy};
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
-use crate::resume::{Keeper, TargetIdentity};
+use crate::resume::{ResumeStore, TargetIdentity};
 use crate::run::Options;
 use crate::serve::ChoiceMode;
+
+/// The default number of concurrent cases on a real clock.
+const JOBS: usize = 8;
 
 impl CheckArgs {
     /// Whether the target is a service outside this process.
@@ -31,7 +35,7 @@ impl CheckArgs {
     }
 
     /// The requested cases. Those of `--case-file` are added to the corpus.
-    pub(super) fn selection(&self, corpus: &mut Corpus) -> Result<Selection, NotMade> {
+    pub(super) fn selection(&self, corpus: &mut Corpus) -> Result<Selection, CommandError> {
         let mut selection = Selection::default();
         selection.ids.clone_from(&self.cases);
         selection.filters.clone_from(&self.filters);
@@ -51,7 +55,7 @@ impl CheckArgs {
     }
 
     /// The requested reports. The baseline is read now, because the run may overwrite its file.
-    pub(super) fn output(&self, selection: &Selection) -> Result<Output, NotMade> {
+    pub(super) fn output(&self, selection: &Selection) -> Result<Output, CommandError> {
         let baseline = self
             .baseline
             .as_deref()
@@ -83,12 +87,15 @@ impl CheckArgs {
     }
 
     /// Locks and reads the file of `--resume`.
-    pub(super) fn resume_store(&self, corpus: &Corpus) -> Result<Option<Arc<Keeper>>, NotMade> {
+    pub(super) fn resume_store(
+        &self,
+        corpus: &Corpus,
+    ) -> Result<Option<Arc<ResumeStore>>, CommandError> {
         let Some(path) = &self.resume else {
             return Ok(None);
         };
         if !self.is_external() {
-            return Err(NotMade(
+            return Err(CommandError(
                 "--resume needs --endpoint or --aws: the embedded server ends with its run"
                     .to_owned(),
             ));
@@ -104,7 +111,7 @@ impl CheckArgs {
                 self.at.access_key.clone()
             },
         };
-        let store = Keeper::open(path, &identity)?;
+        let store = ResumeStore::open(path, &identity)?;
         store.check_cases(|id| corpus.cases.iter().find(|case| case.id == id))?;
         Ok(Some(Arc::new(store)))
     }
@@ -115,17 +122,11 @@ impl CheckArgs {
     }
 
     /// The settings of the embedded model.
-    pub(super) fn model_settings(&self) -> Settings {
-        let seed = self.seed.unwrap_or(0);
-        let choices = match self.choices {
-            None | Some(ChoiceMode::Exact) => Choices::exact(),
-            Some(ChoiceMode::Typical) => Choices::typical(),
-            Some(ChoiceMode::Adversarial) => Choices::adversarial(seed),
-        };
-        Settings {
-            choices: Choices { seed, ..choices },
-            ..Settings::default()
-        }
+    pub(in crate::cli) fn model_settings(&self) -> Settings {
+        model_settings(
+            self.choices.unwrap_or(ChoiceMode::Exact),
+            self.seed.unwrap_or(0),
+        )
     }
 
     /// How verdicts are compared with the expected ones. `setup` is absent if the target was not contacted.
@@ -145,13 +146,28 @@ impl CheckArgs {
         Policy::new(corpus, &rules, self.tier())
     }
 
-    pub(super) fn run_options(&self, policy: Policy, store: Option<Arc<Keeper>>) -> Options {
+    pub(super) fn run_options(&self, policy: Policy, store: Option<Arc<ResumeStore>>) -> Options {
         let wait_s_max = self.wait_s_max();
         Options {
             wait_s_max,
             poll_s_max: self.poll_s_max(),
             expecting: Some(policy.into_rerun_policy(self.update_expectations)),
             ..store.map_or_else(Options::new, |store| Options::resumable(store, wait_s_max))
+        }
+    }
+
+    /// The command that cleans up after a run on AWS that was killed.
+    pub(super) fn sweep_command(&self, prefix: &str) -> String {
+        let sweep = aws::sweep_command(
+            &self.aws,
+            &self.at.region,
+            self.at.endpoint.as_deref(),
+            prefix,
+        );
+        match &self.resume {
+            // Keeps the resources of suspended cases.
+            Some(path) => format!("{sweep} --resume {}", quote(&path.display().to_string())),
+            None => sweep,
         }
     }
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use lookback_command::{print_verbatim, write};
 use lookback_runner::check::ensure_writable;
 
-use crate::cli::{NotMade, print};
+use crate::cli::{CommandError, print};
 use crate::corpus::Corpus;
 use crate::expectations::Policy;
 use crate::report::moved::{self, moves};
@@ -61,18 +61,18 @@ impl Output {
     ///
     /// # Errors
     /// A file is unwritable, or is named for two reports.
-    pub fn check_paths(&self) -> Result<(), NotMade> {
+    pub fn check_paths(&self) -> Result<(), CommandError> {
         let files = [&self.json, &self.junit, &self.html, &self.badge];
         let mut named = BTreeSet::new();
         for path in files.into_iter().flatten() {
             if !named.insert(path) && !path.starts_with("/dev") {
-                return Err(NotMade(format!(
+                return Err(CommandError(format!(
                     "two reports would be written to {}; give each a file of its own",
                     path.display()
                 )));
             }
             ensure_writable(path).map_err(|error| {
-                NotMade(format!(
+                CommandError(format!(
                     "cannot write {}: {error}; give another file",
                     path.display()
                 ))
@@ -90,12 +90,12 @@ impl Output {
         report: &Report,
         outcome: &Outcome,
         corpus: &Corpus,
-    ) -> Result<(), NotMade> {
+    ) -> Result<(), CommandError> {
         let before = self.baseline.as_ref();
         let file = |path: &Path, text: &str| {
             write(path, text)?;
             print(&format!("wrote {}\n", path.display()));
-            Ok::<_, NotMade>(())
+            Ok::<_, CommandError>(())
         };
         if let Some(before) = before {
             print(&format!(
@@ -108,7 +108,7 @@ impl Output {
         }
         if let Some(path) = &self.junit {
             let text = junit::with_outcome(report, outcome)
-                .map_err(|error| NotMade(format!("--junit: {error}")))?;
+                .map_err(|error| CommandError(format!("--junit: {error}")))?;
             file(path, &text)?;
         }
         if let Some(path) = &self.html {
@@ -142,11 +142,11 @@ fn is_in_actions() -> bool {
 }
 
 /// Appends to the job summary of GitHub Actions.
-fn summary(text: &str) -> Result<(), NotMade> {
+fn summary(text: &str) -> Result<(), CommandError> {
     let Some(path) = env::var_os("GITHUB_STEP_SUMMARY") else {
         return Ok(());
     };
     let file = OpenOptions::new().create(true).append(true).open(&path);
     file.and_then(|mut file| file.write_all(text.as_bytes()))
-        .map_err(|error| NotMade(format!("GITHUB_STEP_SUMMARY: {error}")))
+        .map_err(|error| CommandError(format!("GITHUB_STEP_SUMMARY: {error}")))
 }

@@ -29,18 +29,18 @@ fn node(value: &Value, at: &str, places: &[&str], depth: usize) -> Markup {
         @match value {
             Value::Object(members) if !members.is_empty() => {
                 "{\n"
-                @for (place, (name, value)) in members.iter().enumerate() {
+                @for (index, (name, value)) in members.iter().enumerate() {
                     (indent) (Value::from(name.as_str()).to_string()) ": "
                     (node(value, &below(at, name), places, depth + 1))
-                    @if place + 1 < members.len() { "," } "\n"
+                    @if index + 1 < members.len() { "," } "\n"
                 }
                 (end) "}"
             }
             Value::Array(members) if !members.is_empty() => {
                 "[\n"
-                @for (place, value) in members.iter().enumerate() {
-                    (indent) (node(value, &below(at, &place.to_string()), places, depth + 1))
-                    @if place + 1 < members.len() { "," } "\n"
+                @for (index, value) in members.iter().enumerate() {
+                    (indent) (node(value, &below(at, &index.to_string()), places, depth + 1))
+                    @if index + 1 < members.len() { "," } "\n"
                 }
                 (end) "]"
             }

@@ -118,7 +118,7 @@ fn one(case: &CaseReport, known: Option<&Case>, cause: Option<&usize>, report: &
                     @if let Some(why) = why(case) { span.why { (why) } }
                 }
             }
-            (copied("Repeat it", &format!("Copy the command that repeats {}", case.id), &case.repeat))
+            (copyable("Repeat it", &format!("Copy the command that repeats {}", case.id), &case.repeat))
             @if let Some(reason) = &case.expected { p { b { "Known as " } (reason) } }
             @if let Some(reason) = &case.reason { p { b { "Because " } (reason) } }
             @if let Some(failure) = &case.failure { (differences(failure)) }
@@ -138,7 +138,7 @@ fn one(case: &CaseReport, known: Option<&Case>, cause: Option<&usize>, report: &
             @if let (Some(known), true) = (known, case.verdict != Verdict::Pass) {
                 details.script {
                     summary { "As a script for the AWS CLI" }
-                    (copied("Script", &format!("Copy the script of {}", case.id), &explain::script(known, report.target.url.as_deref())))
+                    (copyable("Script", &format!("Copy the script of {}", case.id), &explain::script(known, report.target.url.as_deref())))
                 }
             }
         }
@@ -174,9 +174,9 @@ fn differences(failure: &Failure) -> Markup {
 }
 
 /// A text with a button that copies it.
-fn copied(name: &str, label: &str, text: &str) -> Markup {
+fn copyable(name: &str, label: &str, text: &str) -> Markup {
     html! {
-        div.copied {
+        div.copyable {
             pre tabindex="0" aria-label=(name) { code { (text) } }
             button.copy type="button" aria-label=(label) { "Copy" }
         }

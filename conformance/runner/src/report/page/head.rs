@@ -6,7 +6,7 @@ use super::percent;
 use crate::expectations::Standing;
 use crate::report::causes::{Cause, by_tier};
 use crate::report::levels::LevelReport;
-use crate::report::moved::{self, Move};
+use crate::report::moved::{self, CaseChange};
 use crate::report::{Figures, Outcome, Report, TargetReport};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
@@ -25,7 +25,7 @@ pub fn header(
     report: &Report,
     outcome: &Outcome,
     before: Option<&Report>,
-    moved: Option<&[Move]>,
+    moved: Option<&[CaseChange]>,
 ) -> Markup {
     let (target, figures) = (&report.target, &report.figures);
     let unexpected = report.cases.iter();
@@ -81,7 +81,7 @@ pub fn header(
     }
 }
 
-fn balance(moved: &[Move]) -> Markup {
+fn balance(moved: &[CaseChange]) -> Markup {
     let losses = moved.iter().filter(|one| one.is_loss()).count();
     let gains = moved.iter().filter(|one| one.is_gain()).count();
     html! {
@@ -149,13 +149,13 @@ pub fn causes(causes: &[Cause]) -> Markup {
 }
 
 /// The regressions and the new passes.
-pub fn moved(moves: &[Move]) -> Markup {
-    let losses: Vec<&Move> = moves.iter().filter(|one| one.is_loss()).collect();
-    let gains: Vec<&Move> = moves.iter().filter(|one| one.is_gain()).collect();
-    let items = |moves: &[&Move]| {
+pub fn moved(moves: &[CaseChange]) -> Markup {
+    let losses: Vec<&CaseChange> = moves.iter().filter(|one| one.is_loss()).collect();
+    let gains: Vec<&CaseChange> = moves.iter().filter(|one| one.is_gain()).collect();
+    let items = |moves: &[&CaseChange]| {
         html! { ul { @for one in moves { li { a href={ "#" (one.id) } { (one.title) } } } } }
     };
-    let list = |name: &str, moves: &[&Move]| {
+    let list = |name: &str, moves: &[&CaseChange]| {
         let (first, rest) = moves.split_at(moves.len().min(LISTED_MAX));
         html! {
             @if !moves.is_empty() {

@@ -55,7 +55,7 @@ pub fn of(report: &Report) -> Markup {
             summary { h2 { "Capabilities" } }
             table {
                 thead { tr {
-                    th scope="col" { span.said { "capability" } }
+                    th scope="col" { span.sr-only { "capability" } }
                     @for ((verdict, short), _) in shown(&report.figures) { th scope="col" { abbr title=(verdict) { (short) } } }
                 } }
                 tbody {

@@ -5,7 +5,7 @@
   const form = document.querySelector("form");
   const list = document.querySelector(".cases");
   const more = document.querySelector(".more");
-  const said = document.querySelector("p.said");
+  const announcement = document.querySelector("p.sr-only");
   const cases = [...list.children].map((node) => ({
     node,
     text: node.firstElementChild.textContent.toLowerCase(),
@@ -86,8 +86,8 @@
       button.focus();
     }
     button.textContent = "Copied";
-    said.textContent = "Copied";
-    setTimeout(() => (button.textContent = "Copy", said.textContent = ""), 2000);
+    announcement.textContent = "Copied";
+    setTimeout(() => (button.textContent = "Copy", announcement.textContent = ""), 2000);
   };
 
   form.addEventListener("input", filter);

@@ -64,10 +64,13 @@ fn a_held_lock_blocks_and_a_stale_lock_file_does_not() {
 
 #[test]
 fn a_missing_folder_is_reported() {
-    let told = StateFile::lock(Path::new("/nonexistent/run.json"))
+    let message = StateFile::lock(Path::new("/nonexistent/run.json"))
         .unwrap_err()
         .to_string();
-    assert!(told.starts_with("/nonexistent/run.json.lock: "), "{told}");
+    assert!(
+        message.starts_with("/nonexistent/run.json.lock: "),
+        "{message}"
+    );
 }
 
 #[test]
@@ -75,9 +78,9 @@ fn invalid_files_are_rejected() {
     let whole = text(&state()).unwrap();
     let cut = whole.get(..whole.len() / 2).unwrap();
     let later = whole.replace("\"version\": 3", "\"version\": 4");
-    let told = ["", "{}\n", "no JSON", cut, &later].map(|text| {
+    let message = ["", "{}\n", "no JSON", cut, &later].map(|text| {
         let error = parse(Path::new("run.json"), text.as_bytes()).unwrap_err();
         error.to_string()
     });
-    insta::assert_snapshot!(told.join("\n"));
+    insta::assert_snapshot!(message.join("\n"));
 }

@@ -292,7 +292,7 @@ impl View<'_> {
                 return Ok(differences);
             }
             if !poll.pause(session).await? {
-                return match poll.over(session.fail(differences)) {
+                return match poll.timed_out(session.fail(differences)) {
                     Stop::Fail(failure) => Ok(failure.differences),
                     stop => Err(stop),
                 };

@@ -24,7 +24,7 @@ impl Session<'_> {
         let activity = match input.expiring_at.as_ref().map(Value::as_f64) {
             None => Activity::Write,
             Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
-            Some(None) => return Err(self.invalid_case("`expiring_at` is no number")),
+            Some(None) => return Err(self.invalid_case("`expiring_at` is not a number")),
         };
         let mut round = Round {
             schema: dataset.schema(),

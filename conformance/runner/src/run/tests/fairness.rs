@@ -16,7 +16,7 @@ use crate::target::model::Model;
 static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&Source::BuiltIn).unwrap());
 
 /// What the link does with a request.
-enum Fate {
+enum Delivery {
     Delivered,
     /// The request is dropped, and this answer is returned.
     Instead(Scripted),
@@ -29,10 +29,10 @@ struct Link {
     model: Model,
     description: Description,
     latency: Duration,
-    fate: Box<dyn Fn(&Request) -> Fate + Send + Sync>,
+    delivery: Box<dyn Fn(&Request) -> Delivery + Send + Sync>,
 }
 
-fn link(fate: impl Fn(&Request) -> Fate + Send + Sync + 'static) -> Link {
+fn link(delivery: impl Fn(&Request) -> Delivery + Send + Sync + 'static) -> Link {
     let model = Model::new(Settings::default());
     let description = Description {
         url: Some("link".to_owned()),
@@ -42,7 +42,7 @@ fn link(fate: impl Fn(&Request) -> Fate + Send + Sync + 'static) -> Link {
         model,
         description,
         latency: Duration::ZERO,
-        fate: Box::new(fate),
+        delivery: Box::new(delivery),
     }
 }
 
@@ -54,10 +54,10 @@ impl Target for Link {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
             self.model.wait(self.latency).await?;
-            let answer = match (self.fate)(request) {
-                Fate::Delivered => return self.model.call(request).await,
-                Fate::Instead(answer) => answer,
-                Fate::AppliedWith500 => self.model.call(request).await.and(http_500()),
+            let answer = match (self.delivery)(request) {
+                Delivery::Delivered => return self.model.call(request).await,
+                Delivery::Instead(answer) => answer,
+                Delivery::AppliedWith500 => self.model.call(request).await.and(http_500()),
             };
             Fake::new([answer]).call(request).await
         })
@@ -112,7 +112,7 @@ async fn complaints(link: Link, case: &Case, options: &Options) -> Vec<String> {
     let mut found = run.leftovers.clone();
     let is_hidden = run.is_not_shown() && !run.has_missed_a_status();
     if is_hidden || matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate) {
-        found.extend(run.reason.or(run.failure.map(|failure| failure.told())));
+        found.extend(run.reason.or(run.failure.map(|failure| failure.summary())));
     }
     link.wait(Duration::from_secs(3600)).await.unwrap();
     for (operation, list) in [
@@ -148,7 +148,7 @@ async fn latency_fails_no_case() {
             let latency = Duration::from_millis(latency_ms);
             let link = Link {
                 latency,
-                ..link(|_| Fate::Delivered)
+                ..link(|_| Delivery::Delivered)
             };
             let complaints = complaints(link, case, &options()).await;
             found.extend(
@@ -169,9 +169,9 @@ async fn occasional_500s_fail_no_case_and_leave_nothing_behind() {
         let link = link(move |_| {
             let call = calls.fetch_add(1, Ordering::Relaxed);
             match crc32fast::hash(call.to_string().as_bytes()) % 49 {
-                0 => Fate::Instead(http_500()),
-                1 => Fate::AppliedWith500,
-                _ => Fate::Delivered,
+                0 => Delivery::Instead(http_500()),
+                1 => Delivery::AppliedWith500,
+                _ => Delivery::Delivered,
             }
         });
         found.extend(complaints(link, case, &options()).await);
@@ -187,7 +187,7 @@ async fn a_rate_limit_on_a_clock_that_stands_still_fails_no_case() {
     };
     let link = Link {
         model: Model::new(settings),
-        ..link(|_| Fate::Delivered)
+        ..link(|_| Delivery::Delivered)
     };
     let steps = r#"[{"each": {"n": [1, 2, 3, 4, 5, 6]}, "do": [{"call": "ListBackups"}]},
         {"call": "DescribeLimits"}, {"call": "DescribeLimits"}]"#;
@@ -204,8 +204,8 @@ async fn a_write_that_always_takes_effect_with_a_500_fails() {
         match request.operation == "RestoreTableFromBackup"
             && seen.lock().unwrap().insert(request.body.clone())
         {
-            true => Fate::AppliedWith500,
-            false => Fate::Delivered,
+            true => Delivery::AppliedWith500,
+            false => Delivery::Delivered,
         }
     });
     let run = run_case(&link, named("restore/all-items"), 1, &options())
@@ -221,9 +221,9 @@ async fn a_write_that_always_takes_effect_with_a_500_fails() {
 async fn a_500_does_not_hide_lost_items() {
     let puts = AtomicU32::new(0);
     let link = link(move |request| match request.operation.as_str() {
-        "CreateBackup" if puts.fetch_add(1, Ordering::Relaxed) == 0 => Fate::AppliedWith500,
-        "Scan" => Fate::Instead(Ok((200, json!({ "Items": [] })))),
-        _ => Fate::Delivered,
+        "CreateBackup" if puts.fetch_add(1, Ordering::Relaxed) == 0 => Delivery::AppliedWith500,
+        "Scan" => Delivery::Instead(Ok((200, json!({ "Items": [] })))),
+        _ => Delivery::Delivered,
     });
     let run = run_case(&link, named("restore/all-items"), 1, &options())
         .await
@@ -242,8 +242,8 @@ async fn a_wrong_answer_during_a_status_still_fails() {
         ("DeleteBackup", "backup-delete/refused-while-a-restore-runs"),
     ] {
         let link = link(move |request| match request.operation == operation {
-            true => Fate::Instead(Ok((200, json!({})))),
-            false => Fate::Delivered,
+            true => Delivery::Instead(Ok((200, json!({})))),
+            false => Delivery::Delivered,
         });
         let run = run_case(&link, named(id), 1, &options()).await.unwrap();
         assert_eq!(run.verdict, Verdict::Fail, "{run:#?}");
@@ -254,9 +254,9 @@ async fn a_wrong_answer_during_a_status_still_fails() {
 async fn a_declined_capability_is_suggested_and_can_be_declared() {
     let link = link(|request| match request.operation.as_str() {
         "UpdateContinuousBackups" => {
-            Fate::Instead(error(400, "ContinuousBackupsUnavailableException"))
+            Delivery::Instead(error(400, "ContinuousBackupsUnavailableException"))
         }
-        _ => Fate::Delivered,
+        _ => Delivery::Delivered,
     });
     let (case, undeclared) = (named("export-full/starts-in-progress"), options());
     assert_eq!(
@@ -295,8 +295,8 @@ async fn a_case_that_breaks_the_target_runs_last_and_is_named() {
     let target: Arc<dyn Target> = Arc::new(link(move |request| {
         let breaks = u32::from(request.operation == "RestoreTableToPointInTime");
         match restores.fetch_add(breaks, Ordering::Relaxed) + breaks {
-            0 => Fate::Delivered,
-            _ => Fate::Instead(http_500()),
+            0 => Delivery::Delivered,
+            _ => Delivery::Instead(http_500()),
         }
     }));
     let culprit = "validation/point-in-time-target-missing";
@@ -413,8 +413,8 @@ async fn data_cases_run_without_the_indexes_that_the_target_lacks() {
             assert!(!body.contains(&format!("{kind}SecondaryIndex")), "{body}");
             // The other kind of index is still read.
             match loses_items && request.operation == "Scan" && body.contains("IndexName") {
-                true => Fate::Instead(Ok((200, json!({ "Items": [] })))),
-                false => Fate::Delivered,
+                true => Delivery::Instead(Ok((200, json!({ "Items": [] })))),
+                false => Delivery::Delivered,
             }
         });
         let lacks = Lacks::declare(&[format!("{}-indexes", kind.to_lowercase())], &[]).unwrap();

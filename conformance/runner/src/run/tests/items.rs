@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::bind::records;
-use crate::expectations::Known;
+use crate::expectations::KnownDifferences;
 use crate::pattern::Difference;
 use crate::run::Failure;
 use crate::run::listed::{ListedItems, record_differences};
@@ -22,8 +22,8 @@ fn texts(differences: &[Difference]) -> Vec<String> {
     differences.iter().map(without_ids).collect()
 }
 
-fn recorded(differences: Vec<Difference>) -> Known {
-    Known::of(&Failure {
+fn recorded(differences: Vec<Difference>) -> KnownDifferences {
+    KnownDifferences::of(&Failure {
         step: "steps/1 export e".to_owned(),
         differences,
         request: None,

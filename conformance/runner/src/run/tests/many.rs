@@ -7,7 +7,7 @@ use futures::poll;
 
 use super::*;
 use crate::run::slots::Slots;
-use crate::run::{Expecting, run_many};
+use crate::run::{RerunPolicy, run_many};
 
 #[tokio::test]
 async fn a_server_error_fails_only_if_it_repeats() {
@@ -82,7 +82,7 @@ async fn unexpected(then: Scripted) -> CaseRun {
     let case = case("", LIST);
     let fake: Arc<dyn Target> = Arc::new(Fake::new([error(400, "ValidationException"), then]));
     let options = Options {
-        expecting: Some(Expecting {
+        expecting: Some(RerunPolicy {
             expects: Arc::new(|run| run.verdict == Verdict::Pass),
             proofs: 1,
         }),

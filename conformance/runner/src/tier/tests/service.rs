@@ -10,7 +10,7 @@ use crate::case::Case;
 use crate::corpus::{Corpus, Source};
 use crate::expectations::standing::Rules;
 use crate::expectations::{Expectations, Policy};
-use crate::report::{About, Report, TargetReport};
+use crate::report::{Report, RunInfo, TargetReport};
 use crate::run::{CaseRun, Options, run_case};
 use crate::target::buckets::Buckets;
 use crate::target::model::Model;
@@ -98,7 +98,7 @@ pub fn report(runs: &[CaseRun], known: Option<&Expectations>, tier: Tier) -> Rep
         expectations: known.cloned(),
         ..Rules::default()
     };
-    let about = About {
+    let about = RunInfo {
         target: TargetReport {
             name: "service".to_owned(),
             url: None,

@@ -1,6 +1,6 @@
 //! Converts this crate's errors into the error that ends a command.
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 use crate::case::error::CaseError;
 use crate::check::{ExpectationFileError, SelectionError};
@@ -8,11 +8,11 @@ use crate::corpus::CorpusError;
 use crate::report::file::ReportFileError;
 use crate::resume::ResumeError;
 
-impl From<CorpusError> for NotMade {
+impl From<CorpusError> for CommandError {
     fn from(error: CorpusError) -> Self {
         if let CorpusError::Cases(errors) = &error {
             for error in errors.iter().take(20) {
-                eprint!("{}", drawn(error));
+                eprint!("{}", render(error));
             }
         }
         Self(match &error {
@@ -25,13 +25,13 @@ impl From<CorpusError> for NotMade {
     }
 }
 
-impl From<ResumeError> for NotMade {
+impl From<ResumeError> for CommandError {
     fn from(error: ResumeError) -> Self {
         Self(format!("--resume {error}"))
     }
 }
 
-impl From<SelectionError> for NotMade {
+impl From<SelectionError> for CommandError {
     fn from(error: SelectionError) -> Self {
         match error {
             SelectionError::Invalid(error) => error.into(),
@@ -40,20 +40,20 @@ impl From<SelectionError> for NotMade {
     }
 }
 
-impl From<ExpectationFileError> for NotMade {
+impl From<ExpectationFileError> for CommandError {
     fn from(error: ExpectationFileError) -> Self {
         Self(error.to_string())
     }
 }
 
-impl From<ReportFileError> for NotMade {
+impl From<ReportFileError> for CommandError {
     fn from(error: ReportFileError) -> Self {
         Self(error.to_string())
     }
 }
 
 /// Renders an error with an excerpt of its file.
-fn drawn(error: &CaseError) -> String {
+fn render(error: &CaseError) -> String {
     let mut text = String::new();
     match miette::GraphicalReportHandler::new().render_report(&mut text, error) {
         Ok(()) => text,

@@ -19,7 +19,7 @@ fn refusal() -> Answer {
     answer(400, &body)
 }
 
-fn said(expectation: Value, answer: &Answer) -> Vec<String> {
+fn messages(expectation: Value, answer: &Answer) -> Vec<String> {
     let expectation: Expectation = serde_json::from_value(expectation).unwrap();
     differences(&expectation, answer)
         .iter()
@@ -29,10 +29,10 @@ fn said(expectation: Value, answer: &Answer) -> Vec<String> {
 
 #[test]
 fn the_default_is_success() {
-    assert!(said(json!({}), &answer(200, &json!({}))).is_empty());
-    let told = said(json!({}), &refusal());
+    assert!(messages(json!({}), &answer(200, &json!({}))).is_empty());
+    let actual = messages(json!({}), &refusal());
     assert_eq!(
-        told,
+        actual,
         [
             "at (status): expected HTTP 200, got HTTP 400 BackupNotFoundException: Backup not found: x"
         ]
@@ -41,34 +41,34 @@ fn the_default_is_success() {
 
 #[test]
 fn the_error_type_follows_the_hash_sign() {
-    assert!(said(json!({ "error": "BackupNotFoundException" }), &refusal()).is_empty());
+    assert!(messages(json!({ "error": "BackupNotFoundException" }), &refusal()).is_empty());
     assert!(
-        said(
+        messages(
             json!({ "error": ["A", "BackupNotFoundException"] }),
             &refusal()
         )
         .is_empty()
     );
-    let told = said(json!({ "error": "ValidationException" }), &refusal());
+    let actual = messages(json!({ "error": "ValidationException" }), &refusal());
     assert!(
-        told[0]
+        actual[0]
             .starts_with("at (error): expected ValidationException, got HTTP 400 BackupNotFound"),
-        "{told:?}"
+        "{actual:?}"
     );
-    assert_eq!(told.len(), 1);
+    assert_eq!(actual.len(), 1);
 }
 
 #[test]
 fn an_error_implies_status_400() {
     let wrong = answer(500, &json!({ "__type": "x#E" }));
-    assert_eq!(said(json!({ "error": "E" }), &wrong).len(), 1);
-    assert!(said(json!({ "error": "E", "status": 500 }), &wrong).is_empty());
+    assert_eq!(messages(json!({ "error": "E" }), &wrong).len(), 1);
+    assert!(messages(json!({ "error": "E", "status": 500 }), &wrong).is_empty());
 }
 
 #[test]
 fn a_message_is_searched_in_both_spellings() {
     assert!(
-        said(
+        messages(
             json!({ "error": "BackupNotFoundException", "message": "not found" }),
             &refusal()
         )
@@ -76,14 +76,14 @@ fn a_message_is_searched_in_both_spellings() {
     );
     let capital = answer(400, &json!({ "__type": "x#E", "Message": "Big" }));
     assert!(
-        said(
+        messages(
             json!({ "error": "E", "message": ["small", "^Big$"] }),
             &capital
         )
         .is_empty()
     );
     assert_eq!(
-        said(json!({ "error": "E", "message": "small" }), &capital),
+        messages(json!({ "error": "E", "message": "small" }), &capital),
         [r#"at (message): expected a text with small, got "Big""#]
     );
 }
@@ -91,14 +91,14 @@ fn a_message_is_searched_in_both_spellings() {
 #[test]
 fn a_member_that_must_be_absent_is_reported() {
     assert_eq!(
-        said(
+        messages(
             json!({ "absent": ["/a/b"] }),
             &answer(200, &json!({ "a": { "b": 1 } }))
         ),
         ["at /a/b: expected nothing, got 1"]
     );
     assert!(
-        said(
+        messages(
             json!({ "absent": ["/a/c"] }),
             &answer(200, &json!({ "a": { "b": 1 } }))
         )
@@ -109,15 +109,15 @@ fn a_member_that_must_be_absent_is_reported() {
 #[test]
 fn the_checksum_is_of_the_raw_body() {
     let mut right = answer(200, &json!({}));
-    assert!(said(json!({ "crc": true }), &right).is_empty());
-    assert_eq!(said(json!({ "crc": "required" }), &right).len(), 1);
+    assert!(messages(json!({ "crc": true }), &right).is_empty());
+    assert_eq!(messages(json!({ "crc": "required" }), &right).len(), 1);
     right
         .raw
         .headers
         .push(("x-amz-crc32".to_owned(), crc32fast::hash(b"{}").to_string()));
-    assert!(said(json!({ "crc": "required" }), &right).is_empty());
+    assert!(messages(json!({ "crc": "required" }), &right).is_empty());
     right.raw.body.push(b' ');
-    assert_eq!(said(json!({ "crc": true }), &right).len(), 1);
+    assert_eq!(messages(json!({ "crc": true }), &right).len(), 1);
 }
 
 #[test]
@@ -128,18 +128,18 @@ fn headers_are_patterns_too() {
         "application/x-amz-json-1.0".to_owned(),
     ));
     assert!(
-        said(
+        messages(
             json!({ "headers": { "content-type": { "$regex": "json-1.0" } } }),
             &given
         )
         .is_empty()
     );
-    let told = said(
+    let actual = messages(
         json!({ "headers": { "x-amzn-requestid": { "$any": true } } }),
         &given,
     );
     assert_eq!(
-        told,
+        actual,
         ["at (header x-amzn-requestid): expected something, got nothing"]
     );
 }
@@ -147,11 +147,11 @@ fn headers_are_patterns_too() {
 #[test]
 fn an_empty_body_has_no_bytes() {
     assert_eq!(
-        said(json!({ "empty": true }), &answer(200, &json!({}))).len(),
+        messages(json!({ "empty": true }), &answer(200, &json!({}))).len(),
         1
     );
     assert!(
-        said(
+        messages(
             json!({ "empty": true }),
             &Answer::new(RawAnswer {
                 status: 200,
@@ -166,11 +166,11 @@ fn an_empty_body_has_no_bytes() {
 fn one_variant_is_enough() {
     let either =
         json!({ "any_of": [{ "body": { "a": 1 } }, { "error": "BackupNotFoundException" }] });
-    assert!(said(either.clone(), &refusal()).is_empty());
-    assert!(said(either.clone(), &answer(200, &json!({ "a": 1 }))).is_empty());
-    let told = said(either, &answer(200, &json!({ "a": 2 })));
+    assert!(messages(either.clone(), &refusal()).is_empty());
+    assert!(messages(either.clone(), &answer(200, &json!({ "a": 1 }))).is_empty());
+    let actual = messages(either, &answer(200, &json!({ "a": 2 })));
     assert_eq!(
-        told,
+        actual,
         ["at (closest of 2 variants, number 1) /a: expected 1, got 2"]
     );
 }
@@ -197,5 +197,5 @@ fn names_are_replaced_in_every_part() {
 #[test]
 fn a_variant_inherits_the_enclosing_error() {
     let either = json!({ "error": "BackupNotFoundException", "any_of": [{ "body": { "message": "x" } }, { "message": "not found" }] });
-    assert!(said(either, &refusal()).is_empty());
+    assert!(messages(either, &refusal()).is_empty());
 }

@@ -9,7 +9,7 @@ use super::session::{Session, Stop};
 use crate::case::Expectation;
 
 /// A known kind of temporarily stale answer.
-struct Moment {
+struct PropagationDelay {
     /// The operations that start the delay; empty if the answer itself asks for a retry.
     after: &'static [&'static str],
     /// The affected operations.
@@ -20,16 +20,16 @@ struct Moment {
     is_shown: fn(&Answer, &Expectation) -> bool,
 }
 
-const MOMENTS: [Moment; 9] = [
+const DELAYS: [PropagationDelay; 9] = [
     // Continuous backups of a new table are still being set up.
-    Moment {
+    PropagationDelay {
         after: &[],
         calls: &["CreateBackup", "UpdateContinuousBackups"],
         within_s: 90.0,
         is_shown: |answer, _| answer.error() == Some("ContinuousBackupsUnavailableException"),
     },
     // "Table tags are being updated"
-    Moment {
+    PropagationDelay {
         after: &[],
         calls: &["DeleteTable"],
         within_s: 60.0,
@@ -41,14 +41,14 @@ const MOMENTS: [Moment; 9] = [
         },
     },
     // The same, for the next change of tags. Too many tags are a ValidationException.
-    Moment {
+    PropagationDelay {
         after: &[],
         calls: &["TagResource", "UntagResource"],
         within_s: 60.0,
         is_shown: |answer, _| answer.error() == Some("LimitExceededException"),
     },
     // Point-in-time recovery is enabled, but not usable yet.
-    Moment {
+    PropagationDelay {
         after: &["UpdateContinuousBackups"],
         calls: &["RestoreTableToPointInTime", "ExportTableToPointInTime"],
         within_s: 90.0,
@@ -61,14 +61,14 @@ const MOMENTS: [Moment; 9] = [
             answer.error().is_some_and(|error| names.contains(&error))
         },
     },
-    Moment {
+    PropagationDelay {
         after: &["UpdateContinuousBackups"],
         calls: &["DescribeContinuousBackups"],
         within_s: 10.0,
         is_shown: succeeds_differently,
     },
     // The name of a deleted table is not free yet.
-    Moment {
+    PropagationDelay {
         after: &["DeleteTable"],
         calls: &["RestoreTableFromBackup", "RestoreTableToPointInTime"],
         within_s: 60.0,
@@ -76,19 +76,19 @@ const MOMENTS: [Moment; 9] = [
             answer.error() == Some("TableAlreadyExistsException") && !expectation.wants_error()
         },
     },
-    Moment {
+    PropagationDelay {
         after: &["CreateBackup", "DeleteBackup"],
         calls: &["ListBackups"],
         within_s: 10.0,
         is_shown: succeeds_differently,
     },
-    Moment {
+    PropagationDelay {
         after: &["ExportTableToPointInTime", "ImportTable"],
         calls: &["ListExports", "ListImports"],
         within_s: 10.0,
         is_shown: succeeds_differently,
     },
-    Moment {
+    PropagationDelay {
         after: &["DeleteBackup"],
         calls: &["DescribeBackup"],
         within_s: 10.0,
@@ -106,21 +106,19 @@ fn succeeds_differently(answer: &Answer, expectation: &Expectation) -> bool {
 }
 
 /// Whether this operation starts a propagation delay.
-pub(super) fn is_followed(operation: &str) -> bool {
-    MOMENTS
-        .iter()
-        .any(|moment| moment.after.contains(&operation))
+pub(super) fn starts_delay(operation: &str) -> bool {
+    DELAYS.iter().any(|delay| delay.after.contains(&operation))
 }
 
 impl Session<'_> {
     /// If a propagation delay may explain the last answer, pauses and returns true: the request should be retried. All tries of a
     /// step share `poll`.
-    pub(super) async fn takes_a_moment(
+    pub(super) async fn wait_for_propagation(
         &mut self,
         expectation: &Expectation,
         poll: &mut Option<Poll>,
     ) -> Result<bool, Stop> {
-        let Some(left_s) = self.moment_left_s(expectation).await? else {
+        let Some(left_s) = self.delay_left_s(expectation).await? else {
             return Ok(false);
         };
         if poll.is_none() {
@@ -130,26 +128,26 @@ impl Session<'_> {
         if poll.pause(self).await? {
             return Ok(true);
         }
-        match poll.over(self.fail_words("another answer", "this one again and again")) {
+        match poll.timed_out(self.fail_with("another answer", "this one again and again")) {
             Stop::Fail(_) => Ok(false),
             cut_short => Err(cut_short),
         }
     }
 
-    async fn moment_left_s(&self, expectation: &Expectation) -> Result<Option<f64>, Stop> {
+    async fn delay_left_s(&self, expectation: &Expectation) -> Result<Option<f64>, Stop> {
         let Some((request, Some(answer))) = &self.last else {
             return Ok(None);
         };
-        let Some(moment) = MOMENTS.iter().find(|moment| {
-            moment.calls.contains(&request.operation.as_str())
-                && (moment.is_shown)(answer, expectation)
+        let Some(delay) = DELAYS.iter().find(|delay| {
+            delay.calls.contains(&request.operation.as_str())
+                && (delay.is_shown)(answer, expectation)
         }) else {
             return Ok(None);
         };
-        if moment.after.is_empty() {
-            return Ok(Some(moment.within_s));
+        if delay.after.is_empty() {
+            return Ok(Some(delay.within_s));
         }
-        let changed_s = moment
+        let changed_s = delay
             .after
             .iter()
             .filter_map(|name| self.changed_s.get(*name));
@@ -158,7 +156,7 @@ impl Session<'_> {
         };
         // A slow answer shows the state at the time of its request.
         let asked_s = self.clock_s().await? - answer.raw.latency.as_secs_f64().floor();
-        let left_s = changed_s + moment.within_s - asked_s;
+        let left_s = changed_s + delay.within_s - asked_s;
         Ok(Some(left_s).filter(|left_s| *left_s > 0.0))
     }
 }
