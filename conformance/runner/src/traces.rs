@@ -1,8 +1,10 @@
 //! Regression check of the history checker: recorded histories must keep their known verdicts.
 //!
-//! `corpus/traces/NAME.jsonl` is a history, and `corpus/traces/NAME.verdict.json` its [`Expected`] verdict.
+//! `corpus/traces/NAME.jsonl` is a history, and `corpus/traces/NAME.verdict.json` its [`ExpectedVerdict`].
 
 use lookback_checker::history;
+use lookback_checker::judged::ExpectedVerdict;
+#[allow(deprecated)]
 pub use lookback_checker::judged::{Expected, Judged, Promise};
 
 use crate::corpus::{CorpusError, Source};
@@ -30,7 +32,7 @@ pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
             path: source.display(path),
             reason,
         };
-        let expected: Expected =
+        let expected: ExpectedVerdict =
             lookback_files::read(&text, 1).map_err(|error| malformed(&path, error.to_string()))?;
         let contract = expected.contract.contract();
         let contract =

@@ -228,8 +228,8 @@ mod tests {
     #[test]
     fn decompression_stops_at_the_size_limit() {
         let one_mib = gzip(&vec![b' '; 1 << 20]);
-        assert_eq!(plain(&one_mib.repeat(2)).unwrap().len(), 2 << 20);
-        let error = plain(&one_mib.repeat(257)).err().unwrap();
+        assert_eq!(decompress(&one_mib.repeat(2)).unwrap().len(), 2 << 20);
+        let error = decompress(&one_mib.repeat(257)).err().unwrap();
         assert!(error.to_string().contains("limit of 256 MiB"), "{error}");
     }
 }

@@ -1,5 +1,7 @@
 //! Compares items and export records with those that a step lists. Each difference names the key and the attribute.
 
+use std::collections::BTreeSet;
+
 use lookback_protocol::wire::AnswerItem;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -29,6 +31,8 @@ struct Unmatched {
 /// One wrong item or record.
 struct Discrepancy {
     kind: Mismatch,
+    /// The keys of the affected items. Several patterns of `contain` or `lack` can concern one item, which counts once.
+    keys: Vec<Value>,
     /// What was expected, and what was found.
     texts: (String, String),
     identities: Vec<Difference>,
@@ -76,6 +80,7 @@ impl ListedItems {
             };
             wrong.push(Discrepancy {
                 kind,
+                keys: vec![part_key],
                 texts,
                 identities,
             });
@@ -85,6 +90,11 @@ impl ListedItems {
                 let expected = format!("no item with {}", shown(part));
                 wrong.push(Discrepancy {
                     kind: Mismatch::Extra,
+                    keys: items
+                        .iter()
+                        .filter(|it| item::has(part, it))
+                        .map(key)
+                        .collect(),
                     identities: vec![Difference::new("", &expected, Some(found))],
                     texts: (expected, format!("the item {}", brief(&key(found)))),
                 });
@@ -132,11 +142,13 @@ fn pair_by_key(
         wrong.push(match position.map(|index| extra.remove(index)) {
             Some(found) => Discrepancy {
                 kind: Mismatch::Changed,
+                keys: vec![expected.key],
                 texts: describe_change(&expected.value, &found.value, &subject),
                 identities: vec![expected.identity, found.identity],
             },
             None => Discrepancy {
                 kind: Mismatch::Missing,
+                keys: vec![expected.key],
                 texts: (subject, "nothing".to_owned()),
                 identities: vec![expected.identity],
             },
@@ -149,6 +161,7 @@ fn pair_by_key(
             format!("the {noun} {}", brief(&found.key)),
         ),
         identities: vec![found.identity],
+        keys: vec![found.key],
     }));
     wrong
 }
@@ -188,8 +201,14 @@ fn record_change(expected: &Value, found: &Value, subject: &str) -> (String, Str
 }
 
 fn with_counts(at: &str, wrong: Vec<Discrepancy>, read: usize) -> Vec<Difference> {
-    let [missing, extra, changed] = [Mismatch::Missing, Mismatch::Extra, Mismatch::Changed]
-        .map(|kind| wrong.iter().filter(|it| it.kind == kind).count());
+    let [missing, extra, changed] =
+        [Mismatch::Missing, Mismatch::Extra, Mismatch::Changed].map(|kind| {
+            let keys = wrong
+                .iter()
+                .filter(|it| it.kind == kind)
+                .flat_map(|it| &it.keys);
+            keys.map(Value::to_string).collect::<BTreeSet<_>>().len()
+        });
     let counts = format!("{missing} missing, {extra} extra, {changed} changed; {read} read");
     let differences = wrong.into_iter().map(|it| {
         let (expected, got) = it.texts;

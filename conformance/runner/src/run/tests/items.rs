@@ -61,7 +61,7 @@ fn contain_and_lack_compare_only_the_listed_attributes() {
     let (items, part) = ([item("a", "1")], json!([{ "n": { "N": "1" } }]));
     assert_eq!(compare(json!({ "contain": part }), &items), []);
     let differences = compare(
-        json!({ "contain": [item("a", "2"), item("b", "1")], "lack": part }),
+        json!({ "contain": [item("a", "2"), item("b", "1")], "lack": [part[0], items[0]] }),
         &items,
     );
     assert!(differences[0].expected.contains(r#"attribute "n""#));
