@@ -169,7 +169,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     );
     let mut soak = Ok(0);
     if let Some(level) = selection.level.filter(|level| level.soak) {
-        soak = execute::run_soak(&args.at, args.aws.aws).await;
+        soak = execute::run_soak(&args.at, &args.lacks, args.aws.aws).await;
         if matches!(soak, Ok(0)) {
             report.record_passed_soak(level);
         }

@@ -56,7 +56,7 @@ pub async fn run_cases(
 }
 
 /// Runs the soak with faults that a level requires in addition to its cases, and returns its exit status.
-pub async fn run_soak(at: &At, is_aws: bool) -> Result<u8, CommandError> {
+pub async fn run_soak(at: &At, lacks: &[String], is_aws: bool) -> Result<u8, CommandError> {
     if is_aws {
         eprintln!(
             "the level is not judged: it needs a soak under faults, which cannot run with --aws"
@@ -68,5 +68,6 @@ pub async fn run_soak(at: &At, is_aws: bool) -> Result<u8, CommandError> {
     let options = command.try_get_matches_from(["soak", "--faults"]);
     let mut soak = SoakArgs::from_arg_matches(&options.map_err(wrong)?).map_err(wrong)?;
     soak.at = at.clone();
+    soak.lacks = soak::applicable_lacks(lacks);
     soak::run(&soak).await
 }
