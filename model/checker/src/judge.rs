@@ -140,6 +140,8 @@ impl Findings {
             .retain(|violation| !trace.may_explain(violation));
         self.violations.extend(availability::judge(trace, contract));
         self.violations.extend(duplicates::judge(trace));
+        self.violations
+            .extend(crate::lifecycle::judge(trace, contract));
         self.violations.sort_by_key(|violation| violation.grade);
         self.unknowns.extend(trace.unjudged());
         for (reason, times) in &trace.unread {

@@ -49,6 +49,7 @@ pub mod history;
 pub mod item;
 pub mod judge;
 pub mod judged;
+mod lifecycle;
 pub mod picture;
 pub mod register;
 pub mod trace;

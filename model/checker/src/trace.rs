@@ -94,6 +94,7 @@ pub struct Trace {
     /// The distinct operations that are neither plain reads nor plain writes.
     pub(crate) changes: Vec<Change>,
     pub(crate) expressions: ExpressionPool,
+    pub(crate) control_calls: crate::lifecycle::ControlCalls,
 }
 
 /// An item: a key of a table.

@@ -66,6 +66,7 @@ pub struct Builder {
     pub(super) system_backups: SystemBackups,
     pub(super) duplicate_items: Vec<DuplicateItem>,
     pub(super) restores: Restores,
+    pub(super) control_calls: crate::lifecycle::ControlCalls,
     pub(super) end_us: i64,
     last_us: i64,
     open: IndexMap<u64, Call, FxBuildHasher>,
@@ -169,6 +170,7 @@ impl Builder {
 
     /// Adds the next entry.
     pub fn push(&mut self, entry: &Entry) {
+        self.control_calls.push(entry);
         match entry {
             Entry::History(header) => self.header = header.clone(),
             Entry::Table(table) => self.table(table),

@@ -94,6 +94,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         unjudged,
         changes,
         expressions: builder.expressions,
+        control_calls: builder.control_calls,
     }
 }
 

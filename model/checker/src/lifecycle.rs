@@ -1,0 +1,232 @@
+//! Rules about how long backups exist and when calls are throttled.
+//!
+//! Most of them apply only under [`Contract::dynamodb_exclusive`]: a client that was not recorded
+//! could have deleted a backup or used up a rate limit.
+
+mod rates;
+mod retention;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use crate::contract::{Contract, Grade};
+use crate::history::{Entry, Return};
+use crate::trace::Trace;
+use crate::verdict::{Fact, Role, Rule, Source, Violation, Witness};
+use crate::witness::time;
+
+pub(crate) const EXCLUSIVE: &str = "dynamodb-exclusive";
+
+impl Contract {
+    /// DynamoDB as documented, for a history of every request ever sent to one account and region, retries included.
+    /// Rate limits and the lifetime of backups are judged, too. The contract's name selects these rules.
+    pub fn dynamodb_exclusive() -> Self {
+        Self {
+            name: EXCLUSIVE.to_owned(),
+            about: "DynamoDB as documented, with no client but the recorded ones".to_owned(),
+            ..Self::dynamodb()
+        }
+    }
+}
+
+/// The calls of a history that these rules read, by id.
+#[derive(Debug, Default)]
+pub(crate) struct ControlCalls {
+    calls: BTreeMap<u64, ControlCall>,
+}
+
+#[derive(Debug)]
+struct ControlCall {
+    id: u64,
+    client: u32,
+    operation: String,
+    sent_us: i64,
+    /// `i64::MAX` without a response.
+    returned_us: i64,
+    input: Value,
+    outcome: Outcome,
+    duplicated: bool,
+}
+
+#[derive(Debug, PartialEq)]
+enum Outcome {
+    Succeeded(Value),
+    Throttled,
+    BackupNotFound,
+    /// An error that a backup in use, or a malformed request, explains.
+    Rejected,
+    /// No response, or an error after which the call may have taken effect.
+    Unknown,
+}
+
+impl ControlCalls {
+    pub fn push(&mut self, entry: &Entry) {
+        match entry {
+            Entry::Call(call) if is_relevant(&call.op) => {
+                let call = ControlCall {
+                    id: call.id,
+                    client: call.client,
+                    operation: call.op.clone(),
+                    sent_us: call.at_us,
+                    returned_us: i64::MAX,
+                    input: parse(&call.input),
+                    outcome: Outcome::Unknown,
+                    duplicated: false,
+                };
+                self.calls.insert(call.id, call);
+            }
+            Entry::Return(returned) if returned.uncertain.is_none() => {
+                if let Some(call) = self.calls.get_mut(&returned.id) {
+                    call.returned_us = returned.at_us;
+                    call.outcome = outcome(returned);
+                }
+            }
+            Entry::Fault(fault) if fault.kind == "duplicated" => {
+                if let Some(call) = fault.call.and_then(|id| self.calls.get_mut(&id)) {
+                    call.duplicated = true;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn of<'a>(&'a self, operation: &'a str) -> impl Iterator<Item = &'a ControlCall> {
+        let calls = self.calls.values();
+        calls.filter(move |call| call.operation == operation)
+    }
+}
+
+fn is_relevant(operation: &str) -> bool {
+    matches!(
+        operation,
+        "DescribeBackup"
+            | "ListBackups"
+            | "RestoreTableFromBackup"
+            | "CreateBackup"
+            | "DeleteBackup"
+            | "DescribeContinuousBackups"
+            | "CreateTable"
+            | "ImportTable"
+            | "RestoreTableToPointInTime"
+            | "ListTables"
+    )
+}
+
+fn parse(body: &RawValue) -> Value {
+    serde_json::from_str(body.get()).unwrap_or_default()
+}
+
+/// Drops the table descriptions, which would take most of the memory in a long history.
+fn relevant_output(body: &RawValue) -> Value {
+    let mut output = parse(body);
+    if let Some(description) = output.get_mut("BackupDescription") {
+        output = description.take();
+    }
+    if let Value::Object(members) = &mut output {
+        let read = [
+            "BackupDetails",
+            "BackupSummaries",
+            "LastEvaluatedBackupArn",
+            "TableNames",
+        ];
+        members.retain(|name, _| read.contains(&name.as_str()));
+    }
+    output
+}
+
+fn outcome(returned: &Return) -> Outcome {
+    let error = returned.error.as_deref();
+    match error.and_then(|error| error.rsplit('#').next()) {
+        None => Outcome::Succeeded(
+            returned
+                .output
+                .as_deref()
+                .map(relevant_output)
+                .unwrap_or_default(),
+        ),
+        Some("ThrottlingException") => Outcome::Throttled,
+        Some("BackupNotFoundException") => Outcome::BackupNotFound,
+        Some("BackupInUseException" | "ValidationException") => Outcome::Rejected,
+        Some(_) => Outcome::Unknown,
+    }
+}
+
+fn text<'a>(object: &'a Value, member: &str) -> Option<&'a str> {
+    object.get(member)?.as_str()
+}
+
+impl ControlCall {
+    fn output(&self) -> Option<&Value> {
+        match &self.outcome {
+            Outcome::Succeeded(output) => Some(output),
+            _ => None,
+        }
+    }
+
+    /// How many times the call may have taken effect.
+    fn effects_max(&self) -> usize {
+        let first = matches!(self.outcome, Outcome::Succeeded(_) | Outcome::Unknown);
+        usize::from(first) + usize::from(self.duplicated)
+    }
+
+    /// The `BackupDetails` or `BackupSummaries` of the response, which share the members that are read here.
+    fn backups(&self) -> &[Value] {
+        let Some(output) = self.output() else {
+            return &[];
+        };
+        if let Some(Value::Array(summaries)) = output.get("BackupSummaries") {
+            return summaries;
+        }
+        let details = output.get("BackupDetails");
+        details.map_or(&[], std::slice::from_ref)
+    }
+
+    fn fact(&self, outcome: &str) -> Fact {
+        let lane = format!("client {}", self.client);
+        let what = format!("{} {outcome}", self.operation);
+        let interval_us = (self.sent_us, self.returned_us);
+        Fact {
+            words: format!("{lane}: {what} at {}.", time(self.returned_us)),
+            lane,
+            what,
+            shown_us: interval_us,
+            allowed_us: vec![interval_us],
+            ..Fact::of(Role::Read, Source::Call(self.id))
+        }
+    }
+}
+
+/// [`Rule`] cannot grow, so the clause is what distinguishes these violations.
+fn violation(clause: &str, grade: Grade, summary: String, facts: Vec<Fact>) -> Violation {
+    Violation {
+        rule: Rule::ItemOrder,
+        grade,
+        clauses: vec![clause.to_owned()],
+        also: 0,
+        witness: Witness {
+            summary,
+            facts,
+            context: Vec::new(),
+        },
+    }
+}
+
+/// The first violation of each clause. Only DynamoDB's contracts make these promises.
+pub(crate) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
+    let promise = contract.promise("system-backup");
+    let mut clauses = promise.iter().flat_map(|promise| &promise.clauses);
+    if !clauses.any(|clause| clause.starts_with("SYSTEM-BACKUP-")) {
+        return Vec::new();
+    }
+    let mut violations = retention::judge(trace, contract);
+    if contract.name == EXCLUSIVE {
+        violations.extend(rates::judge(&trace.control_calls));
+    }
+    let mut reported = BTreeSet::new();
+    violations.retain(|violation| reported.insert(violation.clauses.clone()));
+    violations
+}

@@ -1,0 +1,139 @@
+//! No call is throttled below its documented rate, and a throttled call has no effect.
+//!
+//! Accepting calls above a rate is no violation: the live service does so (A-44).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_protocol::time::{MINUTE_US, SECOND_US};
+use serde_json::Value;
+
+use super::{ControlCall, ControlCalls, Outcome, text, violation};
+use crate::contract::Grade;
+use crate::verdict::Violation;
+
+/// Operation, documented calls per second, clause.
+const LIMITS: [(&str, usize, &str); 6] = [
+    ("CreateBackup", 50, "RATE-001"),
+    ("DeleteBackup", 10, "RATE-002"),
+    ("DescribeBackup", 10, "RATE-003"),
+    ("ListBackups", 5, "RATE-004"),
+    ("RestoreTableFromBackup", 10, "RATE-005"),
+    ("DescribeContinuousBackups", 10, "RATE-006"),
+];
+
+/// How late an unanswered or duplicated request can count against a limit: its signature expires then.
+const ARRIVAL_US_MAX: i64 = 15 * MINUTE_US;
+
+pub(super) fn judge(calls: &ControlCalls) -> impl Iterator<Item = Violation> {
+    let limits = LIMITS.into_iter();
+    limits
+        .filter_map(|limit| throttled_below_limit(calls, limit))
+        .chain(throttled_backup_exists(calls))
+        .chain(throttled_restore_exists(calls))
+}
+
+/// Counts every request that can have arrived in the second before a throttled one, rejected ones included. That bound
+/// holds for token buckets, sliding windows and fixed windows alike.
+fn throttled_below_limit(
+    calls: &ControlCalls,
+    (operation, limit, clause): (&str, usize, &str),
+) -> Option<Violation> {
+    let (mut earliest_us, mut latest_us) = (Vec::new(), Vec::new());
+    for call in calls.of(operation) {
+        let expires_us = call.sent_us.saturating_add(ARRIVAL_US_MAX);
+        earliest_us.push(call.sent_us);
+        latest_us.push(match call.returned_us {
+            i64::MAX => expires_us,
+            returned_us => returned_us,
+        });
+        if call.duplicated {
+            earliest_us.push(call.sent_us);
+            latest_us.push(expires_us);
+        }
+    }
+    earliest_us.sort_unstable();
+    latest_us.sort_unstable();
+    calls.of(operation).filter(is_throttled).find_map(|call| {
+        let from_us = call.sent_us.saturating_sub(SECOND_US);
+        let sent = earliest_us.partition_point(|at_us| *at_us <= call.returned_us);
+        let count = sent.saturating_sub(latest_us.partition_point(|at_us| *at_us < from_us));
+        (count <= limit).then(|| {
+            let summary = format!(
+                "A call is throttled below its rate limit. {operation} allows {limit} calls per second, and at most \
+                 {count} arrived in that second."
+            );
+            violation(clause, Grade::Documented, summary, vec![call.fact("was throttled")])
+        })
+    })
+}
+
+fn is_throttled(call: &&ControlCall) -> bool {
+    call.outcome == Outcome::Throttled
+}
+
+/// Backup names are not unique, so the backups of a name are counted against the calls that can have created one.
+fn throttled_backup_exists(calls: &ControlCalls) -> Option<Violation> {
+    let mut requests: BTreeMap<_, (usize, Option<&ControlCall>)> = BTreeMap::new();
+    for call in calls.of("CreateBackup") {
+        let (created_max, throttled) = requests.entry(text(&call.input, "BackupName")).or_default();
+        *created_max += call.effects_max();
+        *throttled = throttled.or(Some(call).filter(is_throttled));
+    }
+    let mut arns: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for call in calls.of("CreateBackup").chain(calls.of("ListBackups")) {
+        for backup in call.backups() {
+            let name = text(backup, "BackupName");
+            let arns = arns.entry(name).or_default();
+            arns.extend(text(backup, "BackupArn"));
+            if let Some((created_max, Some(throttled))) = requests.get(&name)
+                && arns.len() > *created_max
+            {
+                let effect = format!("shows a backup {}", name.unwrap_or_default());
+                return Some(took_effect(throttled, call, &effect));
+            }
+        }
+    }
+    None
+}
+
+fn throttled_restore_exists(calls: &ControlCalls) -> Option<Violation> {
+    let all = || calls.calls.values();
+    let effective = all().filter(|call| call.effects_max() > 0);
+    let explained: BTreeSet<&str> = effective.filter_map(created_table).collect();
+    let throttled: BTreeMap<&str, &ControlCall> = all()
+        .filter(is_throttled)
+        .filter_map(|call| Some((created_table(call)?, call)))
+        .filter(|(table, _)| !explained.contains(table))
+        .collect();
+    calls.of("ListTables").find_map(|listing| {
+        let tables = listing.output()?.get("TableNames")?.as_array()?;
+        let mut tables = tables.iter().filter_map(Value::as_str);
+        let (table, call) = tables.find_map(|table| throttled.get_key_value(table))?;
+        Some(took_effect(
+            call,
+            listing,
+            &format!("shows the table {table}"),
+        ))
+    })
+}
+
+fn created_table(call: &ControlCall) -> Option<&str> {
+    match call.operation.as_str() {
+        "CreateTable" => text(&call.input, "TableName"),
+        "ImportTable" => text(call.input.get("TableCreationParameters")?, "TableName"),
+        _ => text(&call.input, "TargetTableName"),
+    }
+}
+
+pub(super) fn took_effect(
+    throttled: &ControlCall,
+    observer: &ControlCall,
+    effect: &str,
+) -> Violation {
+    let summary = format!(
+        "A throttled {} took effect. {} {effect}, which no other call explains.",
+        throttled.operation, observer.operation
+    );
+    let facts = vec![throttled.fact("was throttled"), observer.fact(effect)];
+    violation("ERRORS-015", Grade::Inference, summary, facts)
+}

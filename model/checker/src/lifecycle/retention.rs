@@ -1,0 +1,201 @@
+//! A SYSTEM backup exists for 35 days and no longer (SYSTEM-BACKUP-004, -006). A USER backup exists until it is
+//! deleted, whatever happens to its table (SURVIVAL-001).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
+use serde_json::Value;
+
+use super::rates::took_effect;
+use super::{ControlCall, ControlCalls, Outcome, text, violation};
+use crate::contract::{Contract, Grade};
+use crate::trace::Trace;
+use crate::verdict::Violation;
+
+const RETENTION_US: i64 = 35 * DAY_US;
+/// How far the clocks may drift apart in 35 days when the history is not exclusive.
+const DRIFT_US_MAX: i64 = HOUR_US;
+
+/// A backup, and the calls that concern it.
+struct Backup<'a> {
+    arn: &'a str,
+    details: &'a Value,
+    /// The first call that described it.
+    first: &'a ControlCall,
+    present: Vec<&'a ControlCall>,
+    absent: Vec<&'a ControlCall>,
+    deletions: Vec<&'a ControlCall>,
+}
+
+pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
+    let exclusive = contract.name == super::EXCLUSIVE;
+    let tolerance_us = if exclusive { SECOND_US } else { DRIFT_US_MAX };
+    let tolerance_us = tolerance_us.saturating_add(contract.skew_us);
+    let mut violations = Vec::new();
+    for backup in backups(&trace.control_calls, exclusive).into_values() {
+        let created_us = backup.time_us("BackupCreationDateTime");
+        match (text(backup.details, "BackupType"), created_us) {
+            (Some("USER"), _) if exclusive => violations.extend(backup.lost()),
+            (Some("SYSTEM"), Some(created_us)) if trace.clock.knows(created_us) => {
+                let expires_us = created_us + RETENTION_US;
+                let (earliest_us, latest_us) = trace.clock.on_recorder_us(expires_us);
+                violations.extend(backup.overdue(latest_us.saturating_add(tolerance_us)));
+                if exclusive {
+                    violations.extend(backup.wrong_expiry(expires_us));
+                    violations
+                        .extend(backup.expired_early(earliest_us.saturating_sub(tolerance_us)));
+                }
+            }
+            _ => {}
+        }
+    }
+    violations
+}
+
+/// DeleteBackup and DescribeBackup ignore the region of an ARN (BACKUP-DELETE-008).
+fn without_region(arn: &str) -> &str {
+    arn.splitn(5, ':').last().unwrap_or(arn)
+}
+
+fn backups(calls: &ControlCalls, exclusive: bool) -> BTreeMap<&str, Backup<'_>> {
+    let mut backups = BTreeMap::new();
+    for call in calls.calls.values() {
+        for details in call.backups() {
+            let Some(arn) = text(details, "BackupArn") else {
+                continue;
+            };
+            let backup = backups.entry(without_region(arn)).or_insert(Backup {
+                arn,
+                details,
+                first: call,
+                present: Vec::new(),
+                absent: Vec::new(),
+                deletions: Vec::new(),
+            });
+            if text(details, "BackupStatus") != Some("DELETED") {
+                backup.present.push(call);
+            }
+        }
+    }
+    for call in calls.calls.values() {
+        let arn = text(&call.input, "BackupArn");
+        if let Some(backup) = arn.and_then(|arn| backups.get_mut(without_region(arn))) {
+            match (call.operation.as_str(), &call.outcome) {
+                ("DeleteBackup", _) => backup.deletions.push(call),
+                ("RestoreTableFromBackup", Outcome::Succeeded(_)) => backup.present.push(call),
+                _ => {}
+            }
+            if call.outcome == Outcome::BackupNotFound && arn == Some(backup.arn) {
+                backup.absent.push(call);
+            }
+        } else if exclusive && is_whole_listing(call) {
+            let listed = call.backups().iter().filter_map(|it| text(it, "BackupArn"));
+            let listed: BTreeSet<&str> = listed.map(without_region).collect();
+            for (id, backup) in &mut backups {
+                if !listed.contains(id) && backup.matches(&call.input) {
+                    backup.absent.push(call);
+                }
+            }
+        }
+    }
+    backups
+}
+
+/// Whether the call lists every backup of its table and type on one page.
+fn is_whole_listing(call: &ControlCall) -> bool {
+    let bounds = [
+        "ExclusiveStartBackupArn",
+        "TimeRangeLowerBound",
+        "TimeRangeUpperBound",
+    ];
+    let is_last_page = |output: &Value| text(output, "LastEvaluatedBackupArn").is_none();
+    call.operation == "ListBackups"
+        && call.output().is_some_and(is_last_page)
+        && bounds.iter().all(|member| call.input.get(member).is_none())
+}
+
+impl Backup<'_> {
+    fn time_us(&self, member: &str) -> Option<i64> {
+        let seconds = self.details.get(member)?.as_f64()?;
+        (seconds.abs() < 1e12).then(|| (seconds * 1e6).round() as i64)
+    }
+
+    /// Whether the filters of a ListBackups request include this backup (LIST-BACKUPS-002, -003).
+    fn matches(&self, filters: &Value) -> bool {
+        let kind = text(filters, "BackupType").unwrap_or("USER");
+        let table = text(filters, "TableName");
+        (kind == "ALL" || Some(kind) == text(self.details, "BackupType"))
+            && (table.is_none() || table == self.arn.split('/').nth(1))
+    }
+
+    /// A call that did not find the backup between its first description and `until_us`.
+    fn missed_before(&self, until_us: i64) -> Option<&ControlCall> {
+        let mut absent = self.absent.iter().copied();
+        absent.find(|call| call.sent_us > self.first.returned_us && call.returned_us < until_us)
+    }
+
+    fn missing(&self, clause: &str, headline: &str, call: &ControlCall) -> Violation {
+        let summary = format!("{headline}. {} does not find {}.", call.operation, self.arn);
+        let facts = vec![
+            self.first.fact("showed the backup"),
+            call.fact("did not find it"),
+        ];
+        violation(clause, Grade::Documented, summary, facts)
+    }
+
+    fn lost(&self) -> Option<Violation> {
+        let effective = self.deletions.iter().filter(|call| call.effects_max() > 0);
+        let deleted_us = effective.map(|call| call.sent_us).min();
+        let missed = self.missed_before(deleted_us.unwrap_or(i64::MAX))?;
+        let mut earlier = self
+            .deletions
+            .iter()
+            .filter(|call| call.sent_us < missed.returned_us);
+        Some(
+            match earlier.find(|call| call.outcome == Outcome::Throttled) {
+                Some(throttled) => took_effect(throttled, missed, "does not find the backup"),
+                None => self.missing(
+                    "SURVIVAL-001",
+                    "A backup that no call deleted is gone",
+                    missed,
+                ),
+            },
+        )
+    }
+
+    fn expired_early(&self, expires_us: i64) -> Option<Violation> {
+        let headline = "A SYSTEM backup is gone before its 35 days are over";
+        Some(self.missing(
+            "SYSTEM-BACKUP-004",
+            headline,
+            self.missed_before(expires_us)?,
+        ))
+    }
+
+    fn wrong_expiry(&self, expires_us: i64) -> Option<Violation> {
+        let error_s = (self.time_us("BackupExpiryDateTime")? - expires_us) / SECOND_US;
+        (error_s != 0).then(|| {
+            let summary = format!(
+                "The expiry time of a SYSTEM backup is not 35 days after its creation. That of {} is off by {error_s} s.",
+                self.arn
+            );
+            let facts = vec![self.first.fact("reported the expiry time")];
+            violation("SYSTEM-BACKUP-004", Grade::Documented, summary, facts)
+        })
+    }
+
+    fn overdue(&self, expires_us: i64) -> Option<Violation> {
+        let call = self.present.iter().find(|call| call.sent_us > expires_us)?;
+        let summary = format!(
+            "A SYSTEM backup outlives its 35 days. {} still finds {}.",
+            call.operation, self.arn
+        );
+        let facts = vec![call.fact("found the expired backup")];
+        Some(violation(
+            "SYSTEM-BACKUP-006",
+            Grade::Inference,
+            summary,
+            facts,
+        ))
+    }
+}

@@ -1,0 +1,123 @@
+use serde_json::{Value, json};
+
+use crate::trace::Trace;
+use crate::{Contract, history};
+
+const ARN: &str = "arn:aws:dynamodb:us-east-1:1:table/music/backup/1";
+const EXPIRY_MS: i64 = 35 * 86_400_000;
+
+/// When it is sent in milliseconds, the operation, the request, and the members of its `return` line.
+type Call = (i64, &'static str, Value, Value);
+
+fn violated(exclusive: bool, calls: &[Call]) -> Vec<String> {
+    let mut lines = vec![json!({"history": {"version": 1}})];
+    for (id, (at_ms, op, input, mut returned)) in calls.iter().cloned().enumerate() {
+        lines.push(json!({"call": {"id": id, "at_us": at_ms * 1_000, "op": op, "in": input}}));
+        returned["id"] = id.into();
+        returned["at_us"] = (at_ms * 1_000 + 500).into();
+        lines.push(json!({ "return": returned }));
+    }
+    let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
+    let contract = if exclusive {
+        Contract::dynamodb_exclusive()
+    } else {
+        Contract::dynamodb()
+    };
+    let trace = Trace::new(&history::read(text.as_bytes()).unwrap(), &contract);
+    assert!(super::judge(&trace, &Contract::snapshot()).is_empty());
+    let violations = super::judge(&trace, &contract).into_iter();
+    violations.flat_map(|it| it.clauses).collect()
+}
+
+fn listed(at_ms: i64, kind: &str) -> Call {
+    let backup = json!({"BackupArn": ARN, "BackupName": "b", "BackupType": kind, "BackupCreationDateTime": 0});
+    let returned = json!({"out": {"BackupSummaries": [backup]}});
+    (at_ms, "ListBackups", json!({"BackupType": "ALL"}), returned)
+}
+
+fn failed(at_ms: i64, op: &'static str, error: &str) -> Call {
+    let input = json!({"BackupArn": ARN, "BackupName": "b", "TargetTableName": "copy"});
+    (at_ms, op, input, json!({ "error": error }))
+}
+
+fn not_found(at_ms: i64) -> Call {
+    failed(at_ms, "DescribeBackup", "BackupNotFoundException")
+}
+
+fn throttled(at_ms: i64, op: &'static str) -> Call {
+    failed(at_ms, op, "ThrottlingException")
+}
+
+#[test]
+fn a_system_backup_lasts_35_days_and_no_longer() {
+    let then = |call| violated(true, &[listed(0, "SYSTEM"), call]);
+    assert_eq!(then(not_found(EXPIRY_MS - 2_000)), ["SYSTEM-BACKUP-004"]);
+    assert_eq!(
+        then(listed(EXPIRY_MS + 2_000, "SYSTEM")),
+        ["SYSTEM-BACKUP-006"]
+    );
+    assert!(then(not_found(EXPIRY_MS - 500)).is_empty());
+    assert!(then(listed(EXPIRY_MS + 500, "SYSTEM")).is_empty());
+    assert!(violated(true, &[listed(2 * EXPIRY_MS, "USER")]).is_empty());
+}
+
+#[test]
+fn other_clients_explain_everything_but_an_overdue_backup() {
+    let calls = [listed(0, "USER"), not_found(1), throttled(2, "ListBackups")];
+    assert!(violated(false, &calls).is_empty());
+    assert_eq!(violated(true, &calls), ["SURVIVAL-001", "RATE-004"]);
+    assert!(violated(false, &[listed(EXPIRY_MS + 60_000, "SYSTEM")]).is_empty());
+    let next_day = listed(EXPIRY_MS + 86_400_000, "SYSTEM");
+    assert_eq!(violated(false, &[next_day]), ["SYSTEM-BACKUP-006"]);
+}
+
+#[test]
+fn only_a_whole_matching_listing_shows_that_a_backup_is_gone() {
+    let then = |input, output| {
+        let listing = (1, "ListBackups", input, json!({ "out": output }));
+        violated(true, &[listed(0, "USER"), listing])
+    };
+    assert_eq!(
+        then(json!({"TableName": "music"}), json!({})),
+        ["SURVIVAL-001"]
+    );
+    assert!(then(json!({"TableName": "other"}), json!({})).is_empty());
+    assert!(then(json!({"BackupType": "SYSTEM"}), json!({})).is_empty());
+    assert!(then(json!({"TimeRangeLowerBound": 5}), json!({})).is_empty());
+    assert!(then(json!({}), json!({ "LastEvaluatedBackupArn": ARN })).is_empty());
+}
+
+#[test]
+fn the_sixth_listing_in_a_second_may_be_throttled_and_the_fifth_may_not() {
+    let after = |count, returned: Value, at_ms| {
+        let earlier = (0..count).map(|at_ms| (at_ms, "ListBackups", json!({}), returned.clone()));
+        let calls: Vec<Call> = earlier.chain([throttled(at_ms, "ListBackups")]).collect();
+        violated(true, &calls)
+    };
+    assert_eq!(after(4, json!({"out": {}}), 900), ["RATE-004"]);
+    assert!(after(5, json!({"out": {}}), 900).is_empty());
+    assert_eq!(after(5, json!({"out": {}}), 1_100), ["RATE-004"]);
+    // Unanswered requests may arrive late.
+    assert!(after(5, json!({"uncertain": "timeout"}), 60_000).is_empty());
+}
+
+#[test]
+fn a_throttled_call_has_no_effect_but_a_failed_retry_may() {
+    let tables = (
+        9,
+        "ListTables",
+        json!({}),
+        json!({"out": {"TableNames": ["copy"]}}),
+    );
+    for (op, before, after) in [
+        ("CreateBackup", not_found(0), listed(9, "USER")),
+        ("DeleteBackup", listed(0, "USER"), not_found(9)),
+        ("RestoreTableFromBackup", listed(0, "USER"), tables),
+    ] {
+        let took_effect = |calls: &[Call]| violated(true, calls).contains(&"ERRORS-015".to_owned());
+        let mut calls = vec![before, throttled(1, op), after];
+        assert!(took_effect(&calls), "{op}");
+        calls.insert(2, failed(2, op, "InternalServerError"));
+        assert!(!took_effect(&calls), "{op}");
+    }
+}
