@@ -1,22 +1,22 @@
-//! Planted bugs: wrong behaviours of the specimen, each a switch that is read at one place.
+//! Planted bugs of the specimen. Each is a switch that is read in one place.
 //!
-//! A new one is a line in the table here and `plan.has(Bug::...)` where it goes wrong. Every one must be caught, by the
-//! judge or by the liveness phase, and nothing may be flagged while all are off.
+//! To add one, add a line to the table and `plan.has(Bug::...)` at the faulty code. The checker or the liveness phase
+//! must catch each bug, and must find nothing when all are off.
 
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Profile;
 
-/// Declares the wrong behaviours once: what is wrong, variant, name, the profile whose runs show it.
+/// Defines the enum from a table of description, variant, name and the profile that exposes the bug.
 macro_rules! bugs {
     ($(#[doc = $about:literal] $variant:ident $name:literal $profile:literal;)*) => {
-        /// A wrong behaviour. In a file it is its name.
+        /// A planted bug, serialised as its name.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
         pub enum Bug { $(#[doc = $about] $variant,)* }
 
         impl Bug {
-            /// Every wrong behaviour there is.
+            /// All planted bugs.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Its name on the command line.
@@ -29,7 +29,7 @@ macro_rules! bugs {
                 match self { $(Self::$variant => $about.trim_ascii(),)* }
             }
 
-            /// The name of the profile whose runs show it.
+            /// The name of the profile that exposes it.
             pub fn shown_by(self) -> &'static str {
                 match self { $(Self::$variant => $profile,)* }
             }
@@ -189,13 +189,13 @@ impl From<Bug> for String {
 }
 
 impl Bug {
-    /// A run that may show it.
+    /// The profile that exposes it.
     pub fn profile(self, seed: u64) -> Profile {
-        // Every name in the table is one: a test looks.
+        // A test checks that every profile in the table exists.
         Profile::named(self.shown_by(), seed).unwrap_or_else(|| Profile::swarm(seed))
     }
 
-    /// The wrong behaviour of this name.
+    /// Looks up a planted bug by name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|bug| bug.name() == name)
     }
@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_runs_that_show_a_bug_can_be_named() {
+    fn every_bug_names_an_existing_profile() {
         for bug in Bug::ALL {
             for seed in [1, 2, 17] {
                 let profile = bug.profile(seed);
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn every_bug_is_told_in_a_sentence() {
+    fn every_bug_has_a_description() {
         for bug in Bug::ALL {
             assert!(bug.about().ends_with('.'), "{bug:?}: {}", bug.about());
         }

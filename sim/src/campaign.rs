@@ -1,7 +1,6 @@
-//! Campaigns: many seeds of one kind of run, and what came of them, as data that can be joined.
+//! Campaigns: the results of many seeds with one configuration.
 //!
-//! A seed's result does not depend on the others, so a campaign may be split over processes and machines: the results
-//! joined are those of one run.
+//! Seeds are independent, so a campaign can be sharded. Merging the shards gives the same result as a single process.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,24 +12,24 @@ use crate::finding::Finding;
 use crate::plan::{Plan, Profile};
 use crate::run::Report;
 
-/// The version of the form that results have as files.
+/// The version of the result file format.
 pub const VERSION: u32 = 1;
-/// From how many seeds on a campaign is to have reached every situation that is declared.
+/// The number of seeds from which a campaign must reach every rare situation.
 pub const REACHES_ALL_FROM: usize = 500;
 
-/// A kind of run: what a seed is run with.
+/// The configuration that all seeds of a campaign share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Kind {
     /// The name of the profile.
     pub profile: String,
-    /// The wrong behaviour that is switched on.
+    /// The enabled planted bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mutant: Option<Bug>,
 }
 
 impl Kind {
-    /// The plan of a seed; none where no profile has the name.
+    /// The plan of a seed; `None` if the profile is unknown.
     pub fn plan(&self, seed: u64) -> Option<Plan> {
         let plan = Plan::new(seed, Profile::named(&self.profile, seed)?);
         Some(Plan {
@@ -40,19 +39,19 @@ impl Kind {
     }
 }
 
-/// What came of one seed.
+/// The result of one seed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SeedResult {
     /// The digest of its event log.
     pub digest: u32,
-    /// What was found, worst first.
+    /// The findings, worst first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Finding>,
     /// The worst finding in a sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub told: Option<String>,
-    /// How much could not be judged.
+    /// The number of questions that the checker could not decide.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unknowns: usize,
     /// Virtual time, in microseconds.
@@ -61,7 +60,7 @@ pub struct SeedResult {
     pub calls: u64,
     /// Artefacts that were read.
     pub artefacts: u64,
-    /// Faults that were planned.
+    /// Injected faults.
     pub faults: usize,
 }
 
@@ -69,13 +68,13 @@ fn is_zero(number: &usize) -> bool {
     *number == 0
 }
 
-/// How far something came before somebody interrupted it.
+/// The progress of an interrupted campaign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Interrupted {
-    /// What was done.
+    /// The number of completed runs.
     pub after: u64,
-    /// Of how many.
+    /// The number of planned runs.
     pub of: u64,
 }
 
@@ -85,27 +84,27 @@ impl fmt::Display for Interrupted {
     }
 }
 
-/// What a campaign came to.
+/// The results of a campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Campaign {
-    /// The version of this form.
+    /// The version of the file format.
     pub version: u32,
-    /// What was run.
+    /// The configuration.
     pub kind: Kind,
-    /// Where it was interrupted: after how many of its seeds.
+    /// Set if the campaign was interrupted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interrupted: Option<Interrupted>,
-    /// What came of each seed.
+    /// The result of each seed.
     pub seeds: BTreeMap<u64, SeedResult>,
-    /// How often each rare situation that is declared was reached.
+    /// Occurrences of each rare situation.
     pub reached: BTreeMap<String, u64>,
-    /// What kinds of things happened, and how many in one run by powers of two; with the first seed of each.
+    /// The first seed that reached each pair of event kind and count, with counts bucketed by powers of two.
     pub coverage: BTreeMap<String, u64>,
 }
 
 impl Campaign {
-    /// A campaign that has not begun.
+    /// An empty campaign.
     pub fn new(kind: Kind) -> Self {
         Self {
             version: VERSION,
@@ -117,25 +116,25 @@ impl Campaign {
         }
     }
 
-    /// The results of a file.
+    /// Parses a result file.
     ///
     /// # Errors
-    /// It is none: what is wrong, and where.
+    /// The text is not a valid result file; the message has the location.
     pub fn from_json(text: &str) -> Result<Self, String> {
         lookback_files::read(text, VERSION).map_err(|error| error.to_string())
     }
 
-    /// The results as a file.
+    /// Serialises the results.
     pub fn to_json(&self) -> String {
-        // Names and numbers are written to memory without fail.
+        // Serialising these types cannot fail.
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
-    /// Takes what came of a seed.
+    /// Adds the result of a seed.
     pub fn add(&mut self, seed: u64, ended: &Result<Report, String>) {
         let mut result = SeedResult {
             findings: Finding::all(ended),
-            told: Finding::told(ended),
+            told: Finding::describe(ended),
             ..SeedResult::default()
         };
         if let Ok(report) = ended {
@@ -150,7 +149,7 @@ impl Campaign {
                 *self.reached.entry((*name).to_owned()).or_default() += times;
             }
             for (what, times) in &report.logged.counts {
-                let first = self.coverage.entry(format!("{what} {}", power(*times)));
+                let first = self.coverage.entry(format!("{what} {}", bucket(*times)));
                 first.and_modify(|it| *it = seed.min(*it)).or_insert(seed);
             }
         }
@@ -160,7 +159,7 @@ impl Campaign {
     /// Joins the results of other seeds of the same campaign.
     ///
     /// # Errors
-    /// They are of another campaign, or one seed has two results: it was not run by the same program.
+    /// The configurations differ, or both contain the same seed.
     pub fn join(&mut self, other: Self) -> Result<(), String> {
         if self.kind != other.kind {
             let name = |kind: &Kind| match kind.mutant {
@@ -171,7 +170,7 @@ impl Campaign {
             return Err(format!("results of {theirs} do not join those of {ours}"));
         }
         if self.interrupted.is_some() || other.interrupted.is_some() {
-            let (ours, theirs) = (self.reach(), other.reach());
+            let (ours, theirs) = (self.progress(), other.progress());
             self.interrupted = Some(Interrupted {
                 after: ours.after + theirs.after,
                 of: ours.of + theirs.of,
@@ -202,37 +201,40 @@ impl Campaign {
         Ok(())
     }
 
-    /// It was interrupted before it had so many seeds.
+    /// Marks the campaign as interrupted if it has fewer results than `seeds`.
     pub fn interrupted_of(&mut self, seeds: u64) {
         let of = seeds;
-        self.interrupted = Some(Interrupted { of, ..self.reach() }).filter(|it| it.after < of);
+        self.interrupted = Some(Interrupted {
+            of,
+            ..self.progress()
+        })
+        .filter(|it| it.after < of);
     }
 
-    /// How far it came: as far as it was to come, where it was not interrupted.
-    fn reach(&self) -> Interrupted {
+    /// Completed and planned runs.
+    fn progress(&self) -> Interrupted {
         let after = self.seeds.len() as u64;
         self.interrupted.unwrap_or(Interrupted { after, of: after })
     }
 
-    /// The seeds in which something was found.
+    /// The seeds with findings.
     pub fn failing(&self) -> impl Iterator<Item = (u64, &SeedResult)> {
         let found = self.seeds.iter().filter(|(_, it)| !it.findings.is_empty());
         found.map(|(seed, result)| (*seed, result))
     }
 
-    /// The situations that are declared, and should have been reached by now, and never were. A campaign of fewer than
-    /// [`REACHES_ALL_FROM`] seeds owes nothing; nor does one with a planted bug, or of a profile that leaves families of
-    /// faults out by design (only `swarm` has them all).
+    /// The rare situations that the campaign had to reach and did not. This applies from [`REACHES_ALL_FROM`] seeds on,
+    /// without a planted bug, to `swarm` and `reference`: other profiles omit some faults by design.
     pub fn never_reached(&self) -> Vec<&str> {
-        let owes = self.seeds.len() >= REACHES_ALL_FROM
+        let required = self.seeds.len() >= REACHES_ALL_FROM
             && self.kind.mutant.is_none()
             && self.kind.profile == "swarm";
         let never = self.reached.iter().filter(|(_, times)| **times == 0);
         let never = never.map(|(name, _)| name.as_str());
-        never.filter(|_| owes).collect()
+        never.filter(|_| required).collect()
     }
 
-    /// Whether the last `window` seeds brought nothing new, and everything that is declared was reached.
+    /// Whether the last `window` seeds added no coverage, and every rare situation was reached.
     pub fn is_flat(&self, window: usize) -> bool {
         let Some(from) = self.seeds.keys().rev().nth(window.saturating_sub(1)) else {
             return false;
@@ -242,7 +244,7 @@ impl Campaign {
             && self.reached.values().all(|times| *times > 0)
     }
 
-    /// Whether nothing is wrong: no finding, nothing left unreached that should not be, and no seed left out.
+    /// Whether the campaign is complete, has no findings and reached the required situations.
     pub fn is_good(&self) -> bool {
         self.failing().next().is_none()
             && self.never_reached().is_empty()
@@ -250,8 +252,8 @@ impl Campaign {
     }
 }
 
-/// The power of two that a number lies below.
-fn power(times: u64) -> u32 {
+/// The bucket of a count: its length in bits.
+fn bucket(times: u64) -> u32 {
     u64::BITS - times.leading_zeros()
 }
 
@@ -293,31 +295,31 @@ mod tests {
         part.interrupted_of(5);
         let mut whole = campaign(&[7, 8, 9]);
         whole.join(part).unwrap();
-        let told = whole.interrupted.unwrap().to_string();
-        assert_eq!(told, "interrupted after 5 of 8");
+        let message = whole.interrupted.unwrap().to_string();
+        assert_eq!(message, "interrupted after 5 of 8");
         assert!(!whole.is_good());
         assert_eq!(Campaign::from_json(&whole.to_json()).unwrap(), whole);
-        // An interrupt that came with the last seed left nothing out.
+        // An interrupt during the last seed skips nothing.
         let mut whole = campaign(&[1, 2]);
         whole.interrupted_of(2);
         assert_eq!(whole.interrupted, None);
     }
 
     #[test]
-    fn what_does_not_belong_together_is_not_joined() {
-        let told = campaign(&[1]).join(campaign(&[1])).unwrap_err();
-        assert!(told.contains("join each file once"), "{told}");
+    fn incompatible_results_are_not_merged() {
+        let message = campaign(&[1]).join(campaign(&[1])).unwrap_err();
+        assert!(message.contains("join each file once"), "{message}");
         let mut other = campaign(&[1]);
         other.add(1, &Err("broke elsewhere".to_owned()));
-        let told = campaign(&[1]).join(other).unwrap_err();
-        assert!(told.contains("different versions"), "{told}");
+        let message = campaign(&[1]).join(other).unwrap_err();
+        assert!(message.contains("different versions"), "{message}");
         let mut other = campaign(&[2]);
         other.kind.profile = "swarm".to_owned();
         assert!(campaign(&[1]).join(other).is_err());
     }
 
     #[test]
-    fn what_was_never_reached_counts_in_large_campaigns_of_swarm_alone() {
+    fn only_large_campaigns_must_reach_every_situation() {
         let seeds: Vec<u64> = (1..=REACHES_ALL_FROM as u64).collect();
         let mut large = campaign(&seeds);
         large.kind.profile = "swarm".to_owned();

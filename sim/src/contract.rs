@@ -1,15 +1,12 @@
-//! What the specimen promises, by how it is set up.
+//! The specimen's contract for each profile.
 //!
-//! The documented minute stands here, where the judge reads it, and nowhere in the specimen: that its cuts stay within
-//! it follows from clocks that are not off by more.
+//! The specimen knows nothing of DynamoDB's one-minute band. It stays within the band because its clock skew does.
 
 use lookback_checker::Contract;
 use lookback_checker::contract::{Around, Scope};
+use lookback_protocol::time::MINUTE_US;
 
 use crate::plan::Profile;
-
-const SECOND_US: i64 = 1_000_000;
-const MINUTE_US: i64 = 60 * SECOND_US;
 
 /// The contract that a run of this profile is judged by.
 pub fn contract(profile: &Profile) -> Contract {
@@ -20,11 +17,11 @@ pub fn contract(profile: &Profile) -> Contract {
         };
     }
     let mut contract = Contract::dynamodb();
-    // Clocks that are farther off than the document allows are no excuse.
+    // Skew beyond the documented band must show as a violation.
     contract.skew_us = profile.skew_us.min(MINUTE_US);
     let skew_us = contract.skew_us;
     for promise in contract.artefacts.values_mut() {
-        // The document's minute is all there is: it holds the skew.
+        // The checker widens each band by the skew, but the documented minute already includes it.
         if promise.band_us == Around::both(MINUTE_US) {
             promise.band_us = Around::both(MINUTE_US - skew_us);
         }

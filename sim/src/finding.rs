@@ -1,4 +1,4 @@
-//! What a run found, as far as two runs can have found the same.
+//! Classifies failures, so that those of different runs can be compared.
 
 use std::fmt;
 
@@ -7,31 +7,31 @@ use serde::{Deserialize, Serialize};
 
 use crate::run::Report;
 
-/// What a run found. Two runs found the same when these are equal: items, times and values may differ.
+/// A class of failure. Equal findings may differ in items, times and values.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Finding {
-    /// The judge says that the contract is broken.
+    /// The checker found a violation of the contract.
     Violation {
         /// The name of the rule that is broken.
         rule: String,
         /// Whether a documented bound is broken, or an inference.
         grade: Grade,
     },
-    /// A promise was broken in a way that a history does not show: which one.
+    /// The workload detected a violation of this promise.
     Broken(String),
-    /// Something did not come to its end in time: of which kind it was.
+    /// An operation of this kind did not finish in time.
     Unfinished(String),
     /// The simulation panicked.
     Panic,
 }
 
-/// A promise that was broken in a way that a history does not show.
+/// A violation that the workload detected and that a history cannot express.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Broken {
-    /// What is broken, with its clause: the same in every run.
+    /// The promise and its clause, without details of the run.
     pub promise: &'static str,
-    /// Which table it is about.
+    /// The affected table.
     pub subject: String,
 }
 
@@ -42,7 +42,7 @@ impl fmt::Display for Broken {
 }
 
 impl Finding {
-    /// What a run found, worst first, each once. The error is that of a run that panicked.
+    /// The distinct findings of a run, worst first. An `Err` is the message of a panic.
     pub fn all(ended: &Result<Report, String>) -> Vec<Self> {
         let Ok(report) = ended else {
             return vec![Self::Panic];
@@ -68,7 +68,7 @@ impl Finding {
         all
     }
 
-    /// A word for names of files.
+    /// A short form for file names.
     pub fn slug(&self) -> String {
         let text = match self {
             Self::Violation { rule, .. } => rule.clone(),
@@ -79,15 +79,16 @@ impl Finding {
         text.to_lowercase().replace(' ', "-")
     }
 
-    /// What the worst finding of a run is, in a sentence; none when nothing was found.
-    pub fn told(ended: &Result<Report, String>) -> Option<String> {
+    /// Describes the worst finding of a run, if there is one.
+    pub fn describe(ended: &Result<Report, String>) -> Option<String> {
         let report = match ended {
             Err(panic) => return Some(format!("the simulation panicked: {panic}")),
             Ok(report) => report,
         };
         let violation = report.verdict.violations.first();
-        let told = violation.map(|it| it.witness.summary.clone());
-        told.or_else(|| report.broken.first().map(ToString::to_string))
+        let description = violation.map(|it| it.witness.summary.clone());
+        description
+            .or_else(|| report.broken.first().map(ToString::to_string))
             .or_else(|| {
                 let what = report.unfinished.first()?;
                 Some(format!("did not finish: {what}"))
@@ -129,9 +130,9 @@ mod tests {
             serde_json::from_str::<Vec<Finding>>(&text).unwrap(),
             findings
         );
-        let told: Vec<String> = findings.iter().map(ToString::to_string).collect();
+        let description: Vec<String> = findings.iter().map(ToString::to_string).collect();
         assert_eq!(
-            told,
+            description,
             ["item-order (documented)", "unfinished (Backup)", "panic"]
         );
     }
@@ -148,12 +149,12 @@ mod tests {
         };
         let (one, other) = (Ok(run("sim-0-hash")), Ok(run("sim-1-ranged")));
         assert_eq!(Finding::all(&one), Finding::all(&other));
-        let told = Finding::all(&one).pop().unwrap().to_string();
+        let description = Finding::all(&one).pop().unwrap().to_string();
         assert_eq!(
-            told,
+            description,
             "broken (the window reaches back too far (PITR-CFG-008))"
         );
-        assert!(Finding::told(&one).unwrap().starts_with("sim-0-hash: "));
+        assert!(Finding::describe(&one).unwrap().starts_with("sim-0-hash: "));
     }
 
     #[test]
@@ -161,7 +162,7 @@ mod tests {
         let ended = Err("at line 7".to_owned());
         assert_eq!(Finding::all(&ended), [Finding::Panic]);
         assert_eq!(
-            Finding::told(&ended).unwrap(),
+            Finding::describe(&ended).unwrap(),
             "the simulation panicked: at line 7"
         );
     }

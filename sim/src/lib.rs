@@ -1,4 +1,7 @@
-//! A small distributed store under virtual time and faults, judged by the checker.
+//! Deterministic simulation of a store under virtual time and faults, judged by the checker.
+//!
+//! Entry points: [`run()`] runs a [`Plan`] on the built-in distributed store, the [`Specimen`]; [`run_on`] runs it on
+//! any [`System`]; [`recovery`] runs weeks of backups and restores; [`search()`] finds and shrinks a failing seed.
 //!
 //! ```text
 //!  clients ──> routers ──> partitions: Raft over three storage nodes each ──> archive: log segments, snapshots
@@ -6,20 +9,19 @@
 //!     └── history ──> judge (lookback-checker)
 //! ```
 //!
-//! The store is built the way DynamoDB is described: a backup is a time that is catalogued at the request; it is built
-//! afterwards from the last snapshot and the log up to that time. Each node has its own clock, so each item is cut
-//! where its leader's clock showed the time: how far cuts lie apart follows from the clocks and is written nowhere. With
-//! hybrid time switched on the cuts are consistent.
+//! The specimen follows DynamoDB's published design: a backup request records a timestamp, and the backup is built
+//! later from the last snapshot and the log up to that timestamp. Each item is cut when its leader's clock showed the
+//! timestamp, so clock skew alone determines how far cuts lie apart. With hybrid logical clocks the cuts are consistent.
 //!
-//! A run is deterministic: one OS thread of its own, virtual time alone, every draw from the seed, no hashed
-//! collection. [`run()`] takes a [`Plan`] and gives a [`Report`]: the history, the verdict, the event log's digest. A
-//! safety phase with faults comes first, then a liveness phase without: everything begun must come to its end.
+//! A run is deterministic: one OS thread, virtual time, seeded randomness and no hashed collections. Its [`Report`] has
+//! the history, the verdict and a digest of the event log. A safety phase with faults is followed by a liveness phase
+//! without faults, in which every started operation must finish.
 //!
-//! Where to look: `runtime` is the seam to madsim; `storage` drives the Raft library; `partition`, `control` are
-//! the states that are agreed on; `archive` and `jobs` are backup and restore; `router` serves clients; `fault`
-//! and `bugs` are what goes wrong.
+//! Modules: `runtime` wraps madsim; `storage` drives the Raft library; `partition` and `control` are the replicated
+//! state machines; `archive` and `jobs` implement backup and restore; `router` serves clients; `fault` injects faults;
+//! `bugs` lists the planted bugs.
 
-// Without the flag there is nothing here: the rest of the workspace is built without it.
+// The rest of the workspace is built without this flag, and the crate is empty then.
 #![cfg(madsim)]
 
 mod archive;

@@ -1,4 +1,4 @@
-//! What a run is to do, as data: everything that it does follows from this, and a file of it is the run.
+//! Plans: serialisable descriptions that fully determine a run.
 
 mod profile;
 mod step;
@@ -11,42 +11,45 @@ pub use step::{Call, Doing, Lane, Listed, Step, Steps, TableDeed};
 use crate::bugs::Bug;
 use crate::fault::{ScheduledFault, schedule};
 
-/// The version of the form that plans have as files.
+/// The version of the plan file format.
 pub const VERSION: u32 = 1;
 
-/// What a run is to do. Read and written as JSON.
+/// Everything that determines a run. Stored as JSON.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan {
-    /// The version of this form.
+    /// The version of the file format.
     pub version: u32,
-    /// What everything is drawn from that is not said here.
+    /// The seed of all random decisions.
     pub seed: u64,
-    /// The wrong behaviour that is switched on.
+    /// The enabled planted bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<Bug>,
-    /// What the clients do, and what is done to the tables.
+    /// Client calls and admin operations.
     pub steps: Steps,
     /// The faults, in the order of time.
-    pub faults: Vec<ScheduledFault>,
-    /// The cluster, the load, how the machines behave.
+    pub faults: Vec<Planned>,
+    /// The cluster, load and hardware parameters.
     pub profile: Profile,
 }
 
 impl Plan {
-    /// A run of this profile with the steps and the faults that the seed has.
+    /// A plan whose steps and faults are generated from the seed.
     pub fn new(seed: u64, profile: Profile) -> Self {
+        let mut faults = schedule(seed, &profile);
+        faults.extend(profile.fixed_faults());
+        faults.sort_by_key(|fault| fault.at_us);
         Self {
             version: VERSION,
             seed,
             bug: None,
             steps: Steps::Drawn,
-            faults: schedule(seed, &profile),
+            faults,
             profile,
         }
     }
 
-    /// The same with a wrong behaviour.
+    /// Enables a planted bug.
     pub fn with_bug(self, bug: Bug) -> Self {
         Self {
             bug: Some(bug),
@@ -54,7 +57,7 @@ impl Plan {
         }
     }
 
-    /// The same with exactly these steps.
+    /// Replaces the generated steps with an explicit list.
     pub fn with_steps(self, steps: Listed) -> Self {
         Self {
             steps: Steps::Listed(steps),
@@ -62,17 +65,17 @@ impl Plan {
         }
     }
 
-    /// The plan of a file.
+    /// Parses a plan file.
     ///
     /// # Errors
-    /// It is none: what is wrong, and where.
+    /// The text is not a valid plan; the message has the location.
     pub fn from_json(text: &str) -> Result<Self, String> {
         lookback_files::read(text, VERSION).map_err(|error| error.to_string())
     }
 
-    /// The plan as a file.
+    /// Serialises the plan.
     pub fn to_json(&self) -> String {
-        // Names, numbers and requests are written to memory without fail.
+        // Serialising these types cannot fail.
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
@@ -81,7 +84,7 @@ impl Plan {
         self.profile.skew_us
     }
 
-    /// Whether this wrong behaviour is switched on.
+    /// Whether this planted bug is enabled.
     pub fn has(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }

@@ -1,4 +1,4 @@
-//! Writes down what the clients see, as a history for the judge. Its clock is the true time.
+//! Records the clients' calls as a history, timed by the simulation's true clock.
 
 use std::cell::{Cell, RefCell};
 
@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 
 use crate::runtime;
 
-/// The history of a run, as far as it has come.
+/// Builds the history of a run.
 #[derive(Debug)]
 pub struct Recorder {
     history: RefCell<History>,
@@ -38,7 +38,7 @@ impl Recorder {
         }
     }
 
-    /// A request goes out: its number.
+    /// Records a request and returns its call id.
     pub fn call(&self, client: u32, request: &Request) -> u64 {
         let id = self.calls.get() + 1;
         self.calls.set(id);
@@ -54,7 +54,7 @@ impl Recorder {
         id
     }
 
-    /// A call has ended; none: nobody knows how.
+    /// Records the result of a call; `None` if no response arrived.
     pub fn returned(&self, id: u64, ended: Option<&Result<Response, ServiceError>>) {
         let mut returned = Return {
             id,
@@ -79,14 +79,14 @@ impl Recorder {
         self.push(Entry::Return(returned));
     }
 
-    /// An artefact was read; its number is given here.
+    /// Records an artefact and assigns its id.
     pub fn artefact(&self, artefact: Artefact) {
         let id = self.artefacts.get() + 1;
         self.artefacts.set(id);
         self.push(Entry::Artefact(Artefact { id, ..artefact }));
     }
 
-    /// Something was done to the cluster.
+    /// Records an injected fault.
     pub fn fault(&self, kind: &str, note: String) {
         self.push(Entry::Fault(Fault {
             at_us: runtime::now_us(),
@@ -96,7 +96,7 @@ impl Recorder {
         }));
     }
 
-    /// Nobody writes any more: the whole history. What comes later is not written down.
+    /// Ends the history and returns it. Later entries are discarded.
     pub fn end(&self) -> History {
         self.push(Entry::End(End {
             at_us: runtime::now_us(),
@@ -104,7 +104,7 @@ impl Recorder {
         self.history.take()
     }
 
-    /// How many calls and artefacts there are.
+    /// The numbers of calls and artefacts.
     pub fn counts(&self) -> (u64, u64) {
         (self.calls.get(), self.artefacts.get())
     }
@@ -114,7 +114,7 @@ impl Recorder {
     }
 }
 
-/// A body as it is.
+/// Wraps a JSON body without changing it.
 fn raw(body: Vec<u8>) -> Box<RawValue> {
     let text = String::from_utf8(body).unwrap_or_default();
     RawValue::from_string(text).unwrap_or_else(|_| RawValue::NULL.to_owned())

@@ -1,4 +1,4 @@
-//! A run: a store, its load, its faults; then the judge.
+//! Runs a store under load and faults, then checks the history.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -14,24 +14,24 @@ use crate::specimen::Specimen;
 use crate::system::{Stage, Store, System};
 use crate::workload::{Tally, Workload};
 
-/// From one look to the next whether all is done, in microseconds.
-const LOOK_US: i64 = 200_000;
-/// Within which time the first tables must be there, in microseconds.
+/// Polling interval of the liveness phase.
+const POLL_INTERVAL_US: i64 = 200_000;
+/// Timeout for creating the initial tables.
 const START_US: i64 = 30_000_000;
 
-/// What is kept of a run. It changes nothing of what the run does.
+/// What to record of a run. These options do not affect its behaviour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Watch {
     /// How much is logged.
     pub level: Level,
     /// Whether the log's text is kept.
     pub keep_log: bool,
-    /// Whether the steps that were drawn are listed.
+    /// Whether the report lists the generated steps.
     pub list_steps: bool,
 }
 
 impl Watch {
-    /// Every small thing is logged, and the text kept.
+    /// Logs at trace level and keeps the text.
     pub fn traced() -> Self {
         Self {
             level: Level::Trace,
@@ -41,35 +41,35 @@ impl Watch {
     }
 }
 
-/// What a run came to.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// What it was to do.
+    /// The plan that was run.
     pub plan: Plan,
-    /// What its clients saw.
+    /// The calls and artefacts that the clients observed.
     pub history: History,
-    /// What the judge says of it.
+    /// The checker's verdict on the history.
     pub verdict: Verdict,
-    /// What did not come to its end in time: each is a violation of liveness.
+    /// Operations that did not finish in time: liveness violations.
     pub unfinished: Vec<String>,
-    /// What clients were told that cannot be, beyond what a history tells: each breaks a promise.
+    /// Violations that the workload detected and that a history cannot express.
     pub broken: Vec<Broken>,
-    /// How often each rare situation happened, by name: those that did not have 0.
+    /// Occurrences of each rare situation, by name, including zeros.
     pub sometimes: BTreeMap<&'static str, u64>,
-    /// What it did.
-    pub logged: LogSummary,
-    /// How much it was.
+    /// The event log.
+    pub logged: Logged,
+    /// Statistics.
     pub stats: Stats,
-    /// What was done, step by step, where that was asked for: a plan with these steps is the same run.
+    /// The executed steps, if requested. A plan with these steps repeats the run.
     pub steps: Option<Listed>,
 }
 
-/// How much a run was.
+/// Statistics of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
     /// Virtual time, in microseconds.
     pub virtual_us: i64,
-    /// Calls that were written down.
+    /// Recorded calls.
     pub calls: u64,
     /// Artefacts that were read.
     pub artefacts: u64,
@@ -77,13 +77,13 @@ pub struct Stats {
     pub messages: u64,
     /// Groups that had a leader.
     pub groups: usize,
-    /// What was done to the tables.
+    /// Admin operations: backups, restores, exports and table deletions.
     pub deeds: Tally,
 }
 
 impl Report {
-    /// Whether nothing was found: no violation, no broken promise, and everything came to its end. What the judge could not decide
-    /// (too many writes of one item whose answers were lost) is told and is no finding.
+    /// Whether there is no violation and every operation finished. Questions that the checker could not decide (too
+    /// many unanswered writes of one item) are reported, but do not count as findings.
     pub fn is_good(&self) -> bool {
         self.verdict.violations.is_empty() && self.unfinished.is_empty() && self.broken.is_empty()
     }
@@ -107,8 +107,8 @@ impl Report {
     }
 }
 
-/// What is seen of a run before the judge has seen it.
-struct Seen {
+/// The output of a run before it is checked.
+struct RunOutput {
     history: History,
     unfinished: Vec<String>,
     broken: Vec<Broken>,
@@ -118,7 +118,7 @@ struct Seen {
     steps: Option<Listed>,
 }
 
-/// Runs a plan on the store of this crate, and judges what its clients saw.
+/// Runs a plan on the specimen and checks the history.
 ///
 /// # Errors
 /// The simulation panicked: its message.
@@ -126,30 +126,30 @@ pub fn run(plan: &Plan) -> Result<Report, String> {
     run_on(&Specimen, plan, Watch::default())
 }
 
-/// Runs a plan on any store, and judges what its clients saw.
+/// Runs a plan on any store and checks the history.
 ///
 /// # Errors
 /// The simulation panicked: its message.
 pub fn run_on(system: &dyn System, plan: &Plan, watch: Watch) -> Result<Report, String> {
     let contract = system.contract(&plan.profile);
-    let seen = runtime::run(plan.seed, system.pace(), || {
+    let output = runtime::run(plan.seed, system.pace(), || {
         simulate(system, plan, &contract.name, watch)
     })?;
-    let verdict = judge(&seen.history, &contract, &Options::default());
+    let verdict = judge(&output.history, &contract, &Options::default());
     Ok(Report {
         plan: plan.clone(),
-        history: seen.history,
+        history: output.history,
         verdict,
-        unfinished: seen.unfinished,
-        broken: seen.broken,
-        sometimes: seen.sometimes,
-        logged: seen.logged,
-        stats: seen.stats,
-        steps: seen.steps,
+        unfinished: output.unfinished,
+        broken: output.broken,
+        sometimes: output.sometimes,
+        logged: output.logged,
+        stats: output.stats,
+        steps: output.steps,
     })
 }
 
-async fn simulate(system: &dyn System, plan: &Plan, contract: &str, watch: Watch) -> Seen {
+async fn simulate(system: &dyn System, plan: &Plan, contract: &str, watch: Watch) -> RunOutput {
     let target = format!("{} {}", system.name(), plan.profile.name);
     let stage = Stage {
         plan: Rc::new(plan.clone()),
@@ -159,15 +159,15 @@ async fn simulate(system: &dyn System, plan: &Plan, contract: &str, watch: Watch
     let store = system.start(&stage);
     let workload = Workload::new(&stage, &store, watch.list_steps);
     let mut unfinished = Vec::new();
-    let made = runtime::within_us(START_US, workload.make_tables()).await;
-    if made.is_none() {
-        unfinished.push("the first tables were never made".to_owned());
+    let created = runtime::within_us(START_US, workload.create_tables()).await;
+    if created.is_none() {
+        unfinished.push("the initial tables were never created".to_owned());
     }
     safety(&stage, &store, &workload).await;
     unfinished.extend(liveness(&stage, &store, &workload).await);
     let (calls, artefacts) = stage.recorder.counts();
     let figures = store.figures();
-    let seen = Seen {
+    let output = RunOutput {
         stats: Stats {
             virtual_us: runtime::elapsed_us(),
             calls,
@@ -184,12 +184,12 @@ async fn simulate(system: &dyn System, plan: &Plan, contract: &str, watch: Watch
         steps: workload.listed(),
     };
     store.stop();
-    // What was ended is dropped when its turn comes.
+    // Aborted tasks are dropped only when the executor runs again.
     runtime::sleep_us(1).await;
-    seen
+    output
 }
 
-/// Load and faults.
+/// The safety phase: load and faults.
 async fn safety(stage: &Stage, store: &Rc<dyn Store>, workload: &Rc<Workload>) {
     for planned in stage.plan.faults.iter().cloned() {
         let store = Rc::clone(store);
@@ -202,25 +202,25 @@ async fn safety(stage: &Stage, store: &Rc<dyn Store>, workload: &Rc<Workload>) {
     Sleep::until(runtime::EPOCH_US + stage.plan.profile.load_us).await;
 }
 
-/// The faults end; everything that was begun must come to its end.
+/// The liveness phase. Returns the operations that do not finish after the last fault.
 async fn liveness(stage: &Stage, store: &Rc<dyn Store>, workload: &Rc<Workload>) -> Vec<String> {
     let faults = stage.plan.faults.iter();
     let last_us = faults.map(|it| it.at_us + it.lasts_us).max().unwrap_or(0);
     Sleep::until(runtime::EPOCH_US + last_us + 1).await;
     store.settle();
     stage.log.event("run", "settle", format_args!(""));
-    // A deletion waits for whatever else is done to its table: each end gives those that are left their time anew.
+    // A deletion waits for other operations on its table, so each completion restarts the timeout.
     let left = || workload.tally().open.len();
     let mut open = left();
     let mut until_us = runtime::now_us() + stage.plan.profile.settle_us;
     while open > 0 && runtime::now_us() < until_us {
-        runtime::sleep_us(LOOK_US).await;
+        runtime::sleep_us(POLL_INTERVAL_US).await;
         if left() < open {
             open = left();
             until_us = runtime::now_us() + stage.plan.profile.settle_us;
         }
     }
-    // Calls that are under way are answered or given up.
+    // Lets calls in flight return or time out.
     runtime::sleep_us(10_000_000).await;
     workload.read_all().await;
     workload.tally().open.into_values().collect()

@@ -1,4 +1,4 @@
-//! Looking for a finding: seed by seed until there is one, then made small.
+//! Runs seeds until one fails, then shrinks its plan.
 
 use std::fmt;
 
@@ -13,15 +13,15 @@ use crate::system::System;
 pub struct Found {
     /// The seed that showed it first.
     pub seed: u64,
-    /// What it is.
+    /// The class of the failure.
     pub finding: Finding,
-    /// The same in a sentence.
+    /// A description of the failure.
     pub told: String,
-    /// The plan, made small.
-    pub small: ShrinkResult,
+    /// The shrunk plan.
+    pub small: Shrunk,
 }
 
-/// The first of these seeds whose run finds something, made small by so many runs at most; none where nothing is found.
+/// Returns the first failing seed, shrunk with at most `runs_max` runs; `None` if all seeds pass.
 pub fn search(
     system: &dyn System,
     plan: impl Fn(u64) -> Plan,
@@ -38,7 +38,7 @@ pub fn search(
         };
         Some(Found {
             seed,
-            told: Finding::told(&ended)?,
+            told: Finding::describe(&ended)?,
             small: shrink(system, &plan, &finding, bound).ok()?,
             finding,
         })
@@ -52,7 +52,7 @@ impl fmt::Display for Found {
         writeln!(f, "{after} of {before} steps show the same:")?;
         if let Steps::Listed(listed) = &self.small.plan.steps {
             for step in &listed.steps {
-                // Steps are written to memory without fail.
+                // Serialising a step cannot fail.
                 writeln!(f, "  {}", serde_json::to_string(step).unwrap_or_default())?;
             }
         }

@@ -1,7 +1,6 @@
-//! Rare situations, declared where they happen: a campaign that never met one of them was not good enough.
+//! Coverage counters ("sometimes" assertions) for rare situations that a large campaign must reach.
 //!
-//! A new one is a line in the table here and `world.sometimes.saw(Sometimes::...)` where it happens. The counts come with the
-//! report of a run; those of many runs are added up.
+//! To add one, add a line to the table and count it where it happens. A campaign sums the counts of its runs.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,15 +9,15 @@ use crate::control::Work;
 use crate::fault::Moment;
 use crate::message::GroupId;
 
-/// Declares the situations once: what happens, variant and name.
+/// Defines the enum from a table of description, variant and name.
 macro_rules! sometimes {
     ($(#[doc = $about:literal] $variant:ident $name:literal;)*) => {
-        /// A rare situation that a campaign must have met.
+        /// A rare situation that a campaign must reach.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Sometimes { $(#[doc = $about] $variant,)* }
 
         impl Sometimes {
-            /// Every situation there is.
+            /// All situations.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Its name in reports.
@@ -87,7 +86,7 @@ sometimes! {
     EntriesReplaced "entries-replaced";
 }
 
-/// What is under way somewhere.
+/// A job in progress on some node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Activity {
     /// A backup or an export of this table is being built.
@@ -100,24 +99,24 @@ pub enum Activity {
     Reading(GroupId),
 }
 
-/// What a run has met.
+/// The coverage counters of a run.
 #[derive(Debug, Default)]
 pub struct Seen {
     counts: RefCell<BTreeMap<Sometimes, u64>>,
-    /// What is under way, and how often.
+    /// The number of running instances of each activity.
     activities: RefCell<BTreeMap<Activity, u32>>,
-    /// The work that was begun and not ended.
+    /// Jobs that have started and not finished.
     begun: RefCell<BTreeSet<Work>>,
 }
 
-/// Something is under way until this is dropped, which a crash does, too.
+/// Marks an activity as running until it is dropped, which also happens in a crash.
 #[derive(Debug)]
-pub struct Doing<'a> {
+pub struct ActivityGuard<'a> {
     seen: &'a Seen,
     activity: Activity,
 }
 
-impl Drop for Doing<'_> {
+impl Drop for ActivityGuard<'_> {
     fn drop(&mut self) {
         let mut activities = self.seen.activities.borrow_mut();
         if let Some(count) = activities.get_mut(&self.activity) {
@@ -130,8 +129,8 @@ impl Drop for Doing<'_> {
 }
 
 impl Seen {
-    /// Something begins.
-    pub fn doing(&self, activity: Activity) -> Doing<'_> {
+    /// Starts an activity.
+    pub fn doing(&self, activity: Activity) -> ActivityGuard<'_> {
         let meets = match activity {
             Activity::Build(table) => Some(Activity::Split(table)),
             Activity::Split(table) => Some(Activity::Build(table)),
@@ -141,7 +140,7 @@ impl Seen {
         self.saw_if(met, Sometimes::BackupDuringASplit);
         let mut activities = self.activities.borrow_mut();
         *activities.entry(activity.clone()).or_default() += 1;
-        Doing {
+        ActivityGuard {
             seen: self,
             activity,
         }
@@ -153,7 +152,7 @@ impl Seen {
         activities.contains_key(&Activity::Reading(group))
     }
 
-    /// Whether it is that moment somewhere.
+    /// Whether a job of this kind is running.
     pub fn is_moment(&self, moment: Moment) -> bool {
         let activities = self.activities.borrow();
         activities.keys().any(|activity| {
@@ -182,30 +181,30 @@ impl Seen {
         self.saw_if(splits, Sometimes::SplitDuringLeaderLoss);
     }
 
-    /// A piece of work begins.
+    /// Records the start of a job.
     pub fn work_begins(&self, work: &Work) {
         let fresh = self.begun.borrow_mut().insert(work.clone());
         self.saw_if(!fresh, Sometimes::WorkBegunAgain);
     }
 
-    /// A piece of work came to its end.
+    /// Records the completion of a job.
     pub fn work_ends(&self, work: &Work) {
         self.begun.borrow_mut().remove(work);
     }
 
-    /// It happens.
+    /// Counts a situation.
     pub fn saw(&self, situation: Sometimes) {
         *self.counts.borrow_mut().entry(situation).or_default() += 1;
     }
 
-    /// It happens, if that is so.
-    pub fn saw_if(&self, so: bool, situation: Sometimes) {
-        if so {
+    /// Counts a situation if the condition holds.
+    pub fn saw_if(&self, condition: bool, situation: Sometimes) {
+        if condition {
             self.saw(situation);
         }
     }
 
-    /// How often each of them happened, by name; those that never did have 0.
+    /// Occurrences by name, including zeros.
     pub fn counts(&self) -> BTreeMap<&'static str, u64> {
         let seen = self.counts.borrow();
         let all = Sometimes::ALL.iter();
@@ -226,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn what_happens_twice_counts_twice() {
+    fn occurrences_are_counted() {
         let seen = Seen::default();
         seen.saw(Sometimes::OldMap);
         seen.saw_if(true, Sometimes::OldMap);

@@ -1,16 +1,16 @@
-//! What can be simulated: a store of whoever has one, and what surrounds it.
+//! The traits that a store implements in order to be simulated.
 //!
 //! ```text
 //! Plan ──> workload ── call ──> Store <── fault ── schedule
 //!             └── history ──> judge, by the System's contract
 //! ```
 //!
-//! A [`System`] starts a [`Store`] in the simulated world and says what it promises. The workload calls the store as any
-//! client would: tables are made, items written and read, backups taken, restored under another name and read by Scan. A
-//! call that the store does not have is answered `UnknownOperationException`; the plan's profile says which are made.
+//! A [`System`] starts a [`Store`] and declares its contract. The workload acts as an ordinary client: it creates tables,
+//! writes and reads items, takes backups, restores them under other names and scans the results. The plan's profile
+//! selects the operations. A store returns `UnknownOperationException` for those that it lacks.
 //!
-//! Duties: the store takes time and randomness from the simulation alone (madsim's, or [`crate::time`]), has no hashed
-//! collection in an ordered path and no thread of its own. Then a plan gives the same run each time.
+//! For runs to be repeatable, the store must take time and randomness from madsim or [`crate::time`], start no threads,
+//! and never depend on the order of a hashed collection.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -26,81 +26,81 @@ use crate::plan::{Plan, Profile};
 use crate::recorder::Recorder;
 pub use crate::runtime::Pace;
 
-/// How a call ended; none: nobody knows.
+/// The result of a call; `None` if no response arrived.
 pub type Answered = Option<Result<Response, ServiceError>>;
 
-/// A kind of store that can be simulated. One value serves many runs, side by side.
+/// A kind of store that can be simulated. Concurrent runs share one value.
 pub trait System: Sync {
-    /// What it is called in histories.
+    /// The target name in histories.
     fn name(&self) -> &str;
 
-    /// What it promises in a run of this profile.
+    /// The contract that a run of this profile is judged by.
     fn contract(&self, profile: &Profile) -> Contract;
 
-    /// How virtual time passes: a store that waits by madsim's own functions keeps the default.
+    /// The time scale. A store that calls madsim's timers directly keeps the default.
     fn pace(&self) -> Pace {
         Pace::Real
     }
 
-    /// Starts a store in the simulated world. What it does by itself are tasks ([`crate::time::spawn`]).
+    /// Starts a store. Background work runs in tasks ([`crate::time::spawn`]).
     fn start(&self, stage: &Stage) -> Rc<dyn Store>;
 }
 
 /// A store in the simulated world.
 pub trait Store {
-    /// A client calls. Nobody waits longer than eight seconds for the answer: the future is dropped then, and whether the
-    /// call takes effect is open, as it is when it ends in `None`.
+    /// Handles a request. The client drops the future after eight seconds. The call then may or may not take effect,
+    /// as when the result is `None`.
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, Answered>;
 
-    /// A client that will not call again.
+    /// Releases the state of a client that will not call again.
     fn leave(&self, _client: u32) {}
 
-    /// A fault happens and ends; what the store has no hook for does nothing. The store notes it by [`Stage::fault`].
-    fn fault(self: Rc<Self>, _planned: ScheduledFault) -> LocalBoxFuture<'static, ()> {
+    /// Injects a fault and resolves when it is over. Record it with [`Stage::fault`]; ignore kinds that do not apply.
+    fn fault(self: Rc<Self>, _planned: Planned) -> LocalBoxFuture<'static, ()> {
         Box::pin(async {})
     }
 
-    /// The faults are over: from now on everything must come to its end.
+    /// Starts the liveness phase: there are no more faults, and all operations must finish.
     fn settle(&self) {}
 
-    /// The run is over: lets go of everything that refers to itself.
+    /// Ends the run: breaks reference cycles.
     fn stop(&self) {}
 
-    /// What an object holds in the bucket that exports go to; none when it cannot be read now.
+    /// Reads an object from the export bucket; `None` if it is missing or the read fails.
     fn object(self: Rc<Self>, _name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {
         Box::pin(async { None })
     }
 
-    /// How much it was.
+    /// Statistics for the report.
     fn figures(&self) -> Figures {
         Figures::default()
     }
 }
 
-/// How much a store did.
+/// Statistics of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Figures {
     /// Messages that were sent.
     pub messages: u64,
     /// Groups of replicas that had a leader.
     pub groups: usize,
-    /// How often each rare situation happened, by name: those that did not have 0.
+    /// Occurrences of each rare situation, by name, including zeros.
     pub sometimes: BTreeMap<&'static str, u64>,
 }
 
-/// What surrounds a store in a run.
+/// The context in which a store runs.
 #[derive(Clone, Debug)]
 pub struct Stage {
-    /// What the run is to do.
+    /// The plan of the run.
     pub plan: Rc<Plan>,
-    /// What it does.
+    /// The event log.
     pub log: Rc<EventLog>,
-    /// What its clients see.
+    /// The history recorder.
     pub(crate) recorder: Rc<Recorder>,
 }
 
 impl Stage {
-    /// Puts a fault into the log and the history.
+    /// Records a fault in the log and the history.
     pub fn fault(&self, kind: &str, note: &str) {
         self.log.event("fault", kind, format_args!("{note}"));
         self.recorder.fault(kind, note.to_owned());

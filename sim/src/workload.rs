@@ -1,11 +1,11 @@
-//! What is done to a store: the load of `lookback-traffic`, by clients that see what any client sees.
+//! Runs the load of `lookback-traffic` against a store, through its public API only.
 
+mod admin;
 mod artefact;
+mod backoff;
 mod client;
-mod deeds;
 mod expiry;
 mod export;
-mod looks;
 mod script;
 mod table;
 
@@ -21,32 +21,32 @@ use crate::runtime;
 use crate::specimen::CLIENT_TIMEOUT_US;
 use crate::system::{Answered, Stage, Store};
 
-pub use deeds::Tally;
+pub use admin::Tally;
 
-/// Everything that is done to one store.
+/// The clients and admin operations of one run.
 pub struct Workload {
     stage: Stage,
     store: Rc<dyn Store>,
     traffic: Traffic,
     /// When the clients stop, true time in microseconds.
     stop_us: i64,
-    /// Where the numbers of clients go on from, after those of the load.
+    /// The next free client number.
     clients: Cell<u32>,
-    /// Where the names of restored tables go on from.
+    /// The number in the name of the next restored table.
     restored: Cell<u32>,
-    /// The deeds that are under way, by table; a deletion wants its table for itself.
+    /// The number of running admin operations by table. A deletion needs exclusive access.
     busy: RefCell<BTreeMap<String, u32>>,
     deleting: RefCell<BTreeSet<String>>,
     tally: RefCell<Tally>,
-    /// The steps so far, where they are to be listed.
+    /// The executed steps, if they are to be listed.
     done: Option<RefCell<Vec<Step>>>,
-    /// Since when at the earliest a table can be restored to a time, by its name: recovery was off then.
+    /// When PITR was last disabled, by table: the recovery window must not start earlier.
     windows_since_us: RefCell<BTreeMap<String, i64>>,
 }
 
 /// A client of the store: one call at a time.
 pub struct Caller {
-    of: Rc<Workload>,
+    workload: Rc<Workload>,
     number: u32,
 }
 
@@ -69,12 +69,12 @@ impl Workload {
         })
     }
 
-    /// Starts everything that is done beside the others.
+    /// Spawns the clients and the admin operations.
     pub fn start(self: &Rc<Self>) {
         for number in 0..self.stage.plan.profile.clients {
-            runtime::spawn(self.caller_of(number).go_on(Lane::Client(number)));
+            runtime::spawn(self.caller_of(number).run_lane(Lane::Client(number)));
         }
-        runtime::spawn(Rc::clone(self).deeds());
+        runtime::spawn(Rc::clone(self).run_admin_lane());
         if self.has_expiring() {
             runtime::spawn(self.tracked("the expiring table", |it| async move {
                 it.caller().expiry().await;
@@ -82,17 +82,17 @@ impl Workload {
         }
     }
 
-    /// What was done.
+    /// The admin operations so far.
     pub fn tally(&self) -> Tally {
         self.tally.borrow().clone()
     }
 
-    /// The steps that were done, in the order of time, where they were to be listed.
+    /// The executed steps in order of time, if they were recorded.
     pub fn listed(&self) -> Option<Listed> {
         let mut steps = self.done.as_ref()?.borrow().clone();
         steps.sort_by_key(|step| (step.at_us, step.by));
         let mut tables = self.tables();
-        // It is made even where nothing is done to it in time.
+        // The TTL table is created even if no step uses it.
         if self.has_expiring() {
             tables.push(expiry::TABLE.to_owned());
         }
@@ -103,7 +103,7 @@ impl Workload {
         })
     }
 
-    /// The tables of the load that are made, without the one whose items expire.
+    /// The tables to create, except the TTL table.
     fn tables(&self) -> Vec<String> {
         match &self.stage.plan.steps {
             Steps::Drawn => self.traffic.names().to_vec(),
@@ -124,7 +124,7 @@ impl Workload {
         }
     }
 
-    /// Puts down a step that begins now.
+    /// Records the start of a step.
     fn begin(&self, by: Lane, doing: &Doing) {
         if let Some(done) = &self.done {
             done.borrow_mut().push(Step {
@@ -148,18 +148,18 @@ impl Workload {
     }
 
     fn caller_of(self: &Rc<Self>, number: u32) -> Caller {
-        let of = Rc::clone(self);
-        Caller { of, number }
+        let workload = Rc::clone(self);
+        Caller { workload, number }
     }
 }
 
 impl Caller {
-    /// A call that is written down: its number, and how it ended.
+    /// Makes a recorded call; returns its id and result.
     async fn call(&self, request: Request) -> (u64, Answered) {
-        let recorder = &self.of.stage.recorder;
+        let recorder = &self.workload.stage.recorder;
         let id = recorder.call(self.number, &request);
         let operation = request.operation().name();
-        let ended = self.ask(request).await;
+        let ended = self.call_unrecorded(request).await;
         recorder.returned(id, ended.as_ref());
         let word = match &ended {
             Some(Ok(_)) => "ok",
@@ -170,23 +170,21 @@ impl Caller {
         (id, ended)
     }
 
-    /// A call that is not written down.
-    async fn ask(&self, request: Request) -> Answered {
-        let answer = Rc::clone(&self.of.store).call(self.number, request);
-        runtime::within_us(CLIENT_TIMEOUT_US, answer)
-            .await
-            .flatten()
+    /// Makes a call that the history omits.
+    async fn call_unrecorded(&self, request: Request) -> Answered {
+        let answer = Rc::clone(&self.workload.store).call(self.number, request);
+        runtime::within_us(PATIENCE_US, answer).await.flatten()
     }
 
-    /// Puts something that this client did into the log.
+    /// Logs an event of this client.
     fn log(&self, what: &str, rest: std::fmt::Arguments<'_>) {
-        let log = &self.of.stage.log;
+        let log = &self.workload.stage.log;
         log.event(format_args!("c{}", self.number), what, rest);
     }
 }
 
 impl Drop for Caller {
     fn drop(&mut self) {
-        self.of.store.leave(self.number);
+        self.workload.store.leave(self.number);
     }
 }

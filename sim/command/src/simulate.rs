@@ -51,7 +51,7 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return misused(&error),
     };
-    // Signals are listened for on a thread of its own; simulations have no runtime but madsim's.
+    // Tokio only handles signals here. Simulations run on madsim.
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()
@@ -71,17 +71,17 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Something was found.
+/// The exit status for a finding.
 const FOUND: u8 = 1;
-/// How many seeds a campaign has where nothing is said.
+/// The default number of seeds.
 const SEEDS: u64 = 200;
-/// How many seeds a planted bug has to show.
+/// The default number of seeds for a planted bug.
 const MUTANT_SEEDS: u64 = 100;
 
-/// Runs the command; gives the exit status: 0 nothing was found, 1 something was found, 130 it was interrupted.
+/// Runs the command and returns the exit status: 0 for no finding, 1 for a finding, 130 if interrupted.
 ///
 /// # Errors
-/// Why the run could not be made.
+/// The options or files are invalid.
 fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     if args.mutants {
         return mutants::run(args);
@@ -91,7 +91,7 @@ fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
         let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
         let plan = Plan::from_json(&text).map_err(wrong)?;
         return if args.meta {
-            meta::run(args, &[plan], meta::Again::Plan(path))
+            meta::run(args, &[plan], meta::Replay::Plan(path))
         } else {
             one::run(args, plan)
         };
@@ -102,7 +102,7 @@ fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
             Some(seed) => vec![plan(&kind, seed)?],
             None => plans(args, &kind)?,
         };
-        return meta::run(args, &plans, meta::Again::Seeds(&kind));
+        return meta::run(args, &plans, meta::Replay::Seeds(&kind));
     }
     if let Some(seed) = args.seed {
         return one::run(args, plan(&kind, seed)?);
@@ -115,7 +115,7 @@ fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     campaign::run(args, kind)
 }
 
-/// Runs `lookback report`; gives the exit status of the campaign.
+/// Runs `lookback report` and returns the exit status of the campaign.
 ///
 /// # Errors
 /// The files cannot be joined.
@@ -125,7 +125,7 @@ fn report(args: &ReportArgs) -> Result<u8, NotMade> {
     }
 }
 
-/// What the options ask to be run.
+/// The campaign configuration that the options select.
 fn kind(args: &SimulateArgs) -> Kind {
     let usual = || match args.mutant {
         Some(bug) => bug.profile(args.from).name,
@@ -142,7 +142,7 @@ fn plan(kind: &Kind, seed: u64) -> Result<Plan, NotMade> {
     plan.ok_or_else(|| NotMade(format!("there is no profile {}", kind.profile)))
 }
 
-/// The seeds that the options ask for, and their plans.
+/// The seeds that the options select.
 fn plans(args: &SimulateArgs, kind: &Kind) -> Result<Vec<Plan>, NotMade> {
     let usual = if args.mutant.is_some() {
         MUTANT_SEEDS
@@ -150,8 +150,8 @@ fn plans(args: &SimulateArgs, kind: &Kind) -> Result<Vec<Plan>, NotMade> {
         SEEDS
     };
     let places = 0..args.seeds.unwrap_or(usual);
-    let mine = places.filter(|place| args.shard.is_none_or(|shard| shard.has(*place)));
-    mine.map(|place| plan(kind, args.from.saturating_add(place)))
+    let mine = places.filter(|index| args.shard.is_none_or(|shard| shard.has(*index)));
+    mine.map(|index| plan(kind, args.from.saturating_add(index)))
         .collect()
 }
 

@@ -23,7 +23,7 @@ use lookback_runner::run::{Options, Verdict, run_case};
 use lookback_runner::target::model::Model;
 use serde_json::Value;
 
-/// A folder of its own for a test, gone at the end.
+/// A temporary directory that is removed on drop.
 struct Folder(PathBuf);
 
 impl Folder {
@@ -77,7 +77,7 @@ fn read(path: impl AsRef<Path>) -> String {
     std::fs::read_to_string(path).unwrap()
 }
 
-/// What is wrong with a case as a part of the corpus.
+/// The lint findings of a case.
 fn case_problems(path: &Path) -> Vec<String> {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../corpus");
     let mut corpus = Corpus::load(&Source::Folder(corpus)).unwrap();
@@ -88,7 +88,7 @@ fn case_problems(path: &Path) -> Vec<String> {
 }
 
 #[test]
-fn four_processes_that_share_a_campaign_come_to_what_one_comes_to() {
+fn four_merged_shards_equal_one_campaign() {
     let folder = Folder::new("shards");
     let whole = folder.file("whole.json");
     let one = lookback(&["simulate", "--seeds", "6", "--json", &whole]);
@@ -120,14 +120,14 @@ fn four_processes_that_share_a_campaign_come_to_what_one_comes_to() {
     assert!(!text(&merged.stdout).contains("is a part missing?"));
     let some = lookback(&["report", "merge", &parts[0], &parts[2]]);
     assert!(text(&some.stdout).contains("is a part missing?"));
-    // A part that is joined twice is no result.
+    // Merging a shard twice is an error.
     let twice = lookback(&["report", "merge", &parts[0], &parts[0]]);
     assert_eq!(twice.status.code(), Some(2));
     assert!(text(&twice.stderr).contains("join each file once"));
 }
 
 #[test]
-fn a_planted_bug_is_found_made_small_and_saved_and_the_saved_plan_finds_it_again() {
+fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
     let folder = Folder::new("small");
     let save = folder.0.display().to_string();
     let found = lookback(&[
@@ -141,13 +141,13 @@ fn a_planted_bug_is_found_made_small_and_saved_and_the_saved_plan_finds_it_again
         "--save",
         &save,
     ]);
-    let told = text(&found.stdout);
-    assert_eq!(found.status.code(), Some(1), "{told}");
+    let printed = text(&found.stdout);
+    assert_eq!(found.status.code(), Some(1), "{printed}");
     assert!(
-        told.contains("simulate --bug deletions-lost-at-restore --seed"),
-        "{told}"
+        printed.contains("simulate --bug deletions-lost-at-restore --seed"),
+        "{printed}"
     );
-    assert!(told.contains("item-order (documented)"), "{told}");
+    assert!(printed.contains("item-order (documented)"), "{printed}");
     assert_eq!(
         folder.endings(),
         ["case.json", "jsonl", "plan.json", "verdict.json"]
@@ -160,12 +160,12 @@ fn a_planted_bug_is_found_made_small_and_saved_and_the_saved_plan_finds_it_again
     let twice = lookback(&["simulate", "--plan", &plan, "--meta"]);
     assert_eq!(twice.status.code(), Some(0), "{}", text(&twice.stderr));
     assert!(text(&twice.stdout).contains("equal byte for byte"));
-    // What shows at the public API is a case like any other: the reference passes it.
+    // The saved case is valid, and the reference model passes it.
     let case = folder.with_ending("case.json");
     assert_eq!(case_problems(&case), Vec::<String>::new());
     let (verdict, report) = on_the_reference(&case);
     assert_eq!(verdict, Verdict::Pass, "{report}");
-    // The verdict has the form of the corpus: judging the history again gives the same.
+    // Checking the saved history gives the saved verdict.
     let lines = std::fs::read(folder.with_ending("jsonl")).unwrap();
     let history = lookback_checker::history::read(&lines).unwrap();
     let expected: Expected =
@@ -175,7 +175,7 @@ fn a_planted_bug_is_found_made_small_and_saved_and_the_saved_plan_finds_it_again
     assert_eq!(expected.outcome, Judged::Violation);
 }
 
-/// The verdict on the case of a file where the reference model answers.
+/// Runs a case file against the reference model.
 fn on_the_reference(path: &Path) -> (Verdict, String) {
     let case = load::parse("simulated/one", "one.case.json", &read(path)).unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -187,9 +187,9 @@ fn on_the_reference(path: &Path) -> (Verdict, String) {
 
 #[test]
 fn the_log_of_a_seed_has_fixed_columns_and_stands_alone_on_standard_output() {
-    let told = lookback(&["simulate", "--seed", "1", "--trace"]);
-    assert_eq!(told.status.code(), Some(0));
-    let log = text(&told.stdout);
+    let printed = lookback(&["simulate", "--seed", "1", "--trace"]);
+    assert_eq!(printed.status.code(), Some(0));
+    let log = text(&printed.stdout);
     let mut lines = log.lines();
     assert_eq!(lines.next(), Some("lookback-sim events 1 seed 1"));
     let columns = |line: &str| {
@@ -205,32 +205,32 @@ fn the_log_of_a_seed_has_fixed_columns_and_stands_alone_on_standard_output() {
 
 #[test]
 fn two_processes_are_compared_log_by_log() {
-    let told = lookback(&["simulate", "--meta", "--seeds", "2", "--profile", "swarm"]);
-    assert_eq!(told.status.code(), Some(0), "{}", text(&told.stderr));
-    assert!(text(&told.stdout).contains("equal byte for byte"));
+    let printed = lookback(&["simulate", "--meta", "--seeds", "2", "--profile", "swarm"]);
+    assert_eq!(printed.status.code(), Some(0), "{}", text(&printed.stderr));
+    assert!(text(&printed.stdout).contains("equal byte for byte"));
 }
 
-/// Interrupts the command when it has told its first line; gives how it ended, and what it told after that line.
+/// Interrupts the command after its first line of output; returns its exit status and the remaining output.
 #[cfg(unix)]
 fn interrupted(arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
     let command = command.args(arguments).stdout(Stdio::piped());
     let mut process = guarded::Guarded::spawn(command.stderr(Stdio::null()));
-    let mut told = BufReader::new(process.child().stdout.take().unwrap());
-    told.read_line(&mut String::new()).unwrap();
+    let mut printed = BufReader::new(process.child().stdout.take().unwrap());
+    printed.read_line(&mut String::new()).unwrap();
     process.interrupt();
     let mut rest = String::new();
-    told.read_to_string(&mut rest).unwrap();
+    printed.read_to_string(&mut rest).unwrap();
     (process.output().status.code(), rest)
 }
 
 #[cfg(unix)]
 #[test]
-fn an_interrupted_campaign_tells_and_writes_what_was_done() {
+fn an_interrupted_campaign_reports_partial_results() {
     let folder = Folder::new("interrupted");
     let file = folder.file("part.json");
-    // Most of its seeds find something, and tell so at once.
-    let (status, told) = interrupted(&[
+    // Most seeds of this bug fail, so the first line comes quickly.
+    let (status, printed) = interrupted(&[
         "simulate",
         "--mutant",
         "restore-without-the-log",
@@ -241,11 +241,11 @@ fn an_interrupted_campaign_tells_and_writes_what_was_done() {
         "--json",
         &file,
     ]);
-    assert_eq!(status, Some(130), "{told}");
-    assert!(told.contains("interrupted after "), "{told}");
-    assert!(told.contains(" of 100000 seeds"), "{told}");
-    // Nothing is made small any more.
-    assert!(!told.contains("--plan"), "{told}");
+    assert_eq!(status, Some(130), "{printed}");
+    assert!(printed.contains("interrupted after "), "{printed}");
+    assert!(printed.contains(" of 100000 seeds"), "{printed}");
+    // Nothing is shrunk after an interrupt.
+    assert!(!printed.contains("--plan"), "{printed}");
     let written: Value = serde_json::from_str(&read(&file)).unwrap();
     let done = written["seeds"].as_object().unwrap().len();
     assert!((1..1_000).contains(&done), "{done}");
@@ -253,25 +253,25 @@ fn an_interrupted_campaign_tells_and_writes_what_was_done() {
         written["interrupted"],
         serde_json::json!({ "after": done, "of": 100_000 })
     );
-    // The whole that it is a part of is not whole.
+    // The merged result is marked as incomplete, too.
     let merged = lookback(&["report", "merge", &file]);
     assert_eq!(merged.status.code(), Some(1));
     assert!(text(&merged.stdout).contains("interrupted after "));
 }
 
 #[test]
-fn what_cannot_be_run_is_told_in_one_line() {
-    let told = |arguments: &[&str]| {
+fn usage_errors_take_one_line() {
+    let printed = |arguments: &[&str]| {
         let output = lookback(arguments);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
         let text = text(&output.stderr);
         assert_eq!(text.lines().count(), 1, "{text}");
         text
     };
-    assert!(told(&["simulate", "--profile", "none"]).contains("swarm"));
-    assert!(told(&["simulate", "--mutant", "none"]).contains("no-sync"));
-    assert!(told(&["simulate", "--shard", "4/4"]).contains("0/4"));
-    assert!(told(&["simulate", "--plan", "no/such/file"]).contains("no/such/file"));
-    assert!(told(&["simulate", "--trace"]).contains("--seed"));
-    assert!(told(&["report", "merge", "Cargo.toml"]).contains("Cargo.toml"));
+    assert!(printed(&["simulate", "--profile", "none"]).contains("swarm"));
+    assert!(printed(&["simulate", "--mutant", "none"]).contains("no-sync"));
+    assert!(printed(&["simulate", "--shard", "4/4"]).contains("0/4"));
+    assert!(printed(&["simulate", "--plan", "no/such/file"]).contains("no/such/file"));
+    assert!(printed(&["simulate", "--trace"]).contains("--seed"));
+    assert!(printed(&["report", "merge", "Cargo.toml"]).contains("Cargo.toml"));
 }

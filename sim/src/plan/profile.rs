@@ -1,19 +1,19 @@
-//! Kinds of runs.
+//! Profiles: the parameters of the cluster, the load and the faults.
 
 mod kinds;
 
+use lookback_protocol::time::SECOND_US;
 use lookback_traffic::TableShape;
 use serde::{Deserialize, Serialize};
 
-const SECOND_US: i64 = 1_000_000;
-/// What the name of a profile ends in whose cuts are made by hybrid time.
+/// The name suffix of profiles that use hybrid logical clocks.
 const HYBRID: &str = "+hybrid";
 
-/// A cluster, its load and how its machines behave. Lengths of time in pairs are least and most, in microseconds.
+/// Cluster, load and hardware parameters. Pairs are minimum and maximum durations in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
-    /// What it is called.
+    /// The name on the command line.
     pub name: String,
     /// How many storage nodes there are: at least 3.
     pub nodes: u32,
@@ -23,16 +23,15 @@ pub struct Profile {
     pub clients: u32,
     /// How many partitions a new table has.
     pub partitions: u32,
-    /// What the clients do, and what is done to the tables.
+    /// The mix of client calls and admin operations.
     pub load: lookback_traffic::Profile,
     /// Whether there is a table whose items expire.
     pub expiry: bool,
-    /// How long the clients go on, in microseconds: the safety phase.
+    /// The duration of the safety phase.
     pub load_us: i64,
-    /// Within which time something more must be done, until nothing is left, in microseconds: after the last fault, and after each
-    /// deed that ends. The liveness phase.
+    /// The liveness timeout. It starts after the last fault, and restarts whenever an admin operation finishes.
     pub settle_us: i64,
-    /// Cuts are made by hybrid time, and are consistent.
+    /// Whether nodes use hybrid logical clocks, which make backups consistent snapshots.
     pub hybrid: bool,
     /// How far any clock may be from the true time, in microseconds.
     pub skew_us: i64,
@@ -48,15 +47,15 @@ pub struct Profile {
     pub sync_us: (i64, i64),
     /// How long a call of the object store takes.
     pub object_us: (i64, i64),
-    /// After how many records a snapshot of a partition is put away.
+    /// The number of log records between archived snapshots of a partition.
     pub snapshot_every: u64,
     /// After how many records a partition is split.
     pub split_after: u64,
-    /// How often faults come.
+    /// Fault frequencies.
     pub rates: Rates,
 }
 
-/// How often faults come: the mean time from one to the next, in microseconds; none: never.
+/// The mean interval between faults of each kind, in microseconds; `None` disables the kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Rates {
@@ -78,7 +77,7 @@ pub struct Rates {
     pub delay_us: Option<i64>,
     /// A disk is full for a while.
     pub full_disk_us: Option<i64>,
-    /// A disk calls safe what is not, until its node crashes.
+    /// A disk acknowledges syncs without persisting the data, until its node crashes.
     pub lying_disk_us: Option<i64>,
     /// Uploads to the object store are torn for a while.
     pub torn_uploads_us: Option<i64>,
@@ -88,19 +87,19 @@ pub struct Rates {
     pub moment_us: Option<i64>,
 }
 
-/// A profile as it is asked for.
+/// An entry of the profile catalogue.
 #[derive(Clone, Copy, Debug)]
 pub struct Named {
     /// Its name on the command line.
     pub name: &'static str,
-    /// What it is, in a few words.
+    /// A short description.
     pub about: &'static str,
     /// The profile for a seed.
     of: fn(u64) -> Profile,
 }
 
 impl Profile {
-    /// The profiles. Each has a variant `NAME+hybrid`, whose cuts are made by hybrid time.
+    /// All profiles. Each has a variant `NAME+hybrid` with hybrid logical clocks.
     pub const ALL: &'static [Named] = kinds::ALL;
 
     /// The names of the profiles, without their variants.
@@ -158,7 +157,7 @@ impl Profile {
         }
     }
 
-    /// The same, with every family of faults drawn off, usual or heavy.
+    /// Like `quick`, with each kind of fault randomly disabled, normal or frequent.
     pub fn swarm(seed: u64) -> Self {
         let draws = crate::draws::Draws::new(seed, crate::draws::Stream::Swarm);
         let rate = |usual_us: i64| match draws.between(0, 9) {
@@ -191,24 +190,24 @@ impl Profile {
         }
     }
 
-    /// The same with faults as often as this says.
+    /// Changes the fault frequencies.
     pub fn with_rates(mut self, change: impl FnOnce(&mut Rates)) -> Self {
         change(&mut self.rates);
         self
     }
 
-    /// The same by hybrid time.
+    /// Enables hybrid logical clocks.
     pub fn hybrid(self) -> Self {
         Self {
             name: format!("{}{HYBRID}", self.name),
             hybrid: true,
-            // A response waits out the uncertainty: it has to be small.
+            // Each response waits out the clock uncertainty, so that has to be small.
             skew_us: self.skew_us.min(5_000),
             ..self
         }
     }
 
-    /// The same with clocks that far from the true time.
+    /// Sets the maximum clock skew.
     pub fn skewed(self, skew_us: i64) -> Self {
         Self {
             name: "skew".to_owned(),

@@ -1,4 +1,4 @@
-//! What is done to the store, one step after the other: drawn from the seed, or listed one by one.
+//! The steps of a plan: generated from the seed, or listed explicitly.
 
 use std::fmt;
 
@@ -7,43 +7,43 @@ use lookback_traffic::DeedKind;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// What the clients do, and what is done to the tables.
+/// The client calls and admin operations of a plan.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Steps {
-    /// Whatever the seed and the profile make of it.
+    /// Generated from the seed and the profile.
     #[default]
     Drawn,
     /// These steps and no others.
     Listed(Listed),
 }
 
-/// Steps that are listed one by one, so that some can be left out.
+/// An explicit list of steps, from which the shrinker can remove some.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Listed {
-    /// The tables that are made, by name: those of the profile, and the one whose items expire.
+    /// The names of the tables to create: those of the profile, and the TTL table.
     pub tables: Vec<String>,
     /// The steps, in the order of time.
     pub steps: Vec<Step>,
-    /// Whether the tables are read once more when all is quiet.
+    /// Whether the tables are scanned after the liveness phase.
     pub read_at_end: bool,
 }
 
-/// A step: what one lane does at a time.
+/// One scheduled action.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
-    /// When, in microseconds since the run began; later where the step before it in its lane takes longer.
+    /// The start time since the run began. A slow previous step of the same lane delays it.
     pub at_us: i64,
-    /// Whose it is.
+    /// The lane that executes the step.
     pub by: Lane,
-    /// What is done.
+    /// The action.
     #[serde(rename = "do")]
     pub doing: Doing,
 }
 
-/// Who does things one after the other. In a file `client-3`, `expiring`, `deeds`.
+/// A sequence of steps with one actor. In files: `client-3`, `expiring`, `deeds`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Lane {
@@ -51,7 +51,7 @@ pub enum Lane {
     Client(u32),
     /// The client of the table whose items expire.
     Expiring,
-    /// Whoever does something to tables as a whole. These steps do not wait for each other.
+    /// Admin operations. These steps do not wait for each other.
     Deeds,
 }
 
@@ -93,9 +93,9 @@ impl TryFrom<String> for Lane {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Doing {
-    /// A request goes out; the pages after the first follow it.
+    /// Sends a request, and fetches any further pages.
     Call(Call),
-    /// Something is done to a table as a whole.
+    /// Runs an admin operation.
     Deed(TableDeed),
 }
 
@@ -109,26 +109,26 @@ pub struct Call {
         deserialize_with = "read_request"
     )]
     pub request: Request,
-    /// The item that is put expires so many seconds after the step.
+    /// The TTL of the item that is put, relative to the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_in_s: Option<i64>,
 }
 
-/// Something that is done to a table as a whole.
+/// An admin operation on a table, such as a backup, a restore or a deletion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TableDeed {
-    /// What is done.
+    /// The operation.
     pub kind: DeedKind,
     /// The table.
     pub table: String,
-    /// A number for whatever the deed leaves open: which instant of the window is restored, as a share of 2^64.
+    /// A random number for its parameters. For a restore, the position in the recovery window as a fraction of 2^64.
     pub draw: u64,
 }
 
-/// A request as it stands in a file: the operation, and the body as it goes over the wire.
+/// A request in a plan file: the operation and its wire body.
 #[derive(Serialize, Deserialize)]
-struct Written {
+struct StoredRequest {
     op: String,
     #[serde(rename = "in")]
     input: serde_json::Value,
@@ -137,16 +137,16 @@ struct Written {
 fn write_request<S: Serializer>(request: &Request, to: S) -> Result<S::Ok, S::Error> {
     let mut body = Vec::new();
     request.to_json(&mut body);
-    let written = Written {
+    let written = StoredRequest {
         op: request.operation().name().to_owned(),
-        // What was written by the wire's own writer can be read.
+        // `to_json` always writes valid JSON.
         input: serde_json::from_slice(&body).unwrap_or_default(),
     };
     written.serialize(to)
 }
 
 fn read_request<'de, D: Deserializer<'de>>(from: D) -> Result<Request, D::Error> {
-    let written = Written::deserialize(from)?;
+    let written = StoredRequest::deserialize(from)?;
     let Some(operation) = Operation::from_name(&written.op) else {
         return Err(D::Error::custom(format!(
             "no operation is called {:?}",
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_step_is_a_line_that_a_person_can_read() {
+    fn steps_round_trip_through_json() {
         let text = r#"{"at_us":2100000,"by":"client-3","do":{"call":{"op":"PutItem","in":{"Item":{"n":{"N":"7"},"pk":{"S":"a"}},"TableName":"music"},"expires_in_s":4}}}"#;
         let step: Step = serde_json::from_str(text).unwrap();
         assert_eq!(step.by, Lane::Client(3));
@@ -175,16 +175,16 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_step_is_told() {
-        let told = |text: &str| serde_json::from_str::<Step>(text).unwrap_err().to_string();
-        let lane = told(
+    fn invalid_steps_are_rejected() {
+        let error = |text: &str| serde_json::from_str::<Step>(text).unwrap_err().to_string();
+        let lane = error(
             r#"{"at_us":5,"by":"nobody","do":{"deed":{"kind":"backup","table":"t","draw":7}}}"#,
         );
         assert!(
             lane.contains("nobody") && lane.contains("client-0"),
             "{lane}"
         );
-        let operation = told(r#"{"at_us":5,"by":"deeds","do":{"call":{"op":"Nothing","in":{}}}}"#);
+        let operation = error(r#"{"at_us":5,"by":"deeds","do":{"call":{"op":"Nothing","in":{}}}}"#);
         assert!(operation.contains("Nothing"), "{operation}");
     }
 }

@@ -1,8 +1,9 @@
-//! What is done to tables as a whole, each deed by a client of its own.
+//! Runs admin operations (backups, restores, exports, deletions), each with its own client.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use lookback_protocol::error::ErrorCode;
 use lookback_traffic::DeedKind;
 use lookback_traffic::artefact::back_up;
 
@@ -11,45 +12,64 @@ use crate::Broken;
 use crate::plan::{Doing, Lane, TableDeed};
 use crate::runtime;
 
-/// From one look to the next whether a table is free, in microseconds.
-const LOOK_US: i64 = 50_000;
+/// Polling interval while a table is locked.
+const POLL_INTERVAL_US: i64 = 50_000;
 
-/// One restore in so many is an export.
+/// Every n-th restore is replaced by an export, on average.
 const EXPORT_EVERY: u64 = 3;
 
-/// What was done, and what came of it.
+/// Why an admin operation ended early.
+#[derive(Debug, thiserror::Error)]
+pub enum AdminError {
+    #[error("{0}: no answer")]
+    Timeout(&'static str),
+    #[error("{}: {}", .0, .1.name())]
+    Rejected(&'static str, ErrorCode),
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<String> for AdminError {
+    fn from(message: String) -> Self {
+        Self::Other(message)
+    }
+}
+
+/// Statistics of the admin operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// Deeds that were begun.
+    /// Operations started.
     pub begun: u32,
-    /// Deeds that came to their end.
+    /// Operations finished.
     pub ended: u32,
-    /// What went otherwise than planned, and how often.
+    /// Counts of the errors that ended an operation early.
     pub oddities: BTreeMap<String, u32>,
-    /// What clients were told that cannot be, and how often.
+    /// Counts of the violations that the workload detected.
     pub broken: BTreeMap<Broken, u32>,
-    /// What is under way, by the number of the deed.
+    /// Descriptions of the running operations, by number.
     pub open: BTreeMap<u32, String>,
 }
 
 impl Workload {
-    /// Does the deeds of the load, until it is over, each beside the others.
-    pub async fn deeds(self: Rc<Self>) {
-        for (gap, doing) in self.script(Lane::Deeds) {
-            self.wait(gap).await;
+    /// Spawns the admin operations at their times until the load ends.
+    pub async fn run_admin_lane(self: Rc<Self>) {
+        for (delay, doing) in self.script(Lane::Deeds) {
+            self.wait(delay).await;
             if self.is_over() {
                 break;
             }
             self.begin(Lane::Deeds, &doing);
-            if let Doing::Deed(deed) = doing {
-                let what = format!("{:?} of table {}", deed.kind, deed.table);
-                runtime::spawn(self.tracked(&what, move |it| async move { it.deed(&deed).await }));
+            if let Doing::Deed(admin_step) = doing {
+                let what = format!("{:?} of table {}", admin_step.kind, admin_step.table);
+                runtime::spawn(self.tracked(&what, move |it| async move {
+                    it.run_admin(&admin_step).await
+                }));
             }
         }
         runtime::Sleep::until(self.stop_us).await;
     }
 
-    /// Something that must come to its end.
+    /// Registers work that must finish in the liveness phase.
     pub fn tracked<W, F>(
         self: &Rc<Self>,
         what: &str,
@@ -76,40 +96,40 @@ impl Workload {
         }
     }
 
-    /// Does a deed, by a client of its own.
-    pub(super) async fn deed(self: &Rc<Self>, deed: &TableDeed) {
-        let name = &deed.table;
-        self.enter(deed).await;
+    /// Runs an admin operation with a new client.
+    pub(super) async fn run_admin(self: &Rc<Self>, admin_step: &TableDeed) {
+        let name = &admin_step.table;
+        self.lock_table(admin_step).await;
         let caller = self.caller();
-        let done = match deed.kind {
+        let done = match admin_step.kind {
             DeedKind::Backup => back_up(&caller, name, 1).await,
             DeedKind::BackupTwice => back_up(&caller, name, 2).await,
             DeedKind::RecoveryOn => caller.set_recovery(name, true).await,
             DeedKind::RecoveryOff => caller.set_recovery(name, false).await,
             DeedKind::RestoreToSecond | DeedKind::RestoreToMillisecond
-                if deed.draw.is_multiple_of(EXPORT_EVERY) =>
+                if admin_step.draw.is_multiple_of(EXPORT_EVERY) =>
             {
-                caller.export(deed).await
+                caller.export(admin_step).await
             }
             DeedKind::RestoreToSecond
             | DeedKind::RestoreToMillisecond
-            | DeedKind::RestoreToLatest => caller.look_back(deed).await,
+            | DeedKind::RestoreToLatest => caller.restore_to_time(admin_step).await,
             DeedKind::DeleteTable => caller.delete(name).await,
         };
         drop(caller);
-        self.leave(deed);
-        self.note(done);
+        self.unlock_table(admin_step);
+        self.count_error(done);
     }
 
-    /// Puts down what went otherwise than planned.
-    pub(super) fn note(&self, done: Result<(), String>) {
+    /// Counts the error of an operation that ended early.
+    pub(super) fn count_error(&self, done: Result<(), AdminError>) {
         if let Err(why) = done {
             let mut tally = self.tally.borrow_mut();
-            *tally.oddities.entry(why).or_default() += 1;
+            *tally.oddities.entry(why.to_string()).or_default() += 1;
         }
     }
 
-    /// Puts down a promise that was broken.
+    /// Records a broken promise.
     pub(super) fn broken(&self, table: &str, promise: &'static str) {
         let broken = Broken {
             promise,
@@ -118,29 +138,34 @@ impl Workload {
         *self.tally.borrow_mut().broken.entry(broken).or_default() += 1;
     }
 
-    /// Waits for the table: a deletion is alone with it.
-    async fn enter(&self, deed: &TableDeed) {
-        let alone = deed.kind == DeedKind::DeleteTable;
+    /// Locks the table: exclusively for a deletion, shared otherwise.
+    async fn lock_table(&self, admin_step: &TableDeed) {
+        let exclusive = admin_step.kind == DeedKind::DeleteTable;
         loop {
-            let deleting = self.deleting.borrow().contains(&deed.table);
-            let busy = self.busy.borrow().get(&deed.table).copied().unwrap_or(0);
-            if !deleting && (!alone || busy == 0) {
+            let deleting = self.deleting.borrow().contains(&admin_step.table);
+            let busy = self
+                .busy
+                .borrow()
+                .get(&admin_step.table)
+                .copied()
+                .unwrap_or(0);
+            if !deleting && (!exclusive || busy == 0) {
                 break;
             }
-            runtime::sleep_us(LOOK_US).await;
+            runtime::sleep_us(POLL_INTERVAL_US).await;
         }
-        if alone {
-            self.deleting.borrow_mut().insert(deed.table.clone());
+        if exclusive {
+            self.deleting.borrow_mut().insert(admin_step.table.clone());
         } else {
             let mut busy = self.busy.borrow_mut();
-            *busy.entry(deed.table.clone()).or_default() += 1;
+            *busy.entry(admin_step.table.clone()).or_default() += 1;
         }
     }
 
-    fn leave(&self, deed: &TableDeed) {
-        if deed.kind == DeedKind::DeleteTable {
-            self.deleting.borrow_mut().remove(&deed.table);
-        } else if let Some(busy) = self.busy.borrow_mut().get_mut(&deed.table) {
+    fn unlock_table(&self, admin_step: &TableDeed) {
+        if admin_step.kind == DeedKind::DeleteTable {
+            self.deleting.borrow_mut().remove(&admin_step.table);
+        } else if let Some(busy) = self.busy.borrow_mut().get_mut(&admin_step.table) {
             *busy = busy.saturating_sub(1);
         }
     }

@@ -1,9 +1,11 @@
-//! Artefacts of the load: what of them is this world's own. How they are taken is in `lookback-traffic`.
+//! Connects the backup, restore and export procedures of `lookback-traffic` to the simulation.
 
 use std::sync::Arc;
 
 use lookback_checker::history::Artefact;
+use lookback_protocol::error::ErrorCode;
 use lookback_protocol::export::{Change, ExportRecord};
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::backup::{BackupDetails, DeleteBackupInput, ListBackupsInput};
 use lookback_protocol::wire::continuous_backups::{
@@ -16,80 +18,84 @@ use lookback_traffic::DeedKind;
 use lookback_traffic::artefact::{self, Admin, Told, raw};
 
 use super::Caller;
-use super::export::{tells_a_key_twice, with_old_images};
-use super::looks::Looks;
+use super::admin::AdminError;
+use super::backoff::Backoff;
+use super::export::{has_duplicate_key, with_old_images};
 use crate::plan::TableDeed;
 use crate::runtime;
 use crate::system::Answered;
 
-const LOOK_US: i64 = 100_000;
-const SECOND_US: i64 = 1_000_000;
-/// How often one looks whether a table is gone.
-const LOOKS: u32 = 200;
+const POLL_INTERVAL_US: i64 = 100_000;
+/// The maximum number of polls for a table's deletion.
+const POLLS_MAX: u32 = 200;
 
-/// The same share of a span as a draw is of 2^64: a span that is a little longer gives a time that is a little later.
+/// Scales `draw / 2^64` to a span. Unlike a remainder, the result changes little when shrinking changes the span.
 fn share_us(span_us: i64, draw: u64) -> i64 {
     let span_us = u128::try_from(span_us).unwrap_or(0);
     i64::try_from((span_us * u128::from(draw)) >> 64).unwrap_or(0)
 }
 
 impl Admin for Caller {
-    type Stop = String;
+    type Stop = AdminError;
 
-    async fn done(&self, request: Request) -> Result<Told, String> {
+    async fn done(&self, request: Request) -> Result<Told, AdminError> {
         let operation = request.operation().name();
         let (call, ended) = self.call(request).await;
-        let told = told(good(operation, ended)?);
+        let summary = summarize(require_success(operation, ended)?);
         let call = Some(call);
-        Ok(Told { call, ..told })
+        Ok(Told { call, ..summary })
     }
 
-    async fn until(&self, request: Request, wanted: fn(&Told) -> bool) -> Result<Told, String> {
-        let mut looks = Looks::new();
+    async fn until(&self, request: Request, wanted: fn(&Told) -> bool) -> Result<Told, AdminError> {
+        let mut backoff = Backoff::new();
         loop {
-            if let Some(Ok(response)) = self.ask(request.clone()).await {
-                let told = told(response);
-                if wanted(&told) {
-                    return Ok(told);
+            if let Some(Ok(response)) = self.call_unrecorded(request.clone()).await {
+                let summary = summarize(response);
+                if wanted(&summary) {
+                    return Ok(summary);
                 }
             }
-            looks.wait().await;
+            backoff.wait().await;
         }
     }
 
-    fn tries_again(&self, why: &String) -> bool {
-        why.ends_with("no answer") || why.ends_with("InternalServerError")
+    fn tries_again(&self, error: &AdminError) -> bool {
+        matches!(
+            error,
+            AdminError::Timeout(_) | AdminError::Rejected(_, ErrorCode::InternalServerError)
+        )
     }
 
     fn fresh_name(&self, word: &str) -> String {
         if word == "backup" {
             return word.to_owned();
         }
-        let number = self.of.restored.get();
-        self.of.restored.set(number + 1);
+        let number = self.workload.restored.get();
+        self.workload.restored.set(number + 1);
         format!("sim-restored-{number}")
     }
 
-    async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), String> {
+    async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), AdminError> {
         self.until_active(restored).await;
-        let items = raw(&self.whole(restored).await);
+        let items = raw(&self.scan_all(restored).await);
         self.show(Artefact { items, ..artefact });
         let table_name = restored.to_owned();
-        self.ask(DeleteTableInput { table_name }.into()).await;
+        self.call_unrecorded(DeleteTableInput { table_name }.into())
+            .await;
         Ok(())
     }
 
-    async fn forget(&self, request: DeleteBackupInput) -> Result<(), String> {
-        self.ask(request.into()).await;
+    async fn forget(&self, request: DeleteBackupInput) -> Result<(), AdminError> {
+        self.call_unrecorded(request.into()).await;
         Ok(())
     }
 
-    async fn records(&self, table: &str, manifest: &str) -> Result<Vec<ExportRecord>, String> {
+    async fn records(&self, table: &str, manifest: &str) -> Result<Vec<ExportRecord>, AdminError> {
         loop {
             if let Some(records) = self.lines(table, manifest).await {
                 return Ok(records);
             }
-            runtime::sleep_us(LOOK_US).await;
+            runtime::sleep_us(POLL_INTERVAL_US).await;
         }
     }
 
@@ -97,7 +103,7 @@ impl Admin for Caller {
         let (kind, table, count) = (&artefact.kind, &artefact.table, artefact.items.len());
         self.log("artefact", format_args!("{kind} of {table}: {count} items"));
         let name = None;
-        let recorder = &self.of.stage.recorder;
+        let recorder = &self.workload.stage.recorder;
         recorder.artefact(Artefact { name, ..artefact });
     }
 
@@ -107,9 +113,9 @@ impl Admin for Caller {
         before: &[Arc<Item>],
         changes: &[Change],
     ) -> Option<Vec<Arc<Item>>> {
-        if tells_a_key_twice(changes) {
+        if has_duplicate_key(changes) {
             let promise = "an incremental export contains a key twice (EXPORT-INCR-011)";
-            self.of.broken(table, promise);
+            self.workload.broken(table, promise);
         }
         let old = with_old_images(before, changes);
         (old != before).then_some(old)
@@ -117,7 +123,7 @@ impl Admin for Caller {
 }
 
 impl Caller {
-    pub(super) async fn set_recovery(&self, name: &str, enabled: bool) -> Result<(), String> {
+    pub(super) async fn set_recovery(&self, name: &str, enabled: bool) -> Result<(), AdminError> {
         let request = UpdateContinuousBackupsInput {
             table_name: name.to_owned(),
             point_in_time_recovery_specification: PointInTimeRecoverySpecification {
@@ -128,34 +134,35 @@ impl Caller {
         let called_us = runtime::now_us();
         self.done(request.into()).await?;
         if !enabled {
-            let mut since_us = self.of.windows_since_us.borrow_mut();
+            let mut since_us = self.workload.windows_since_us.borrow_mut();
             since_us.insert(name.to_owned(), called_us);
         }
         Ok(())
     }
 
-    /// Restores a table to a time in its window, where it has one.
-    pub(super) async fn look_back(&self, deed: &TableDeed) -> Result<(), String> {
-        let Some((earliest_us, latest_us)) = self.window_us(&deed.table).await? else {
+    /// Restores a table to a time in its recovery window, if PITR is enabled.
+    pub(super) async fn restore_to_time(&self, admin_step: &TableDeed) -> Result<(), AdminError> {
+        let Some((earliest_us, latest_us)) = self.window_us(&admin_step.table).await? else {
             return Ok(());
         };
-        let at_us = earliest_us + share_us(latest_us - earliest_us, deed.draw);
-        let at_us = match deed.kind {
+        let at_us = earliest_us + share_us(latest_us - earliest_us, admin_step.draw);
+        let at_us = match admin_step.kind {
             DeedKind::RestoreToLatest => None,
             DeedKind::RestoreToSecond => Some(at_us / SECOND_US * SECOND_US),
             _ => Some(at_us / 1_000 * 1_000),
         };
-        artefact::look_back(self, &deed.table, at_us).await
+        artefact::look_back(self, &admin_step.table, at_us).await
     }
 
     /// The window that a table can be restored in.
-    pub(super) async fn window_us(&self, name: &str) -> Result<Option<(i64, i64)>, String> {
+    pub(super) async fn window_us(&self, name: &str) -> Result<Option<(i64, i64)>, AdminError> {
         let request = DescribeContinuousBackupsInput {
             table_name: name.to_owned(),
         };
-        let since_us = self.of.windows_since_us.borrow().get(name).copied();
-        let ended = self.ask(request.into()).await;
-        let Response::DescribeContinuousBackups(output) = good("DescribeContinuousBackups", ended)?
+        let since_us = self.workload.windows_since_us.borrow().get(name).copied();
+        let ended = self.call_unrecorded(request.into()).await;
+        let Response::DescribeContinuousBackups(output) =
+            require_success("DescribeContinuousBackups", ended)?
         else {
             return Ok(None);
         };
@@ -166,9 +173,9 @@ impl Caller {
             Some((earliest.0, recovery.latest_restorable_date_time?.0))
         });
         if let (Some((earliest_us, _)), Some(since_us)) = (window, since_us)
-            && earliest_us < since_us - self.of.stage.plan.skew_us()
+            && earliest_us < since_us - self.workload.stage.plan.skew_us()
         {
-            self.of.broken(
+            self.workload.broken(
                 name,
                 "can be restored to before its recovery was switched off (PITR-CFG-008)",
             );
@@ -176,53 +183,54 @@ impl Caller {
         Ok(window)
     }
 
-    /// Deletes a table, reads its SYSTEM backup where it has one, and makes the table again.
-    pub(super) async fn delete(&self, name: &str) -> Result<(), String> {
+    /// Deletes a table, restores its SYSTEM backup if there is one, and creates the table again.
+    pub(super) async fn delete(&self, name: &str) -> Result<(), AdminError> {
         let recoverable = self.window_us(name).await?.is_some();
         let table_name = name.to_owned();
         let request = DeleteTableInput { table_name }.into();
-        let recorder = &self.of.stage.recorder;
+        let recorder = &self.workload.stage.recorder;
         let call = recorder.call(self.number, &request);
-        let ended = self.ask(request).await;
-        // Nobody else deletes this table: that it is gone is as good as an answer.
-        let gone = ended.is_some_and(|it| it.is_ok()) || self.is_soon_gone(name).await;
+        let ended = self.call_unrecorded(request).await;
+        // No other client deletes this table, so its absence confirms the call.
+        let gone = ended.is_some_and(|it| it.is_ok()) || self.wait_until_deleted(name).await;
         let deleted: Response = DeleteTableOutput::default().into();
         recorder.returned(call, gone.then_some(&Ok(deleted)));
         if !gone {
-            return Err("DeleteTable: came to nothing".to_owned());
+            return Err("DeleteTable: the table still exists".to_owned().into());
         }
         if recoverable {
-            self.of.note(self.read_system_backup(name, call).await);
+            self.workload
+                .count_error(self.read_system_backup(name, call).await);
         }
-        if let Some(request) = self.of.creation(name) {
-            self.make_table(request).await;
+        if let Some(request) = self.workload.creation(name) {
+            self.create_table(request).await;
         }
         Ok(())
     }
 
-    async fn is_soon_gone(&self, name: &str) -> bool {
-        for _ in 0..LOOKS {
-            if self.is_there(name).await == Some(false) {
+    async fn wait_until_deleted(&self, name: &str) -> bool {
+        for _ in 0..POLLS_MAX {
+            if self.table_exists(name).await == Some(false) {
                 return true;
             }
-            runtime::sleep_us(LOOK_US).await;
+            runtime::sleep_us(POLL_INTERVAL_US).await;
         }
         false
     }
 
-    async fn read_system_backup(&self, name: &str, call: u64) -> Result<(), String> {
+    async fn read_system_backup(&self, name: &str, call: u64) -> Result<(), AdminError> {
         let request = ListBackupsInput {
             table_name: Some(name.to_owned()),
             ..ListBackupsInput::default()
         };
-        let ended = self.ask(request.into()).await;
-        let Response::ListBackups(output) = good("ListBackups", ended)? else {
+        let ended = self.call_unrecorded(request.into()).await;
+        let Response::ListBackups(output) = require_success("ListBackups", ended)? else {
             return Ok(());
         };
         let summaries = output.backup_summaries.into_iter().flatten();
         let system = summaries.filter(|it| it.backup_type.as_deref() == Some("SYSTEM"));
         let newest = system.max_by_key(|it| it.backup_creation_date_time);
-        let newest = newest.ok_or("ListBackups: no SYSTEM backup")?;
+        let newest = newest.ok_or_else(|| "ListBackups: no SYSTEM backup".to_owned())?;
         let arn = newest.backup_arn.unwrap_or_default();
         artefact::until_available(self, &arn).await?;
         let backup = Told {
@@ -235,16 +243,16 @@ impl Caller {
     }
 }
 
-/// A success, or why it is none.
-fn good(operation: &str, ended: Answered) -> Result<Response, String> {
+/// Converts an error response or a timeout into an error.
+fn require_success(operation: &'static str, ended: Answered) -> Result<Response, AdminError> {
     match ended {
         Some(Ok(response)) => Ok(response),
-        Some(Err(error)) => Err(format!("{operation}: {}", error.code.name())),
-        None => Err(format!("{operation}: no answer")),
+        Some(Err(error)) => Err(AdminError::Rejected(operation, error.code)),
+        None => Err(AdminError::Timeout(operation)),
     }
 }
 
-fn told(response: Response) -> Told {
+fn summarize(response: Response) -> Told {
     let of_backup = |details: BackupDetails| Told {
         arn: Some(details.backup_arn),
         status: Some(details.backup_status),
@@ -258,7 +266,7 @@ fn told(response: Response) -> Told {
         manifest: description.export_manifest,
         ..Told::default()
     };
-    let told = match response {
+    let summary = match response {
         Response::CreateBackup(output) => output.backup_details.map(of_backup),
         Response::DescribeBackup(output) => {
             let description = output.backup_description;
@@ -279,5 +287,5 @@ fn told(response: Response) -> Told {
         }),
         _ => None,
     };
-    told.unwrap_or_default()
+    summary.unwrap_or_default()
 }

@@ -1,28 +1,28 @@
-//! How clients wait for what the service does by itself: they look, and look again.
+//! Exponential backoff for polling.
 
 use crate::runtime;
 
-/// From the first look to the second, in microseconds.
+/// The first interval.
 const FIRST_US: i64 = 100_000;
-/// From one look to the next at most, in microseconds.
-const MOST_US: i64 = 2_000_000;
+/// The longest interval.
+const LONGEST_US: i64 = 2_000_000;
 
-/// Looks that come less and less often.
+/// Polling intervals that grow by a quarter each time.
 #[derive(Debug)]
-pub struct Looks {
+pub struct Backoff {
     next_us: i64,
 }
 
-impl Looks {
-    /// Before the first look.
+impl Backoff {
+    /// Starts with the shortest interval.
     pub fn new() -> Self {
         Self { next_us: FIRST_US }
     }
 
-    /// Waits for the next look.
+    /// Waits until the next poll.
     pub async fn wait(&mut self) {
         let us = self.next_us;
-        self.next_us = (us + us / 4).min(MOST_US);
+        self.next_us = (us + us / 4).min(LONGEST_US);
         runtime::sleep_us(us).await;
     }
 }

@@ -1,4 +1,4 @@
-//! A table whose items expire: written, read, backed up and looked back at while they do.
+//! The load on the TTL table: writes, reads, backups and restores while items expire.
 
 use lookback_protocol::wire::item::{DeleteItemInput, GetItemInput, PutItemInput};
 use lookback_protocol::wire::ttl::{TimeToLiveSpecification, UpdateTimeToLiveInput};
@@ -6,25 +6,25 @@ use lookback_protocol::wire::{Request, WireItem, WireValue};
 use lookback_traffic::{DeedKind, Pause, TableShape};
 
 use super::Caller;
-use super::script::Gap;
+use super::script::Delay;
 use crate::draws::{Draws, Stream};
 use crate::plan::{Call, Doing, Lane, TableDeed};
 
 /// The table.
 pub(super) const TABLE: &str = "sim-expiring";
-/// The attribute that items expire by.
+/// The TTL attribute.
 const ATTRIBUTE: &str = "expires";
 /// How many keys there are.
 const KEYS: i64 = 6;
 /// The longest pause between two calls, in microseconds.
 const PAUSE_US_MAX: i64 = 900_000;
-/// One call in so many is an artefact.
+/// Every n-th step is a backup or a restore, on average.
 const ARTEFACT_EVERY: i64 = 12;
 
 impl Caller {
-    /// Makes the table, and goes on with it until the load is over.
+    /// Creates the table and uses it until the load ends.
     pub(super) async fn expiry(self) {
-        self.make_table(TableShape::hash_only(6).create(TABLE))
+        self.create_table(TableShape::hash_only(6).create(TABLE))
             .await;
         let request = UpdateTimeToLiveInput {
             table_name: TABLE.to_owned(),
@@ -34,24 +34,24 @@ impl Caller {
             },
         };
         self.call(request.into()).await;
-        self.go_on(Lane::Expiring).await;
+        self.run_lane(Lane::Expiring).await;
     }
 }
 
-/// Lets an item expire at this time, in seconds since the Unix epoch.
+/// Sets an item's TTL, in seconds since the Unix epoch.
 pub(super) fn expire(item: &mut WireItem, at_s: i64) {
     item.insert(ATTRIBUTE.to_owned(), WireValue::N(at_s.to_string()));
 }
 
-/// What is done to the table. The window is opened first: without it nothing can be restored.
-pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Gap, Doing)> {
+/// Generates the steps. The first enables PITR, which the restores need.
+pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Delay, Doing)> {
     let draws = Draws::new(seed, Stream::Expiring);
-    let opening = (Gap::None, deed(DeedKind::RecoveryOn, 0));
+    let opening = (Delay::None, admin_step(DeedKind::RecoveryOn, 0));
     let steps = (1..).map(move |number: u64| {
         let us = u64::try_from(draws.between(1_000, PAUSE_US_MAX)).unwrap_or(0);
-        let gap = Gap::Pause(Pause::For { us });
+        let delay = Delay::Pause(Pause::For { us });
         if draws.between(1, ARTEFACT_EVERY) > 1 {
-            return (gap, Doing::Call(one_call(&draws, number)));
+            return (delay, Doing::Call(one_call(&draws, number)));
         }
         let draw = u64::try_from(draws.between(0, i64::MAX - 1)).unwrap_or(0);
         let kind = if draws.chance(500) {
@@ -59,12 +59,12 @@ pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Gap, Doing)> {
         } else {
             DeedKind::RestoreToMillisecond
         };
-        (gap, deed(kind, draw.saturating_mul(2)))
+        (delay, admin_step(kind, draw.saturating_mul(2)))
     });
     std::iter::once(opening).chain(steps)
 }
 
-fn deed(kind: DeedKind, draw: u64) -> Doing {
+fn admin_step(kind: DeedKind, draw: u64) -> Doing {
     Doing::Deed(TableDeed {
         kind,
         table: TABLE.to_owned(),

@@ -1,4 +1,4 @@
-//! Exports: which ones are asked for, and what their files hold.
+//! Requests exports and reads their files.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 use lookback_traffic::artefact;
 
 use super::Caller;
+use super::admin::AdminError;
 use crate::archive::{self, Manifest};
 use crate::object_store::checksum;
 use crate::plan::TableDeed;
@@ -16,9 +17,9 @@ use crate::plan::TableDeed;
 const MILLISECOND_US: i64 = 1_000;
 
 impl Caller {
-    /// Exports a table: as it is, as of a time in its window, or that and the changes up to a later time.
-    pub(super) async fn export(&self, deed: &TableDeed) -> Result<(), String> {
-        let Some((earliest_us, latest_us)) = self.window_us(&deed.table).await? else {
+    /// Runs a full export, of the present or a past time, sometimes followed by an incremental one.
+    pub(super) async fn export(&self, admin_step: &TableDeed) -> Result<(), AdminError> {
+        let Some((earliest_us, latest_us)) = self.window_us(&admin_step.table).await? else {
             return Ok(());
         };
         let drawn = |draw: u64, from_us: i64| {
@@ -27,23 +28,24 @@ impl Caller {
             let at_us = (from_us + drawn_us) / MILLISECOND_US * MILLISECOND_US;
             at_us.min(latest_us).max(from_us)
         };
-        let from_us = (!deed.draw.is_multiple_of(5)).then(|| drawn(deed.draw, earliest_us));
-        let to_us = from_us.map(|from_us| drawn(deed.draw / 7, from_us + MILLISECOND_US));
-        let to_us = to_us.filter(|to_us| deed.draw % 5 >= 2 && *to_us <= latest_us);
+        let from_us =
+            (!admin_step.draw.is_multiple_of(5)).then(|| drawn(admin_step.draw, earliest_us));
+        let to_us = from_us.map(|from_us| drawn(admin_step.draw / 7, from_us + MILLISECOND_US));
+        let to_us = to_us.filter(|to_us| admin_step.draw % 5 >= 2 && *to_us <= latest_us);
         let request = ExportTableToPointInTimeInput {
             table_arn: format!(
                 "arn:aws:dynamodb:us-east-1:000000000000:table/{}",
-                deed.table
+                admin_step.table
             ),
             s3_bucket: "archive".to_owned(),
             ..ExportTableToPointInTimeInput::default()
         };
-        artefact::export(self, &deed.table, request, (from_us, to_us)).await
+        artefact::export(self, &admin_step.table, request, (from_us, to_us)).await
     }
 
-    /// The records of all files that are listed; none when a file cannot be read now.
+    /// Reads the records of all files in a manifest; `None` if a read fails.
     pub(super) async fn lines(&self, table: &str, manifest: &str) -> Option<Vec<ExportRecord>> {
-        let object = |name: &str| Rc::clone(&self.of.store).object(name.to_owned());
+        let object = |name: &str| Rc::clone(&self.workload.store).object(name.to_owned());
         let manifest = object(manifest).await?;
         let manifest: Manifest = serde_json::from_slice(&manifest).ok()?;
         let mut records = Vec::new();
@@ -57,28 +59,28 @@ impl Caller {
                 }
             }
             if checksum(&bytes) != file.checksum || records.len() - before != file.item_count {
-                let told = "a data file is not as its export lists it (EXPORT-FORMAT-017)";
-                self.of.broken(table, told);
+                let promise = "a data file is not as its export lists it (EXPORT-FORMAT-017)";
+                self.workload.broken(table, promise);
             }
         }
         Some(records)
     }
 }
 
-/// The items before these changes as their old images show them, each in its place.
+/// Replaces items with the old images of the changes, keeping their order.
 pub(super) fn with_old_images(items: &[Arc<Item>], changes: &[Change]) -> Vec<Arc<Item>> {
     let mut items = items.to_vec();
-    // Of a key that occurs twice, the first change has the item before both.
+    // If a key occurs twice, the old image of its first change wins.
     for change in changes.iter().rev() {
-        let place = items.iter().position(|item| has(item, &change.keys));
-        match (place, &change.old_image) {
-            (Some(place), Some(old)) => {
-                if let Some(item) = items.get_mut(place) {
+        let index = items.iter().position(|item| has(item, &change.keys));
+        match (index, &change.old_image) {
+            (Some(index), Some(old)) => {
+                if let Some(item) = items.get_mut(index) {
                     item.clone_from(old);
                 }
             }
-            (Some(place), None) => {
-                items.remove(place);
+            (Some(index), None) => {
+                items.remove(index);
             }
             (None, Some(old)) => items.push(old.clone()),
             (None, None) => {}
@@ -87,7 +89,7 @@ pub(super) fn with_old_images(items: &[Arc<Item>], changes: &[Change]) -> Vec<Ar
     items
 }
 
-pub(super) fn tells_a_key_twice(changes: &[Change]) -> bool {
+pub(super) fn has_duplicate_key(changes: &[Change]) -> bool {
     let mut rest = changes;
     while let [first, others @ ..] = rest {
         if others.iter().any(|it| it.keys == first.keys) {
@@ -123,31 +125,31 @@ mod tests {
         let item: archive::Change =
             serde_json::from_str(r#"{"Item":{"pk":{"S":"a"},"v":{"N":"1"}}}"#).unwrap();
         let before = [item.item.unwrap().0];
-        let told = |text: &str| with_old_images(&before, &changes(text)) == before;
-        assert!(told(
+        let matches = |text: &str| with_old_images(&before, &changes(text)) == before;
+        assert!(matches(
             r#"{"Keys":{"pk":{"S":"a"}},"OldImage":{"pk":{"S":"a"},"v":{"N":"1"}}}"#
         ));
-        assert!(told(
+        assert!(matches(
             r#"{"Keys":{"pk":{"S":"b"}},"NewImage":{"pk":{"S":"b"}}}"#
         ));
-        assert!(!told(
+        assert!(!matches(
             r#"{"Keys":{"pk":{"S":"a"}},"OldImage":{"pk":{"S":"a"},"v":{"N":"2"}}}"#
         ));
-        assert!(!told(
+        assert!(!matches(
             r#"{"Keys":{"pk":{"S":"a"}},"NewImage":{"pk":{"S":"a"}}}"#
         ));
-        assert!(!told(
+        assert!(!matches(
             r#"{"Keys":{"pk":{"S":"b"}},"OldImage":{"pk":{"S":"b"}}}"#
         ));
     }
 
     #[test]
-    fn a_key_is_told_once() {
+    fn duplicate_keys_are_detected() {
         let twice = r#"{"Keys":{"pk":{"S":"a"}}}
 {"Keys":{"pk":{"S":"b"}}}
 {"Keys":{"pk":{"S":"a"}}}"#;
-        assert!(tells_a_key_twice(&changes(twice)));
-        assert!(!tells_a_key_twice(&changes(
+        assert!(has_duplicate_key(&changes(twice)));
+        assert!(!has_duplicate_key(&changes(
             twice.rsplit_once('\n').unwrap().0
         )));
     }

@@ -1,31 +1,31 @@
-//! What each lane does, step by step: drawn from the seed, or as the plan lists it.
+//! Yields the steps of each lane, generated or taken from the plan.
 
 use lookback_traffic::{Pause, Step as Drawn};
 
 use super::{Workload, expiry};
 use crate::plan::{Call, Doing, Lane, Steps, TableDeed};
 
-/// What lies before a step.
+/// The delay before a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Gap {
-    /// Nothing.
+pub(super) enum Delay {
+    /// No delay.
     None,
     /// A pause.
     Pause(Pause),
-    /// Whatever it takes until this time since the run began, in microseconds.
+    /// Until this many microseconds after the start of the run.
     At(i64),
 }
 
 /// The steps of a lane.
-pub(super) type Script<'a> = Box<dyn Iterator<Item = (Gap, Doing)> + 'a>;
+pub(super) type Script<'a> = Box<dyn Iterator<Item = (Delay, Doing)> + 'a>;
 
 impl Workload {
-    /// The steps of a lane: endless where they are drawn. The last of a list is followed by a wait for the end of the load.
+    /// The steps of a lane. Generated steps never end.
     pub(super) fn script(&self, lane: Lane) -> Script<'_> {
         match &self.stage.plan.steps {
             Steps::Listed(listed) => {
                 let steps = listed.steps.iter().filter(move |step| step.by == lane);
-                Box::new(steps.map(|step| (Gap::At(step.at_us), step.doing.clone())))
+                Box::new(steps.map(|step| (Delay::At(step.at_us), step.doing.clone())))
             }
             Steps::Drawn => match lane {
                 Lane::Client(number) => self.paced(self.traffic.client(number)),
@@ -43,27 +43,27 @@ impl Workload {
         }
     }
 
-    /// Steps, each with what lies before it.
+    /// Pairs each generated action with the pause before it.
     fn paced<'a>(&'a self, mut drawn: impl Iterator<Item = Drawn> + 'a) -> Script<'a> {
         Box::new(std::iter::from_fn(move || {
-            let mut gap = Gap::None;
+            let mut delay = Delay::None;
             loop {
                 let doing = match drawn.next()? {
                     Drawn::Pause(pause) => {
-                        gap = Gap::Pause(pause);
+                        delay = Delay::Pause(pause);
                         continue;
                     }
                     Drawn::Call(call) => Doing::Call(Call {
                         request: call.request,
                         expires_in_s: None,
                     }),
-                    Drawn::Deed(deed) => Doing::Deed(TableDeed {
-                        kind: deed.kind,
-                        table: self.traffic.names().get(deed.table)?.clone(),
-                        draw: deed.draw,
+                    Drawn::Deed(admin_step) => Doing::Deed(TableDeed {
+                        kind: admin_step.kind,
+                        table: self.traffic.names().get(admin_step.table)?.clone(),
+                        draw: admin_step.draw,
                     }),
                 };
-                return Some((gap, doing));
+                return Some((delay, doing));
             }
         }))
     }

@@ -1,4 +1,4 @@
-//! Tables: made, waited for, read as a whole.
+//! Creates, polls and scans tables.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -10,31 +10,31 @@ use lookback_protocol::wire::table::{CreateTableOutput, DescribeTableInput};
 use lookback_protocol::wire::{Request, Response};
 use lookback_traffic::artefact::{Admin, Told};
 
-use super::client::after;
+use super::client::next_page_request;
 use super::{Caller, Workload};
 use crate::runtime;
 
-/// From one look to the next, in microseconds.
-const LOOK_US: i64 = 100_000;
+/// Polling interval.
+const POLL_INTERVAL_US: i64 = 100_000;
 
 impl Workload {
-    /// Makes the tables of the load, and waits until they serve.
-    pub async fn make_tables(self: &Rc<Self>) {
+    /// Creates the tables of the load and waits until they are ACTIVE.
+    pub async fn create_tables(self: &Rc<Self>) {
         let caller = self.caller();
         for name in self.tables() {
             if let Some(request) = self.creation(&name) {
-                caller.make_table(request).await;
+                caller.create_table(request).await;
             }
         }
     }
 
     /// The CreateTable request of a table of the load.
     pub(super) fn creation(&self, name: &str) -> Option<Request> {
-        let place = self.traffic.names().iter().position(|it| it == name)?;
-        self.traffic.tables().into_iter().nth(place)
+        let index = self.traffic.names().iter().position(|it| it == name)?;
+        self.traffic.tables().into_iter().nth(index)
     }
 
-    /// Reads every table of the load once more, when all is quiet.
+    /// Scans every table after the liveness phase.
     pub async fn read_all(self: &Rc<Self>) {
         if !self.reads_at_end() {
             return;
@@ -44,38 +44,39 @@ impl Workload {
             let mut page = Some(scan(&name));
             while let Some(request) = page {
                 let (_, ended) = caller.call(request.clone()).await;
-                page = after(&request, &ended);
+                page = next_page_request(&request, &ended);
             }
         }
     }
 }
 
 impl Caller {
-    /// Makes a table, and waits until it serves.
-    pub(super) async fn make_table(&self, request: Request) {
+    /// Creates a table and waits until it is ACTIVE.
+    pub(super) async fn create_table(&self, request: Request) {
         let Request::CreateTable(input) = &request else {
             return;
         };
         let name = input.table_name.clone();
-        // Nobody else makes this table: that it is there is as good as an answer.
-        let recorder = &self.of.stage.recorder;
+        // No other client creates this table, so its existence confirms the call.
+        let recorder = &self.workload.stage.recorder;
         let id = recorder.call(self.number, &request);
         loop {
-            let ended = self.ask(request.clone()).await;
-            if ended.is_some_and(|ended| ended.is_ok()) || self.is_there(&name).await == Some(true)
+            let ended = self.call_unrecorded(request.clone()).await;
+            if ended.is_some_and(|ended| ended.is_ok())
+                || self.table_exists(&name).await == Some(true)
             {
                 break;
             }
-            runtime::sleep_us(LOOK_US).await;
+            runtime::sleep_us(POLL_INTERVAL_US).await;
         }
-        let made: Response = CreateTableOutput::default().into();
-        recorder.returned(id, Some(&Ok(made)));
+        let created: Response = CreateTableOutput::default().into();
+        recorder.returned(id, Some(&Ok(created)));
         self.until_active(&name).await;
     }
 
-    /// Whether there is a table of this name; none where nobody answers.
-    pub(super) async fn is_there(&self, name: &str) -> Option<bool> {
-        match self.ask(description(name)).await? {
+    /// Whether the table exists; `None` if the call fails.
+    pub(super) async fn table_exists(&self, name: &str) -> Option<bool> {
+        match self.call_unrecorded(description(name)).await? {
             Ok(Response::DescribeTable(_)) => Some(true),
             Err(error) if error.code == ErrorCode::ResourceNotFoundException => Some(false),
             _ => None,
@@ -83,27 +84,27 @@ impl Caller {
     }
 
     pub(super) async fn until_active(&self, name: &str) {
-        let is_active = |told: &Told| told.status.as_deref() == Some("ACTIVE");
-        // It waits as long as it takes.
+        let is_active = |summary: &Told| summary.status.as_deref() == Some("ACTIVE");
+        // `until` has no timeout, so it cannot fail.
         let _active = self.until(description(name), is_active).await;
     }
 
-    /// All items of a table that nobody writes to.
-    pub(super) async fn whole(&self, name: &str) -> Vec<Arc<Item>> {
+    /// Scans a table without writers, retrying until the scan succeeds.
+    pub(super) async fn scan_all(&self, name: &str) -> Vec<Arc<Item>> {
         loop {
-            if let Some(items) = self.scanned(name).await {
+            if let Some(items) = self.try_scan_all(name).await {
                 return items;
             }
-            runtime::sleep_us(LOOK_US).await;
+            runtime::sleep_us(POLL_INTERVAL_US).await;
         }
     }
 
-    async fn scanned(&self, name: &str) -> Option<Vec<Arc<Item>>> {
+    async fn try_scan_all(&self, name: &str) -> Option<Vec<Arc<Item>>> {
         let mut page = Some(scan(name));
         let mut items = Vec::new();
         while let Some(request) = page {
-            let ended = self.ask(request.clone()).await;
-            page = after(&request, &ended);
+            let ended = self.call_unrecorded(request.clone()).await;
+            page = next_page_request(&request, &ended);
             let Ok(Response::Scan(output)) = ended? else {
                 return None;
             };

@@ -1,13 +1,13 @@
-//! A judge that has never found anything is not known to work: every planted bug is caught.
+//! The checker catches planted bugs.
 
 use lookback_sim::{Bug, Plan, run};
 
-/// The most runs until a bug must have shown.
+/// The number of seeds within which a bug must be caught.
 const SEEDS_MAX: u64 = 60;
 
 fn catches(bug: Bug, seed: u64) -> bool {
     let report = run(&Plan::new(seed, bug.profile(seed)).with_bug(bug));
-    // A specimen that breaks down is caught, too.
+    // A panic counts as caught.
     !report.is_ok_and(|report| report.is_good())
 }
 

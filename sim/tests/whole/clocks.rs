@@ -1,4 +1,4 @@
-//! The minute is not written anywhere in the specimen: it holds as long as the clocks do.
+//! The specimen keeps the one-minute band exactly as long as its clock skew is below a minute.
 
 use lookback_checker::verdict::Rule;
 use lookback_sim::{Plan, Profile, run};

@@ -1,5 +1,4 @@
-//! The same seed gives the same run. Nothing else can be believed without it; `--meta` compares two processes, and the tests of the
-//! command run it.
+//! The same seed gives the same run. The command's tests compare two processes with `--meta`.
 
 use lookback_sim::{Plan, Profile, run};
 

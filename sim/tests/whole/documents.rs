@@ -1,10 +1,10 @@
-//! docs/simulation-reference.md lists what the simulation has.
+//! The tables of docs/simulation-reference.md match the code.
 
 use std::collections::BTreeSet;
 
 use lookback_sim::{Bug, Fault, Profile, Rates, Sometimes, schedule};
 
-/// The rows of the document's table whose first column has this head: what stands in its columns.
+/// The cells of the table whose first column has this heading.
 fn rows(head: &str) -> Vec<Vec<String>> {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -78,7 +78,7 @@ fn every_fault_is_listed() {
     assert_eq!(listed, drawn);
 }
 
-/// What a fault is called in a plan.
+/// The name of a fault in plan files.
 fn name(fault: &Fault) -> String {
     let text = serde_json::to_string(fault).unwrap();
     text.split('"').nth(1).unwrap().to_owned()

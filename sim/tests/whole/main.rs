@@ -1,4 +1,4 @@
-//! The specimen as a whole.
+//! End-to-end tests of the specimen.
 #![cfg(madsim)]
 #![allow(
     clippy::unwrap_used,

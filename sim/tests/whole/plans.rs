@@ -1,4 +1,4 @@
-//! A plan is the whole run: written to a file, or with its steps listed one by one, it is the same run.
+//! A plan gives the same run after it is saved, or after its steps are listed explicitly.
 
 use lookback_sim::{
     Campaign, Level, Listed, Plan, Profile, Report, Specimen, Steps, Watch, run, run_on,
@@ -60,7 +60,7 @@ fn the_steps_of_a_run_listed_one_by_one_are_the_same_run() {
 }
 
 #[test]
-fn what_is_left_out_of_a_list_is_not_done() {
+fn only_listed_steps_run() {
     let drawn = plan(1);
     let steps = listed(&drawn).steps.unwrap();
     let few = Listed {
@@ -74,7 +74,7 @@ fn what_is_left_out_of_a_list_is_not_done() {
     })
     .unwrap();
     assert!(report.is_good());
-    // The tables are made, and a deed may take several calls.
+    // Creating the tables and admin operations take several calls each.
     assert!(report.stats.calls < 30, "{}", report.stats.calls);
 }
 
@@ -82,7 +82,7 @@ fn what_is_left_out_of_a_list_is_not_done() {
 fn a_plan_of_another_version_is_refused() {
     let mut plan = plan(1);
     plan.version = 99;
-    let told = Plan::from_json(&plan.to_json()).unwrap_err();
-    assert!(told.contains("99"), "{told}");
+    let error = Plan::from_json(&plan.to_json()).unwrap_err();
+    assert!(error.contains("99"), "{error}");
     assert!(matches!(plan.steps, Steps::Drawn));
 }

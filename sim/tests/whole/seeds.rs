@@ -1,9 +1,12 @@
-//! Nothing is found where nothing is wrong.
+//! Runs without a planted bug have no findings.
 
 use lookback_sim::{Plan, Profile, Report, Specimen, Watch, run, run_on};
 
-/// Runs the seeds, and gives what was done by all of them together.
-fn good(seeds: std::ops::RangeInclusive<u64>, profile: impl Fn(u64) -> Profile) -> Vec<Report> {
+/// Asserts that the seeds pass, and returns their reports.
+fn assert_pass(
+    seeds: std::ops::RangeInclusive<u64>,
+    profile: impl Fn(u64) -> Profile,
+) -> Vec<Report> {
     let reports = seeds.map(|seed| {
         let report = run(&Plan::new(seed, profile(seed))).unwrap();
         let found = &report.verdict.violations;
@@ -29,25 +32,25 @@ fn faults(reports: &[Report]) -> usize {
 
 #[test]
 fn twenty_quick_seeds_with_crashes_pass() {
-    let reports = good(1..=20, Profile::quick);
+    let reports = assert_pass(1..=20, Profile::quick);
     assert!(artefacts(&reports) >= 100 && faults(&reports) >= 50);
 }
 
 #[test]
 fn swarm_seeds_pass() {
-    let reports = good(100..=107, Profile::swarm);
+    let reports = assert_pass(100..=107, Profile::swarm);
     assert!(artefacts(&reports) >= 20);
 }
 
-/// Here a leader's disk lies, and its node comes back without what it had acknowledged.
+/// In this seed a leader's disk loses synced data, and the node restarts without acknowledged writes.
 #[test]
-fn a_leader_that_lost_what_was_safe_does_not_trust_itself() {
-    good(14..=14, |seed| Profile::exporting(seed).hybrid());
+fn a_leader_that_lost_synced_data_recovers() {
+    assert_pass(14..=14, |seed| Profile::exporting(seed).hybrid());
 }
 
 #[test]
 fn with_hybrid_time_the_cuts_are_consistent() {
-    let reports = good(1..=10, |seed| Profile::quick(seed).hybrid());
+    let reports = assert_pass(1..=10, |seed| Profile::quick(seed).hybrid());
     let rules = |report: &Report| {
         report
             .verdict
@@ -62,7 +65,7 @@ fn with_hybrid_time_the_cuts_are_consistent() {
 }
 
 #[test]
-fn loads_in_the_notation_from_before_expressions_pass() {
+fn loads_with_legacy_parameters_pass() {
     let watch = Watch {
         list_steps: true,
         ..Watch::default()

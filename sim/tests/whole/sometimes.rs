@@ -1,4 +1,4 @@
-//! What is rare happens: a run without it would be easy on the store.
+//! Runs reach the rare situations.
 
 use std::collections::BTreeMap;
 

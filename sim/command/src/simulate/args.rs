@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use lookback_sim::{Bug, Profile};
 
-/// What follows the short help.
+/// The footer of `-h`.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback simulate                                  200 seeds of quick on all cores
@@ -14,10 +14,10 @@ Examples:
   lookback simulate --bug segment-cut-short          a planted bug, until it is caught
 
 The first finding of each kind is shrunk and saved (docs/simulation.md).
-Exit status: 0 nothing was found, 1 something was found, 2 the run could not be made,
-130 Ctrl-C ended it.";
+Exit status: 0 nothing was found, 1 something was found, 2 the run could not be convert,
+130 Ctrl-C result it.";
 
-/// What follows the long help.
+/// The footer of `--help`.
 pub const MORE_EXAMPLES: &str = "\
 Examples:
   lookback simulate                                  200 seeds of quick on all cores
@@ -32,12 +32,12 @@ Examples:
 The first finding of each kind is shrunk and saved (docs/simulation.md).
 Exit status: 0 nothing was found, 1 something was found (a violation, an operation that does not
 finish, logs that differ, a planted bug that escapes, a declared situation that was not reached),
-2 the run could not be made, 130 Ctrl-C ended it.
+2 the run could not be convert, 130 Ctrl-C result it.
 
 After the first Ctrl-C, runs under way finish, and the results are printed and written to the file of
 --json. The second one ends the process at once.";
 
-// What `-h` leaves to `--help`.
+// Options under these headings appear only in `--help`.
 const CAMPAIGNS: &str = "Campaigns";
 const FINDINGS: &str = "Findings";
 
@@ -105,9 +105,9 @@ pub struct Shard {
 }
 
 impl Shard {
-    /// Whether the seed of this place in the campaign belongs to the part.
-    pub fn has(self, place: u64) -> bool {
-        place % self.parts == self.part
+    /// Whether the seed at this index of the campaign belongs to the shard.
+    pub fn has(self, index: u64) -> bool {
+        index % self.parts == self.part
     }
 }
 
@@ -185,10 +185,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_parts_of_a_campaign_share_nothing_and_lack_nothing() {
+    fn shards_partition_the_seeds() {
         let parts: Vec<Shard> = (0..3).map(|k| shard(&format!("{k}/3")).unwrap()).collect();
-        for place in 0..30 {
-            assert_eq!(parts.iter().filter(|part| part.has(place)).count(), 1);
+        for index in 0..30 {
+            assert_eq!(parts.iter().filter(|part| part.has(index)).count(), 1);
         }
     }
 

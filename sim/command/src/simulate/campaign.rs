@@ -1,4 +1,4 @@
-//! Many seeds, several at once.
+//! Runs many seeds in parallel.
 
 use std::time::Instant;
 
@@ -11,16 +11,16 @@ use super::interrupt::Interrupt;
 use super::{FOUND, jobs, plans, pool, summary};
 use lookback_command::{INTERRUPTED, NotMade, print, write};
 
-/// How many findings of different kinds are made small.
-const SMALL_MAX: usize = 3;
-/// The fewest seeds that must bring nothing new before a campaign is flat.
+/// The maximum number of distinct findings that are shrunk.
+const SHRUNK_FINDINGS_MAX: usize = 3;
+/// The minimum number of seeds without new coverage for `--until-flat`.
 const FLAT_MIN: usize = 100;
 
-/// Runs the campaign; gives the exit status.
+/// Runs the campaign and returns the exit status.
 pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
     let plans = plans(args, &kind)?;
     let interrupt = Interrupt::listen()?;
-    let begun = Instant::now();
+    let started = Instant::now();
     let mut whole = Campaign::new(kind.clone());
     let work = |plan: &Plan| {
         let mut one = Campaign::new(kind.clone());
@@ -34,19 +34,19 @@ pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
         }
         let joined = whole.join(one);
         joined.map_err(|why| NotMade(format!("seed {}: {why}", plan.seed)))?;
-        bar.set_message(summary::pace(&whole, begun.elapsed()));
+        bar.set_message(summary::pace(&whole, started.elapsed()));
         let window = (whole.seeds.len() / 4).max(FLAT_MIN);
         Ok(!(args.until_flat && whole.is_flat(window)))
     })?;
-    if interrupt.is_asked() {
+    if interrupt.is_requested() {
         whole.interrupted_of(plans.len() as u64);
     }
-    print(&summary::text(&whole, Some(begun.elapsed())));
+    print(&summary::text(&whole, Some(started.elapsed())));
     if let Some(path) = &args.json {
         write(path, &whole.to_json())?;
     }
-    make_small(args, &whole, &interrupt)?;
-    Ok(if interrupt.is_asked() {
+    shrink_and_save(args, &whole, &interrupt)?;
+    Ok(if interrupt.is_requested() {
         INTERRUPTED
     } else if whole.is_good() {
         0
@@ -55,17 +55,21 @@ pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
     })
 }
 
-/// Makes the first seed of each kind of finding small, and saves it.
-fn make_small(args: &SimulateArgs, whole: &Campaign, interrupt: &Interrupt) -> Result<(), NotMade> {
+/// Shrinks and saves the first seed of each distinct finding.
+fn shrink_and_save(
+    args: &SimulateArgs,
+    whole: &Campaign,
+    interrupt: &Interrupt,
+) -> Result<(), NotMade> {
     let mut known: Vec<&Finding> = Vec::new();
     for (seed, result) in whole.failing() {
         let Some(finding) = result.findings.first() else {
             continue;
         };
-        if interrupt.is_asked() {
+        if interrupt.is_requested() {
             break;
         }
-        if known.contains(&finding) || known.len() >= SMALL_MAX || args.shrink_runs == 0 {
+        if known.contains(&finding) || known.len() >= SHRUNK_FINDINGS_MAX || args.shrink_runs == 0 {
             continue;
         }
         known.push(finding);
@@ -74,12 +78,12 @@ fn make_small(args: &SimulateArgs, whole: &Campaign, interrupt: &Interrupt) -> R
             finding: finding.clone(),
             name: name(&whole.kind, seed),
         };
-        failing.make_small(args, interrupt)?;
+        failing.shrink_and_save(args, interrupt)?;
     }
     Ok(())
 }
 
-/// What files of a seed are called.
+/// The file name prefix for a seed.
 pub fn name(kind: &Kind, seed: u64) -> String {
     let kind = match kind.mutant {
         Some(bug) => bug.name().to_owned(),

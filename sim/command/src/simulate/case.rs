@@ -1,31 +1,29 @@
-//! A witness as a case file, where it shows in a sequential program at the public API.
+//! Converts a violation's witness into a case file, if sequential API calls can reproduce it.
 //!
-//! The program does what the witness tells, one call after the other, with its gaps stretched until the documents promise one
-//! outcome: a minute on both sides of a backup, a second on both sides of a point in time. It cannot be made where the witness
-//! holds more than acknowledged PutItem and DeleteItem on one item and one artefact of a table: no calls that overlap, no call
-//! of unknown outcome, no transaction, no read; nor can a case crash a node. A finding that hangs on any of that stays a plan.
+//! The case repeats the witness's calls in order, with gaps long enough for the documentation to promise one outcome: a
+//! minute around a backup, a second around a point in time. This works only for acknowledged, non-overlapping PutItem
+//! and DeleteItem calls on one item, and one artefact. Other findings are saved as plans only.
 //!
-//! A condition is left out: it was met. What the artefact shows and no write of the witness put is put first of all: without it
-//! nothing could be shown wrongly.
+//! Conditions are dropped, since they were met. If the artefact holds an item that the witness never writes, the case
+//! puts it first, so that a faulty service can bring it back.
 
 use lookback_checker::history::{Artefact, Call, Entry};
 use lookback_checker::verdict::{Fact, Role, Source};
 use lookback_checker::{History, Violation};
 use serde_json::{Map, Value, json};
 
-/// Why something is waited for around a backup.
-const BAND: &str =
-    "What is a minute from a backup is surely in it, or surely not (CONSISTENCY-001)";
-/// Why something is waited for around a point in time.
+/// The reason for the waits around a backup.
+const BAND: &str = "Only writes more than a minute from a backup are certain to be included or excluded (CONSISTENCY-001)";
+/// The reason for the waits around a point in time.
 const SECOND: &str = "A point in time has the resolution of a second";
-/// Why something is waited for before a restore to a point in time.
+/// The reason for the wait before a point-in-time restore.
 const LATEST: &str =
     "The instant is then older than LatestRestorableDateTime, whatever its lag is (A-04)";
 
-/// The case, where there is one; else why there is none.
+/// Builds the case.
 ///
 /// # Errors
-/// Why a sequential program cannot show it.
+/// The reason why a sequential program cannot reproduce the violation.
 pub fn of(history: &History, violation: &Violation, seed: u64) -> Result<Value, &'static str> {
     if violation.clauses.is_empty() {
         return Err("no clause of DynamoDB promises it");
@@ -39,7 +37,7 @@ pub fn of(history: &History, violation: &Violation, seed: u64) -> Result<Value, 
     let (mut before, mut after) = (Vec::new(), Vec::new());
     for (fact, call) in writes {
         let step = put_or_delete(call)?;
-        // The call that asked for the artefact, or the anchor that it names.
+        // Without an anchor, the start of the artefact's call stands in for it.
         let anchor = artefact.anchor_us.unwrap_or(cut_us.0);
         if fact.shown_us.1 <= anchor {
             before.push(step);
@@ -67,7 +65,7 @@ pub fn of(history: &History, violation: &Violation, seed: u64) -> Result<Value, 
     steps.push(json!({ "items": "${case}-restored", "are": expected }));
     Ok(json!({
         "$schema": "../../case.schema.json",
-        "title": "What comes back is what was there at the cut",
+        "title": "A restore returns the items that the table held at that time",
         "clauses": violation.clauses,
         "why": format!("Found by the simulation with seed {seed}: {}", violation.witness.summary),
         "tables": { "t": table },
@@ -90,7 +88,7 @@ fn artefact<'a>(history: &'a History, facts: &[Fact]) -> Result<&'a Artefact, &'
     found.ok_or("its artefact is not in the history")
 }
 
-/// The writes of the witness, in the order of time, none over another.
+/// The writes of the witness in order of time; an error if they overlap.
 fn writes<'a, 'b>(
     history: &'a History,
     facts: &'b [Fact],
@@ -130,7 +128,7 @@ fn put_or_delete(call: &Call) -> Result<Value, &'static str> {
     Ok(json!({ "call": call.op, "in": { "TableName": "${t}", member: what } }))
 }
 
-/// The put of what the artefact shows of the item, where no write of the program puts it.
+/// A PutItem step for the artefact's version of the item, unless one of the writes puts it.
 fn shown_and_not_put<'a>(
     artefact: &Artefact,
     facts: &[Fact],
@@ -150,7 +148,7 @@ fn shown_and_not_put<'a>(
     (!put).then(|| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": shown } }))
 }
 
-/// The keys of a table, as a case gives them.
+/// The key schema of a table in the notation of cases.
 fn table(history: &History, name: &str) -> Option<Value> {
     let created = history.entries.iter().find_map(|entry| match entry {
         Entry::Call(call) if call.op == "CreateTable" => {
@@ -191,7 +189,7 @@ fn recovery() -> Value {
     })
 }
 
-/// Waits until the backup is there, and restores it.
+/// Adds steps that wait until the backup is AVAILABLE and restore it.
 fn restore_backup(steps: &mut Vec<Value>) {
     let available =
         json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } });
@@ -253,8 +251,8 @@ mod tests {
 
     use super::*;
 
-    /// What a trace of the corpus makes.
-    fn made(name: &str) -> Result<Value, &'static str> {
+    /// Converts the first violation of a corpus trace.
+    fn convert(name: &str) -> Result<Value, &'static str> {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../corpus/traces/");
         let text = std::fs::read(format!("{folder}{name}.jsonl")).unwrap();
         let history = history::read(text.as_slice()).unwrap();
@@ -288,7 +286,7 @@ mod tests {
     #[test]
     fn a_witness_that_no_case_can_show_says_why() {
         assert_eq!(
-            made("backup-lacks-a-write-of-a-minute-before"),
+            convert("backup-lacks-a-write-of-a-minute-before"),
             Err("its table is not made in the history")
         );
     }

@@ -1,10 +1,10 @@
-//! The command that does a run again.
+//! Command lines that reproduce a run.
 
 use lookback_sim::campaign::Kind;
 
 use lookback_command::program;
 
-/// The whole command that runs a seed of this kind.
+/// The command that runs one seed of a campaign.
 pub fn of_seed(kind: &Kind, seed: u64) -> String {
     let mut words = vec![program(), "simulate".to_owned()];
     let usual = kind.mutant.map(|bug| bug.profile(seed).name);

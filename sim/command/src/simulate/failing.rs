@@ -1,4 +1,4 @@
-//! A plan with a finding: shrunk, saved, reported.
+//! Shrinks, saves and reports a failing plan.
 
 use indicatif::ProgressBar;
 use lookback_sim::shrink::{Budget, ShrinkResult, Size, shrink};
@@ -13,14 +13,14 @@ use lookback_command::{NotMade, print};
 pub struct Failing {
     /// The plan.
     pub plan: Plan,
-    /// What its run found.
+    /// The finding to preserve.
     pub finding: Finding,
-    /// What its files are called.
+    /// The prefix of its file names.
     pub name: String,
 }
 
 impl Failing {
-    /// The smallest plan with the same finding that the bound allows, or that was known when the user interrupted.
+    /// Shrinks the plan until it is minimal, `runs_max` is reached or the user interrupts.
     ///
     /// # Errors
     /// The run cannot be repeated with its steps listed.
@@ -33,7 +33,7 @@ impl Failing {
         let mut go_on = |runs, size: Size| {
             bar.set_position(u64::from(runs));
             bar.set_message(format!("{} steps, {} faults", size.steps, size.faults));
-            !interrupt.is_asked()
+            !interrupt.is_requested()
         };
         let bound = Budget {
             runs_max,
@@ -43,7 +43,11 @@ impl Failing {
     }
 
     /// Shrinks it, saves plan, history and verdict, and prints where.
-    pub fn make_small(&self, args: &SimulateArgs, interrupt: &Interrupt) -> Result<(), NotMade> {
+    pub fn shrink_and_save(
+        &self,
+        args: &SimulateArgs,
+        interrupt: &Interrupt,
+    ) -> Result<(), NotMade> {
         let bar = super::pool::bar(args.shrink_runs as usize);
         let shrunk = self.shrunk(args.shrink_runs, &bar, interrupt);
         bar.finish_and_clear();
@@ -54,14 +58,14 @@ impl Failing {
                 return Ok(());
             }
         };
-        let ended = run_on(&Specimen, &shrunk.plan, Watch::default());
+        let result = run_on(&Specimen, &shrunk.plan, Watch::default());
         let name = format!("{}-{}", self.name, self.finding.slug());
-        let files = saved::save(&args.save, &name, &shrunk.plan, &ended)?;
+        let files = saved::save(&args.save, &name, &shrunk.plan, &result)?;
         let (before, after) = (shrunk.before, shrunk.after);
         let end = if shrunk.finished {
             ""
         } else {
-            " (not the smallest: it was ended before)"
+            " (shrinking stopped early)"
         };
         print(&format!(
             "{}   # the same {}: {} of {} steps, {} of {} faults, {:.1} of {:.1} s of load, after {} runs{end}\n",

@@ -1,4 +1,4 @@
-//! Ctrl-C: the first lets the runs that are under way come to their end and begins no other, the second ends the process.
+//! Ctrl-C: the first lets running seeds finish and starts no more, the second ends the process.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,10 +10,10 @@ use lookback_command::{INTERRUPTED, NotMade, listen};
 pub struct Interrupt(Arc<AtomicBool>);
 
 impl Interrupt {
-    /// Listens from now on. Without it, Ctrl-C ends the process at once.
+    /// Installs the signal handler. Without it, Ctrl-C ends the process at once.
     ///
     /// # Errors
-    /// The system does not let this process listen.
+    /// The handler cannot be installed.
     pub fn listen() -> Result<Self, NotMade> {
         let mut signals = listen()?;
         let interrupt = Self::default();
@@ -28,8 +28,8 @@ impl Interrupt {
         Ok(interrupt)
     }
 
-    /// Whether it has been asked for.
-    pub fn is_asked(&self) -> bool {
+    /// Whether a signal has arrived.
+    pub fn is_requested(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }

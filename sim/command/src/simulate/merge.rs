@@ -1,4 +1,4 @@
-//! `lookback report merge`: the results of shards, joined.
+//! `lookback report merge`: merges the results of shards.
 
 use lookback_sim::Campaign;
 
@@ -6,7 +6,7 @@ use super::args::MergeArgs;
 use super::{FOUND, summary};
 use lookback_command::{NotMade, print, write};
 
-/// Joins the files; gives the exit status of the campaign.
+/// Merges the files and returns the exit status of the campaign.
 pub fn run(args: &MergeArgs) -> Result<u8, NotMade> {
     let mut whole: Option<Campaign> = None;
     for path in &args.files {
@@ -35,7 +35,7 @@ pub fn run(args: &MergeArgs) -> Result<u8, NotMade> {
     Ok(if whole.is_good() { 0 } else { FOUND })
 }
 
-/// How many seeds between the first and the last have no result: a campaign that was not split has none.
+/// The number of seeds without a result between the first and the last.
 fn missing(whole: &Campaign) -> u64 {
     let (first, last) = (whole.seeds.keys().next(), whole.seeds.keys().next_back());
     let after_first = last.zip(first).map_or(0, |(last, first)| last - first);

@@ -1,4 +1,4 @@
-//! `--meta`: every seed in two processes. Nothing else can be believed unless their logs are equal.
+//! `--meta`: checks determinism by running every seed in two processes and comparing the logs.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -13,33 +13,33 @@ use super::{FOUND, jobs, pool};
 use lookback_command::{INTERRUPTED, NotMade, print};
 
 /// Where two logs differ.
-struct Differs {
+struct Difference {
     line: usize,
     ours: String,
     theirs: String,
 }
 
-/// How another process is told to run the same.
+/// How the second process selects the run.
 #[derive(Clone, Copy)]
-pub enum Again<'a> {
+pub enum Replay<'a> {
     /// By profile, planted bug and seed.
     Seeds(&'a Kind),
     /// By the file of the plan.
     Plan(&'a Path),
 }
 
-/// Compares; gives the exit status.
-pub fn run(args: &SimulateArgs, plans: &[Plan], again: Again<'_>) -> Result<u8, NotMade> {
+/// Compares the logs and returns the exit status.
+pub fn run(args: &SimulateArgs, plans: &[Plan], again: Replay<'_>) -> Result<u8, NotMade> {
     let interrupt = Interrupt::listen()?;
     let program = std::env::current_exe();
     let program = program.map_err(|error| NotMade(format!("--meta: {error}")))?;
-    let begun = Instant::now();
+    let started = Instant::now();
     let (mut lines, mut bytes, mut compared, mut differ) = (0, 0, 0, 0);
     let work = |plan: &Plan| {
         let theirs = other_process(&program, again, plan.seed)?;
         let ours = match run_on(&Specimen, plan, Watch::traced()) {
             Ok(report) => report.logged.text,
-            // The other process says the same, or not.
+            // A panic must be deterministic, too.
             Err(panic) => format!("{panic}\n"),
         };
         let differs = first_difference(&ours, &theirs);
@@ -50,7 +50,7 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Again<'_>) -> Result<u8, 
         compared += 1;
         lines += more_lines;
         bytes += more_bytes;
-        if let Some(Differs { line, ours, theirs }) = differs {
+        if let Some(Difference { line, ours, theirs }) = differs {
             differ += 1;
             let text = format!(
                 "seed {}: the logs of two processes differ in line {line}\n  {ours}\n  {theirs}\n",
@@ -61,8 +61,8 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Again<'_>) -> Result<u8, 
         Ok(true)
     })?;
     let what = match again {
-        Again::Seeds(kind) => format!("{compared} seeds of {}", kind.profile),
-        Again::Plan(path) => path.display().to_string(),
+        Replay::Seeds(kind) => format!("{compared} seeds of {}", kind.profile),
+        Replay::Plan(path) => path.display().to_string(),
     };
     print(&format!(
         "{what} in two processes each: {} ({lines} lines, {:.0} MB, {:.1} s)\n",
@@ -71,9 +71,9 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Again<'_>) -> Result<u8, 
             differ => format!("the logs of {differ} differ"),
         },
         bytes as f64 / 1e6,
-        begun.elapsed().as_secs_f64(),
+        started.elapsed().as_secs_f64(),
     ));
-    if interrupt.is_asked() {
+    if interrupt.is_requested() {
         let (after, of) = (compared, plans.len() as u64);
         print(&format!("{} seeds\n", Interrupted { after, of }));
         return Ok(INTERRUPTED);
@@ -82,21 +82,21 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Again<'_>) -> Result<u8, 
 }
 
 /// The log of the seed from another process.
-fn other_process(program: &Path, again: Again<'_>, seed: u64) -> Result<String, NotMade> {
+fn other_process(program: &Path, again: Replay<'_>, seed: u64) -> Result<String, NotMade> {
     let mut command = Command::new(program);
     command.args(["simulate", "--trace", "--shrink-runs", "0"]);
     match again {
-        Again::Plan(path) => {
+        Replay::Plan(path) => {
             command.arg("--plan").arg(path);
         }
-        Again::Seeds(kind) => {
+        Replay::Seeds(kind) => {
             command.args(["--profile", &kind.profile, "--seed", &seed.to_string()]);
             if let Some(bug) = kind.mutant {
                 command.args(["--bug", bug.name()]);
             }
         }
     }
-    // Ctrl-C at a terminal is for this process: what is under way comes to its end.
+    // A separate process group keeps Ctrl-C from the child, so that its run finishes.
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(&mut command, 0);
     let output = command.stderr(Stdio::null()).output();
@@ -109,7 +109,7 @@ fn other_process(program: &Path, again: Again<'_>, seed: u64) -> Result<String, 
     }
 }
 
-fn first_difference(ours: &str, theirs: &str) -> Option<Differs> {
+fn first_difference(ours: &str, theirs: &str) -> Option<Difference> {
     if ours == theirs {
         return None;
     }
@@ -118,11 +118,11 @@ fn first_difference(ours: &str, theirs: &str) -> Option<Differs> {
     loop {
         let (ours, theirs) = (left.next(), right.next());
         if ours != theirs || ours.is_none() {
-            let told = |text: Option<&str>| text.unwrap_or("(the end)").to_owned();
-            return Some(Differs {
+            let summary = |text: Option<&str>| text.unwrap_or("(the end)").to_owned();
+            return Some(Difference {
                 line,
-                ours: told(ours),
-                theirs: told(theirs),
+                ours: summary(ours),
+                theirs: summary(theirs),
             });
         }
         line += 1;
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_line_that_differs_is_told() {
+    fn the_first_differing_line_is_reported() {
         assert!(first_difference("a\nb\n", "a\nb\n").is_none());
         let differs = first_difference("a\nb\n", "a\nc\n").unwrap();
         assert_eq!(

@@ -1,4 +1,4 @@
-//! `--bugs`: every planted bug until it is caught. A judge that has never found anything is not known to work.
+//! `--bugs`: runs every planted bug until it is caught, which tests the checker.
 
 use std::time::{Duration, Instant};
 
@@ -15,37 +15,37 @@ use super::interrupt::Interrupt;
 use super::{FOUND, MUTANT_SEEDS, campaign, command, jobs, pool, saved};
 use lookback_command::{INTERRUPTED, NotMade, print, write};
 
-/// What came of a planted bug.
+/// The result for one planted bug.
 #[derive(Serialize)]
-struct Caught {
+struct BugResult {
     mutant: Bug,
-    /// How many seeds it took; none: it escaped.
+    /// The number of seeds needed; `None` if it escaped.
     seeds: Option<u64>,
     found: Option<Finding>,
     told: Option<String>,
     virtual_s: f64,
     real_s: f64,
-    /// How large the plan was that caught it, and how large it is after shrinking.
+    /// The size of the failing plan before and after shrinking.
     before: Option<Size>,
     after: Option<Size>,
     shrink_s: f64,
-    /// The run without the bug was flagged, too: by what.
+    /// The finding of the same seed without the bug: a false alarm.
     clean_flagged: Option<String>,
 }
 
-/// What came of all of them, as a file.
+/// The contents of the `--json` file.
 #[derive(Serialize)]
 struct Table<'a> {
-    /// Where somebody interrupted: after how many of them.
+    /// Set if the user interrupted the command.
     #[serde(skip_serializing_if = "Option::is_none")]
     interrupted: Option<Interrupted>,
-    mutants: &'a [Caught],
+    mutants: &'a [BugResult],
 }
 
-/// Runs them; gives the exit status.
+/// Runs all planted bugs and returns the exit status.
 pub fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     let interrupt = Interrupt::listen()?;
-    let begun = Instant::now();
+    let started = Instant::now();
     let mut all = Vec::new();
     let work = |bug: &Bug| caught(args, *bug, &interrupt);
     pool::in_order(
@@ -61,7 +61,7 @@ pub fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     )?;
     let (after, of) = (all.len() as u64, Bug::ALL.len() as u64);
     let interrupted = Some(Interrupted { after, of }).filter(|_| after < of);
-    print(&text(args, &all, interrupted, begun.elapsed()));
+    print(&text(args, &all, interrupted, started.elapsed()));
     if let Some(path) = &args.json {
         let table = Table {
             interrupted,
@@ -73,7 +73,7 @@ pub fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     let good = all
         .iter()
         .all(|it| it.seeds.is_some() && it.clean_flagged.is_none());
-    Ok(if interrupt.is_asked() {
+    Ok(if interrupt.is_requested() {
         INTERRUPTED
     } else if good {
         0
@@ -82,10 +82,14 @@ pub fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     })
 }
 
-/// What came of one; none where somebody interrupted before it was caught.
-fn caught(args: &SimulateArgs, bug: Bug, interrupt: &Interrupt) -> Result<Option<Caught>, NotMade> {
-    let begun = Instant::now();
-    let mut caught = Caught {
+/// Runs seeds until one catches the bug; `None` if interrupted first.
+fn caught(
+    args: &SimulateArgs,
+    bug: Bug,
+    interrupt: &Interrupt,
+) -> Result<Option<BugResult>, NotMade> {
+    let started = Instant::now();
+    let mut caught = BugResult {
         mutant: bug,
         seeds: None,
         found: None,
@@ -97,25 +101,25 @@ fn caught(args: &SimulateArgs, bug: Bug, interrupt: &Interrupt) -> Result<Option
         shrink_s: 0.0,
         clean_flagged: None,
     };
-    for place in 0..args.seeds.unwrap_or(MUTANT_SEEDS) {
-        if interrupt.is_asked() {
+    for index in 0..args.seeds.unwrap_or(MUTANT_SEEDS) {
+        if interrupt.is_requested() {
             return Ok(None);
         }
-        let seed = args.from.saturating_add(place);
+        let seed = args.from.saturating_add(index);
         let clean = Plan::new(seed, bug.profile(seed));
         let plan = clean.clone().with_bug(bug);
-        let ended = run_on(&Specimen, &plan, Watch::default());
-        if let Ok(report) = &ended {
+        let result = run_on(&Specimen, &plan, Watch::default());
+        if let Ok(report) = &result {
             caught.virtual_s += report.stats.virtual_us as f64 / 1e6;
         }
-        let Some(finding) = Finding::all(&ended).into_iter().next() else {
+        let Some(finding) = Finding::all(&result).into_iter().next() else {
             continue;
         };
-        caught.real_s = begun.elapsed().as_secs_f64();
-        caught.seeds = Some(place + 1);
-        caught.told = Finding::told(&ended);
+        caught.real_s = started.elapsed().as_secs_f64();
+        caught.seeds = Some(index + 1);
+        caught.told = Finding::describe(&result);
         caught.found = Some(finding.clone());
-        caught.clean_flagged = Finding::told(&run_on(&Specimen, &clean, Watch::default()));
+        caught.clean_flagged = Finding::describe(&run_on(&Specimen, &clean, Watch::default()));
         let kind = Kind {
             profile: plan.profile.name.clone(),
             mutant: Some(bug),
@@ -128,36 +132,36 @@ fn caught(args: &SimulateArgs, bug: Bug, interrupt: &Interrupt) -> Result<Option
         small(args, &failing, &mut caught, interrupt)?;
         return Ok(Some(caught));
     }
-    caught.real_s = begun.elapsed().as_secs_f64();
+    caught.real_s = started.elapsed().as_secs_f64();
     Ok(Some(caught))
 }
 
-/// Makes it small and saves it.
+/// Shrinks the failing plan and saves it.
 fn small(
     args: &SimulateArgs,
     failing: &Failing,
-    caught: &mut Caught,
+    caught: &mut BugResult,
     interrupt: &Interrupt,
 ) -> Result<(), NotMade> {
-    let begun = Instant::now();
+    let started = Instant::now();
     if args.shrink_runs == 0 {
         return Ok(());
     }
     if let Ok(shrunk) = failing.shrunk(args.shrink_runs, &ProgressBar::hidden(), interrupt) {
         caught.before = Some(shrunk.before);
         caught.after = Some(shrunk.after);
-        let ended = run_on(&Specimen, &shrunk.plan, Watch::default());
+        let result = run_on(&Specimen, &shrunk.plan, Watch::default());
         let name = format!("{}-{}", failing.name, failing.finding.slug());
-        saved::save(&args.save, &name, &shrunk.plan, &ended)?;
+        saved::save(&args.save, &name, &shrunk.plan, &result)?;
     }
-    caught.shrink_s = begun.elapsed().as_secs_f64();
+    caught.shrink_s = started.elapsed().as_secs_f64();
     Ok(())
 }
 
-/// The table, and how to run again what was flagged without a bug.
+/// Renders the table, and a command that reproduces each false alarm.
 fn text(
     args: &SimulateArgs,
-    all: &[Caught],
+    all: &[BugResult],
     interrupted: Option<Interrupted>,
     real: Duration,
 ) -> String {
@@ -179,7 +183,7 @@ fn text(
             column.set_cell_alignment(CellAlignment::Right);
         }
     }
-    let shrunk = |it: &Caught, of: fn(Size) -> String| match (it.before, it.after) {
+    let shrunk = |it: &BugResult, of: fn(Size) -> String| match (it.before, it.after) {
         (Some(before), Some(after)) => format!("{} of {}", of(after), of(before)),
         _ => "-".to_owned(),
     };
@@ -237,8 +241,8 @@ mod tests {
         args: SimulateArgs,
     }
 
-    fn flagged(mutant: Bug) -> Caught {
-        Caught {
+    fn flagged(mutant: Bug) -> BugResult {
+        BugResult {
             mutant,
             seeds: Some(4),
             found: Some(Finding::Panic),

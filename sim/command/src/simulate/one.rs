@@ -16,9 +16,9 @@ use lookback_command::{NotMade, print, write};
 /// How wide a picture is, in columns.
 const COLUMNS: usize = 110;
 /// How many violations are reported.
-const TOLD_MAX: usize = 3;
+const VIOLATIONS_SHOWN_MAX: usize = 3;
 
-/// Runs the plan; gives the exit status. With `--trace` the log is all there is on standard output.
+/// Runs the plan and returns the exit status. With `--trace`, standard output has only the log.
 pub fn run(args: &SimulateArgs, plan: Plan) -> Result<u8, NotMade> {
     let watch = Watch {
         level: if args.trace {
@@ -29,15 +29,15 @@ pub fn run(args: &SimulateArgs, plan: Plan) -> Result<u8, NotMade> {
         keep_log: args.trace || args.html.is_some(),
         ..Watch::default()
     };
-    let begun = Instant::now();
-    let ended = run_on(&Specimen, &plan, watch);
-    let real_s = begun.elapsed().as_secs_f64();
-    let text = match &ended {
+    let started = Instant::now();
+    let result = run_on(&Specimen, &plan, watch);
+    let real_s = started.elapsed().as_secs_f64();
+    let text = match &result {
         Ok(report) => text(report, real_s),
         Err(panic) => format!("seed {}: the simulation panicked: {panic}\n", plan.seed),
     };
     let again = again(args, &plan);
-    match (&ended, args.trace) {
+    match (&result, args.trace) {
         (Ok(report), true) => {
             print(&report.logged.text);
             eprint!("{text}");
@@ -48,27 +48,27 @@ pub fn run(args: &SimulateArgs, plan: Plan) -> Result<u8, NotMade> {
         }
         _ => print(&text),
     }
-    if let (Some(path), Ok(report)) = (&args.html, &ended) {
+    if let (Some(path), Ok(report)) = (&args.html, &result) {
         write(path, &page::of(report, &again))?;
         eprintln!("drawn in {}", path.display());
     }
     if let Some(path) = &args.json {
         let mut one = lookback_sim::Campaign::new(kind_of(&plan));
-        one.add(plan.seed, &ended);
+        one.add(plan.seed, &result);
         write(path, &one.to_json())?;
     }
-    let Some(finding) = Finding::all(&ended).into_iter().next() else {
+    let Some(finding) = Finding::all(&result).into_iter().next() else {
         return Ok(0);
     };
-    let small = matches!(plan.steps, Steps::Listed(_));
-    if !small && !args.trace && args.shrink_runs > 0 {
+    let is_shrunk = matches!(plan.steps, Steps::Listed(_));
+    if !is_shrunk && !args.trace && args.shrink_runs > 0 {
         let failing = Failing {
             name: campaign::name(&kind_of(&plan), plan.seed),
             plan,
             finding,
         };
         // Ctrl-C ends a single run at once.
-        failing.make_small(args, &Interrupt::default())?;
+        failing.shrink_and_save(args, &Interrupt::default())?;
     }
     Ok(FOUND)
 }
@@ -87,7 +87,7 @@ fn again(args: &SimulateArgs, plan: &Plan) -> String {
     }
 }
 
-/// What came of the run.
+/// The text report of a run.
 fn text(report: &Report, real_s: f64) -> String {
     let mut text = String::new();
     let (plan, stats) = (&report.plan, &report.stats);
@@ -106,8 +106,8 @@ fn text(report: &Report, real_s: f64) -> String {
         text,
         "  {} calls, {} of {} admin operations finished, {} artefacts, {} faults, {} messages, {} groups",
         stats.calls,
-        stats.deeds.ended,
-        stats.deeds.begun,
+        stats.deeds.result,
+        stats.deeds.started,
         stats.artefacts,
         plan.faults.len(),
         stats.messages,
@@ -122,7 +122,7 @@ fn text(report: &Report, real_s: f64) -> String {
         let _ = writeln!(text, "  rare situations: {}", met.join(", "));
     }
     let violations = &report.verdict.violations;
-    for violation in violations.iter().take(TOLD_MAX) {
+    for violation in violations.iter().take(VIOLATIONS_SHOWN_MAX) {
         let _ = writeln!(
             text,
             "\n{}",
@@ -144,7 +144,7 @@ fn text(report: &Report, real_s: f64) -> String {
             unknown.reason
         );
     }
-    let told = if report.is_good() {
+    let summary = if report.is_good() {
         "nothing was found".to_owned()
     } else {
         format!(
@@ -154,6 +154,6 @@ fn text(report: &Report, real_s: f64) -> String {
             report.unfinished.len()
         )
     };
-    let _ = writeln!(text, "verdict   {told}");
+    let _ = writeln!(text, "verdict   {summary}");
     text
 }

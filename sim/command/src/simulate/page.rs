@@ -1,4 +1,4 @@
-//! A run as a page: nodes, faults, operations, cuts on one line of time, and what was found below.
+//! The HTML report of a run: a timeline of nodes, faults and operations, followed by the violations.
 
 mod timeline;
 
@@ -6,19 +6,19 @@ use lookback_checker::picture;
 use lookback_sim::Report;
 use maud::{PreEscaped, html};
 
-/// The page of a run whose log was kept, with the command that shows the run again. It needs nothing but itself.
+/// Renders a self-contained page. The report must include its log; `again` is the command that reproduces the run.
 pub fn of(report: &Report, again: &str) -> String {
     let (plan, stats) = (&report.plan, &report.stats);
     let title = format!("Seed {} of {}", plan.seed, plan.profile.name);
     let violations = &report.verdict.violations;
-    let without_end = || {
+    let unfinished = || {
         let first = report.unfinished.first();
         first.map(|what| format!("Did not finish: {what}"))
     };
     let first = violations.first();
     let first = first.map(|it| it.witness.headline().to_owned());
     let first = first.or_else(|| report.broken.first().map(ToString::to_string));
-    let found = first.or_else(without_end);
+    let found = first.or_else(unfinished);
     let found = found.unwrap_or_else(|| "Nothing was found".to_owned());
     let figures = format!(
         "{:.1} s of virtual time, {} calls, {} artefacts, {} faults, {} messages",
@@ -42,7 +42,7 @@ pub fn of(report: &Report, again: &str) -> String {
             p { (violation.witness.details()) }
             figure { (PreEscaped(picture::svg(violation))) }
         }
-        h2 { "See it again" }
+        h2 { "Reproduce it" }
         pre { code { (again) } }
     };
     picture::document(&title, include_str!("page/page.css"), &body).into_string()

@@ -1,4 +1,4 @@
-//! Work on several threads, taken and handed over in order: what is told does not depend on how many there are.
+//! A thread pool that delivers results in input order, so that output does not depend on the number of threads.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -10,11 +10,11 @@ use lookback_command::NotMade;
 
 use super::interrupt::Interrupt;
 
-/// Does the work on so many threads, and shows how far it is. `take` gets what came of each, in the order of the work; false
-/// or an error ends it early. After an interrupt nothing is begun any more.
+/// Runs `work` on `jobs` threads with a progress bar. `take` receives the results in input order, and stops the pool by
+/// returning false or an error. No work starts after an interrupt.
 ///
 /// # Errors
-/// That of `take`.
+/// The error of `take`.
 pub fn in_order<W: Sync, T: Send>(
     jobs: usize,
     all: &[W],
@@ -27,17 +27,17 @@ pub fn in_order<W: Sync, T: Send>(
     let over = AtomicBool::new(false);
     let (sender, receiver) = mpsc::channel();
     let sender = Mutex::new(sender);
-    let ended = std::thread::scope(|scope| {
+    let result = std::thread::scope(|scope| {
         for _ in 0..jobs.min(all.len()) {
             let Ok(sender) = sender.lock().map(|sender| sender.clone()) else {
                 continue;
             };
             let (next, over, work) = (&next, &over, &work);
             scope.spawn(move || {
-                while !over.load(Ordering::Relaxed) && !interrupt.is_asked() {
-                    let place = next.fetch_add(1, Ordering::Relaxed);
-                    let Some(one) = all.get(place) else { break };
-                    if sender.send((place, work(one))).is_err() {
+                while !over.load(Ordering::Relaxed) && !interrupt.is_requested() {
+                    let index = next.fetch_add(1, Ordering::Relaxed);
+                    let Some(one) = all.get(index) else { break };
+                    if sender.send((index, work(one))).is_err() {
                         break;
                     }
                 }
@@ -46,8 +46,8 @@ pub fn in_order<W: Sync, T: Send>(
         drop(sender);
         let mut early = BTreeMap::new();
         let mut due = 0;
-        for (place, done) in receiver {
-            early.insert(place, done);
+        for (index, done) in receiver {
+            early.insert(index, done);
             while let (Some(done), Some(one)) = (early.remove(&due), all.get(due)) {
                 due += 1;
                 bar.inc(1);
@@ -61,10 +61,10 @@ pub fn in_order<W: Sync, T: Send>(
         Ok(())
     });
     bar.finish_and_clear();
-    ended
+    result
 }
 
-/// A bar over seeds: only where a person looks.
+/// A progress bar that is drawn only on a terminal.
 pub fn bar(seeds: usize) -> ProgressBar {
     let bar = ProgressBar::with_draw_target(Some(seeds as u64), ProgressDrawTarget::stderr());
     if let Ok(style) = ProgressStyle::with_template("{bar:30} {pos}/{len} seeds, {elapsed}, {msg}")
@@ -78,7 +78,7 @@ pub fn bar(seeds: usize) -> ProgressBar {
 mod tests {
     use super::*;
 
-    /// What is taken of so many numbers up to `last`, by so many threads.
+    /// Doubles `0..all` on `jobs` threads, and stops after `last`.
     fn taken(jobs: usize, all: u64, last: u64) -> Vec<u64> {
         let (all, mut taken): (Vec<u64>, _) = ((0..all).collect(), Vec::new());
         let take = |_: &ProgressBar, number: &u64, twice: u64| {
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_done_is_taken_in_the_order_of_the_work_up_to_the_end() {
+    fn results_arrive_in_input_order_until_stopped() {
         for jobs in [1, 4] {
             let wanted: Vec<u64> = (0..200).map(|number| number * 2).collect();
             assert_eq!(taken(jobs, 200, 999), wanted);

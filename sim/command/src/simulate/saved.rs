@@ -1,6 +1,4 @@
-//! What was made small, as files: the plan, the history, the verdict in the form of `corpus/traces/`.
-//!
-//! Nothing here gates anything: a person looks first, and copies what is right into the corpus.
+//! Saves a shrunk finding: the plan, and the history and verdict in the format of `corpus/traces/`.
 
 use std::path::{Path, PathBuf};
 
@@ -11,16 +9,16 @@ use super::case;
 use lookback_checker::judged::{Expected, Promise};
 use lookback_command::{NotMade, write};
 
-/// Where it was saved.
+/// The paths that were written.
 #[derive(Debug)]
 pub struct Files {
     /// The plan.
     pub plan: PathBuf,
-    /// History, verdict and case, where there are any.
+    /// History, verdict and case, if any.
     pub others: Vec<PathBuf>,
 }
 
-/// Saves a plan and what came of it.
+/// Saves a plan and the result of its run.
 ///
 /// # Errors
 /// A file cannot be written.
@@ -28,7 +26,7 @@ pub fn save(
     folder: &Path,
     name: &str,
     plan: &Plan,
-    ended: &Result<Report, String>,
+    result: &Result<Report, String>,
 ) -> Result<Files, NotMade> {
     let path = |ending: &str| folder.join(format!("{name}.{ending}"));
     let mut files = Files {
@@ -36,7 +34,7 @@ pub fn save(
         others: Vec::new(),
     };
     write(&files.plan, &plan.to_json())?;
-    let Ok(report) = ended else {
+    let Ok(report) = result else {
         return Ok(files);
     };
     let history = path("jsonl");
@@ -61,7 +59,7 @@ pub fn save(
     rules.sort();
     rules.dedup();
     let expected = Expected {
-        about: lookback_sim::Finding::told(ended).unwrap_or_default(),
+        about: lookback_sim::Finding::describe(result).unwrap_or_default(),
         contract: Promise::Whole(Box::new(Specimen.contract(&plan.profile))),
         outcome: report.verdict.outcome().into(),
         rules,

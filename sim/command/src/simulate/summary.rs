@@ -1,4 +1,4 @@
-//! What came of a campaign, in a few lines.
+//! The text summary of a campaign.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use lookback_sim::Campaign;
 
 use super::command;
 
-/// How fast a campaign is, for the progress bar.
+/// The progress bar's message: findings and throughput.
 pub fn pace(campaign: &Campaign, real: Duration) -> String {
     let (seeds, virtual_s) = rates(campaign, real);
     let found = campaign.failing().count();
@@ -27,18 +27,18 @@ fn virtual_s(campaign: &Campaign) -> f64 {
     us as f64 / 1e6
 }
 
-/// The seeds in which something was found: how each is run again, and what it was.
+/// One line for each failing seed: the command that reproduces it, and the finding.
 pub fn failing(campaign: &Campaign) -> String {
     let lines = campaign.failing().map(|(seed, result)| {
         let again = command::of_seed(&campaign.kind, seed);
         let found = result.findings.first().map(ToString::to_string);
-        let (found, told) = (found.unwrap_or_default(), result.told.as_deref());
-        format!("{again}   # {found}: {}\n", told.unwrap_or_default())
+        let (found, description) = (found.unwrap_or_default(), result.told.as_deref());
+        format!("{again}   # {found}: {}\n", description.unwrap_or_default())
     });
     lines.collect()
 }
 
-/// The whole, with how long it took where that is known.
+/// The summary, with throughput if the elapsed time is given.
 pub fn text(campaign: &Campaign, real: Option<Duration>) -> String {
     let mut text = String::new();
     let seeds = campaign.seeds.values();
@@ -47,7 +47,7 @@ pub fn text(campaign: &Campaign, real: Option<Duration>) -> String {
         let _ = write!(of, " with {}", bug.name());
     }
     let failing: Vec<u64> = campaign.failing().map(|(seed, _)| seed).collect();
-    let told = match failing.as_slice() {
+    let outcome = match failing.as_slice() {
         [] => "nothing was found".to_owned(),
         [seed] => format!("a finding in seed {seed}"),
         [first, ..] => format!(
@@ -55,7 +55,7 @@ pub fn text(campaign: &Campaign, real: Option<Duration>) -> String {
             failing.len()
         ),
     };
-    let _ = writeln!(text, "{of}: {told}");
+    let _ = writeln!(text, "{of}: {outcome}");
     if let Some(interrupted) = campaign.interrupted {
         let _ = writeln!(text, "  {interrupted} seeds: the others were not run");
     }

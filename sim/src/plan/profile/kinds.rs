@@ -1,11 +1,14 @@
-//! The profiles: `quick` and `swarm`, and what is drawn out of them for what they show seldom.
+//! The profile catalogue: `quick`, `swarm`, and variants that provoke rare situations.
 //!
-//! A new one is a function here and a line in the table: its name, and what it is. A run of a profile differs from another by its
-//! seed alone, so that the name and the seed are enough to run it again.
+//! To add a profile, add a function and an entry in `ALL`. It may depend only on the seed, so that name and seed
+//! reproduce a run.
 
 use lookback_traffic::{DeedKind, Family, Mix};
 
 use super::{Named, Profile, Rates, SECOND_US};
+use crate::fault::{Fault, Planned};
+
+const STALLED: &str = "stalled";
 
 /// Every profile.
 pub(super) const ALL: &[Named] = &[
@@ -79,6 +82,11 @@ pub(super) const ALL: &[Named] = &[
         about: "partitions that are split early and often, many routers, clients that mostly read: partition maps grow old",
         of: Profile::splitting,
     },
+    Named {
+        name: STALLED,
+        about: "five minutes with two long outages of the object store: backups are built after the one-minute band",
+        of: Profile::stalled,
+    },
 ];
 
 impl Profile {
@@ -112,6 +120,47 @@ impl Profile {
         }
     }
 
+    /// Slow load with archiving stalled for over a minute. Only then does a backup of the wrong time violate
+    /// DynamoDB's contract.
+    fn stalled(seed: u64) -> Self {
+        let mut profile = Self::quick(seed);
+        let load = &mut profile.load;
+        load.tables.truncate(1);
+        load.mix = Mix([(Family::Put, 5), (Family::Delete, 1)]
+            .into_iter()
+            .collect());
+        load.pace.pause_us = (100_000, 4_000_000);
+        load.deed_pause_us = (3_000_000, 20_000_000);
+        load.deeds = vec![
+            (DeedKind::Backup, 8),
+            (DeedKind::RecoveryOn, 3),
+            (DeedKind::RestoreToMillisecond, 4),
+            (DeedKind::DeleteTable, 1),
+        ];
+        Self {
+            name: STALLED.to_owned(),
+            clients: 2,
+            expiry: false,
+            load_us: 300 * SECOND_US,
+            rates: Rates::default(),
+            ..profile
+        }
+    }
+
+    /// Faults at fixed times, in addition to the short ones that [`Rates`] describes.
+    pub(crate) fn fixed_faults(&self) -> impl Iterator<Item = Planned> {
+        let starts_s: &[i64] = if self.name.starts_with(STALLED) {
+            &[40, 190]
+        } else {
+            &[]
+        };
+        starts_s.iter().map(|at_s| Planned {
+            at_us: at_s * SECOND_US,
+            lasts_us: 100 * SECOND_US,
+            fault: Fault::Objects(1_000),
+        })
+    }
+
     /// Many transactions on few items, and routers that crash in the middle of them.
     pub fn contended(seed: u64) -> Self {
         let mut profile = Self::quick(seed);
@@ -143,7 +192,7 @@ impl Profile {
         }
     }
 
-    /// Transactions that take long, by hybrid time, and restores that cut through them.
+    /// Slow transactions with hybrid clocks, and restores to instants in the middle of them.
     pub fn crossing(seed: u64) -> Self {
         let mut profile = Self::contended(seed).hybrid();
         let load = &mut profile.load;
@@ -160,7 +209,7 @@ impl Profile {
         }
     }
 
-    /// Clocks that are seconds off, and jump: within the document's minute.
+    /// Clocks that are seconds off and jump, within the documented minute.
     pub fn skew(seed: u64) -> Self {
         let draws = crate::draws::Draws::new(seed, crate::draws::Stream::Swarm);
         let skew_us = draws.between(2 * SECOND_US, 25 * SECOND_US);
@@ -212,7 +261,7 @@ impl Profile {
         }
     }
 
-    /// A table whose items expire, and a minute in which they do.
+    /// A minute of load that includes a TTL table.
     pub fn expiring(seed: u64) -> Self {
         Self {
             name: "expiring".to_owned(),
@@ -222,7 +271,7 @@ impl Profile {
         }
     }
 
-    /// Disks that call safe what is not, and leaders that are lost.
+    /// Disks that lose synced data, and crashing leaders.
     pub fn lying(seed: u64) -> Self {
         let profile = Self::quick(seed).with_rates(|rates| {
             rates.lying_disk_us = Some(1_500_000);
@@ -270,7 +319,7 @@ impl Profile {
         }
     }
 
-    /// Everything close together, and nodes that are cut off all the time: leaders are replaced and do not know it.
+    /// Like `busy`, with frequent network partitions: replaced leaders still believe that they lead.
     pub fn deposed(seed: u64) -> Self {
         let profile = Self::busy(seed).with_rates(|rates| {
             *rates = Rates {
@@ -315,7 +364,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_profile_is_called_what_it_is_asked_for_by() {
+    fn profiles_carry_their_catalogue_name() {
         for known in Profile::ALL {
             for name in [known.name.to_owned(), format!("{}+hybrid", known.name)] {
                 assert_eq!(Profile::named(&name, 3).unwrap().name, name);
