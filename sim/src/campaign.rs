@@ -144,7 +144,7 @@ impl Campaign {
             result.virtual_us = stats.virtual_us;
             result.calls = stats.calls;
             result.artefacts = stats.artefacts;
-            result.faults = report.plan.faults.len();
+            result.faults = report.fault_count();
             for (name, times) in &report.sometimes {
                 *self.reached.entry((*name).to_owned()).or_default() += times;
             }
@@ -228,7 +228,7 @@ impl Campaign {
     pub fn never_reached(&self) -> Vec<&str> {
         let required = self.seeds.len() >= REACHES_ALL_FROM
             && self.kind.mutant.is_none()
-            && self.kind.profile == "swarm";
+            && ["swarm", crate::recovery::PROFILE].contains(&self.kind.profile.as_str());
         let never = self.reached.iter().filter(|(_, times)| **times == 0);
         let never = never.map(|(name, _)| name.as_str());
         never.filter(|_| required).collect()

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use lookback_checker::contract::Grade;
+use lookback_checker::contract::{Contract, Grade};
 use serde::{Deserialize, Serialize};
 
 use crate::run::Report;
@@ -13,7 +13,7 @@ use crate::run::Report;
 pub enum Finding {
     /// The checker found a violation of the contract.
     Violation {
-        /// The name of the rule that is broken.
+        /// The name of the broken rule or, under `dynamodb-exclusive`, the id of the broken clause.
         rule: String,
         /// Whether a documented bound is broken, or an inference.
         grade: Grade,
@@ -48,8 +48,15 @@ impl Finding {
             return vec![Self::Panic];
         };
         let mut all: Vec<Self> = Vec::new();
+        // One rule covers several promises of this contract, and shrinking must not swap one for another.
+        let by_clause = report.history.header.contract == Some(Contract::dynamodb_exclusive().name);
         let violations = report.verdict.violations.iter().map(|it| Self::Violation {
-            rule: it.rule.name().to_owned(),
+            rule: it
+                .clauses
+                .first()
+                .filter(|_| by_clause)
+                .map_or(it.rule.name(), String::as_str)
+                .to_owned(),
             grade: it.grade,
         });
         let unfinished = report.unfinished.iter().map(|what| {

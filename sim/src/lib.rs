@@ -47,6 +47,7 @@ mod partition;
 pub mod plain;
 mod plan;
 mod recorder;
+pub mod recovery;
 mod router;
 mod run;
 mod runtime;

@@ -86,6 +86,11 @@ impl Recorder {
         self.push(Entry::Artefact(Artefact { id, ..artefact }));
     }
 
+    /// Counts an artefact that the checker derives from the recorded scan of a restored table.
+    pub fn count_scanned_restore(&self) {
+        self.artefacts.set(self.artefacts.get() + 1);
+    }
+
     /// Records an injected fault.
     pub fn fault(&self, kind: &str, note: String) {
         self.push(Entry::Fault(Fault {
@@ -109,7 +114,8 @@ impl Recorder {
         (self.calls.get(), self.artefacts.get())
     }
 
-    fn push(&self, entry: Entry) {
+    /// Records any entry.
+    pub fn push(&self, entry: Entry) {
         self.history.borrow_mut().push(entry);
     }
 }

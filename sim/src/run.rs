@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use lookback_checker::history::Entry;
 use lookback_checker::{History, Options, Verdict, judge};
 
 use crate::Broken;
@@ -87,6 +88,19 @@ impl Report {
     pub fn is_good(&self) -> bool {
         self.verdict.violations.is_empty() && self.unfinished.is_empty() && self.broken.is_empty()
     }
+
+    /// The number of planned faults or, in a run that decides them call by call, of recorded ones.
+    pub fn fault_count(&self) -> usize {
+        match self.plan.faults.len() {
+            0 => self
+                .history
+                .entries
+                .iter()
+                .filter(|entry| matches!(entry, Entry::Fault(_)))
+                .count(),
+            planned => planned,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -107,15 +121,12 @@ impl Report {
     }
 }
 
-/// The output of a run before it is checked.
-struct RunOutput {
-    history: History,
-    unfinished: Vec<String>,
-    broken: Vec<Broken>,
-    sometimes: BTreeMap<&'static str, u64>,
-    logged: LogSummary,
-    stats: Stats,
-    steps: Option<Listed>,
+/// What a workload reports beside the history.
+pub(crate) struct WorkloadResult {
+    pub unfinished: Vec<String>,
+    pub tally: Tally,
+    pub sometimes: BTreeMap<&'static str, u64>,
+    pub steps: Option<Listed>,
 }
 
 /// Runs a plan on the specimen and checks the history.
@@ -131,62 +142,76 @@ pub fn run(plan: &Plan) -> Result<Report, String> {
 /// # Errors
 /// The simulation panicked: its message.
 pub fn run_on(system: &dyn System, plan: &Plan, watch: Watch) -> Result<Report, String> {
-    let contract = system.contract(&plan.profile);
-    let output = runtime::run(plan.seed, system.pace(), || {
-        simulate(system, plan, &contract.name, watch)
-    })?;
-    let verdict = judge(&output.history, &contract, &Options::default());
-    Ok(Report {
-        plan: plan.clone(),
-        history: output.history,
-        verdict,
-        unfinished: output.unfinished,
-        broken: output.broken,
-        sometimes: output.sometimes,
-        logged: output.logged,
-        stats: output.stats,
-        steps: output.steps,
+    run_and_judge(system, plan, watch, |stage, store| async move {
+        let workload = Workload::new(&stage, &store, watch.list_steps);
+        let mut unfinished = Vec::new();
+        if runtime::within_us(START_US, workload.create_tables())
+            .await
+            .is_none()
+        {
+            unfinished.push("the initial tables were never created".to_owned());
+        }
+        safety(&stage, &store, &workload).await;
+        unfinished.extend(liveness(&stage, &store, &workload).await);
+        WorkloadResult {
+            unfinished,
+            tally: workload.tally(),
+            sometimes: BTreeMap::new(),
+            steps: workload.listed(),
+        }
     })
 }
 
-async fn simulate(system: &dyn System, plan: &Plan, contract: &str, watch: Watch) -> RunOutput {
-    let target = format!("{} {}", system.name(), plan.profile.name);
-    let stage = Stage {
-        plan: Rc::new(plan.clone()),
-        log: Rc::new(EventLog::new(plan.seed, watch.level, watch.keep_log)),
-        recorder: Rc::new(Recorder::new(plan.seed, target, contract)),
-    };
-    let store = system.start(&stage);
-    let workload = Workload::new(&stage, &store, watch.list_steps);
-    let mut unfinished = Vec::new();
-    let created = runtime::within_us(START_US, workload.create_tables()).await;
-    if created.is_none() {
-        unfinished.push("the initial tables were never created".to_owned());
-    }
-    safety(&stage, &store, &workload).await;
-    unfinished.extend(liveness(&stage, &store, &workload).await);
+/// Starts the system in a new simulation, runs a workload on it, and checks the history.
+pub(crate) fn run_and_judge<F: Future<Output = WorkloadResult>>(
+    system: &dyn System,
+    plan: &Plan,
+    watch: Watch,
+    workload: impl FnOnce(Stage, Rc<dyn Store>) -> F + Send,
+) -> Result<Report, String> {
+    let contract = &system.contract(&plan.profile);
+    let mut report = runtime::run(plan.seed, system.pace(), || async move {
+        let mut names = vec![system.name(), &plan.profile.name];
+        names.dedup();
+        let stage = Stage {
+            plan: Rc::new(plan.clone()),
+            log: Rc::new(EventLog::new(plan.seed, watch.level, watch.keep_log)),
+            recorder: Rc::new(Recorder::new(plan.seed, names.join(" "), &contract.name)),
+        };
+        let store = system.start(&stage);
+        let result = workload(stage.clone(), Rc::clone(&store)).await;
+        let report = unjudged_report(&stage, &*store, result);
+        store.stop();
+        // Aborted tasks are dropped only when the executor runs again.
+        runtime::sleep_us(1).await;
+        report
+    })?;
+    report.verdict = judge(&report.history, contract, &Options::default());
+    Ok(report)
+}
+
+fn unjudged_report(stage: &Stage, store: &dyn Store, result: WorkloadResult) -> Report {
     let (calls, artefacts) = stage.recorder.counts();
-    let figures = store.figures();
-    let output = RunOutput {
+    let mut figures = store.figures();
+    figures.sometimes.extend(result.sometimes);
+    Report {
+        plan: Plan::clone(&stage.plan),
+        history: stage.recorder.end(),
+        verdict: Verdict::default(),
+        unfinished: result.unfinished,
+        broken: result.tally.broken.keys().cloned().collect(),
+        sometimes: figures.sometimes,
+        logged: stage.log.take(),
         stats: Stats {
             virtual_us: runtime::elapsed_us(),
             calls,
             artefacts,
             messages: figures.messages,
             groups: figures.groups,
-            deeds: workload.tally(),
+            deeds: result.tally,
         },
-        history: stage.recorder.end(),
-        unfinished,
-        broken: workload.tally().broken.into_keys().collect(),
-        sometimes: figures.sometimes,
-        logged: stage.log.take(),
-        steps: workload.listed(),
-    };
-    store.stop();
-    // Aborted tasks are dropped only when the executor runs again.
-    runtime::sleep_us(1).await;
-    output
+        steps: result.steps,
+    }
 }
 
 /// The safety phase: load and faults.

@@ -10,13 +10,13 @@ use crate::fault::Moment;
 use crate::message::GroupId;
 
 /// Defines the enum from a table of description, variant and name.
-macro_rules! sometimes {
-    ($(#[doc = $about:literal] $variant:ident $name:literal;)*) => {
+macro_rules! situations {
+    ($enum:ident: $(#[doc = $about:literal] $variant:ident $name:literal;)*) => {
         /// A rare situation that a campaign must reach.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Sometimes { $(#[doc = $about] $variant,)* }
+        pub enum $enum { $(#[doc = $about] $variant,)* }
 
-        impl Sometimes {
+        impl $enum {
             /// All situations.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
@@ -33,7 +33,10 @@ macro_rules! sometimes {
     };
 }
 
-sometimes! {
+pub(crate) use situations;
+
+situations! {
+    Sometimes:
     /// A backup or an export is being built while a partition of its table is being split.
     BackupDuringASplit "backup-during-a-split";
     /// A restore reads or loads its items when the leader of a group is lost.

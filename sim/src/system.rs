@@ -71,6 +71,14 @@ pub trait Store {
         Box::pin(async { None })
     }
 
+    /// Stores an object for an import to read. A store without imports ignores it.
+    fn put_object(&self, _name: String, _bytes: Vec<u8>) {}
+
+    /// Describes an internal invariant that does not hold. Called after each step of a recovery program.
+    fn violated_invariant(&self) -> Option<String> {
+        None
+    }
+
     /// Statistics for the report.
     fn figures(&self) -> Figures {
         Figures::default()

@@ -1,4 +1,4 @@
-//! `lookback simulate`: a small distributed store under virtual time and faults, judged by the checker.
+//! `lookback simulate`: a small distributed store or the reference model under virtual time and faults, judged by the checker.
 
 mod args;
 mod campaign;
@@ -12,19 +12,22 @@ mod mutants;
 mod one;
 mod page;
 mod pool;
+mod reference;
 mod saved;
 mod summary;
+mod systems;
 
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::thread::available_parallelism;
 
-use lookback_sim::Plan;
 use lookback_sim::campaign::Kind;
+use lookback_sim::recovery;
 
 use args::{EXAMPLES, MORE_EXAMPLES, ReportArgs, ReportCommand, SimulateArgs};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use lookback_command::{NotMade, misused, refuse, with_short_help};
+use systems::{AnyBug, AnyPlan, SystemName};
 
 /// The simulation of `lookback`.
 #[derive(Debug, Parser)]
@@ -89,20 +92,17 @@ fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     if let Some(path) = &args.plan {
         let wrong = |why: String| NotMade(format!("--plan {}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
-        let plan = Plan::from_json(&text).map_err(wrong)?;
+        let plan = AnyPlan::from_json(&text).map_err(wrong)?;
         return if args.meta {
-            meta::run(args, &[plan], meta::Replay::Plan(path))
+            meta::run(args, &[plan.seed()], meta::Replay::Plan(path, &plan))
         } else {
             one::run(args, plan)
         };
     }
-    let kind = kind(args);
+    let kind = kind(args)?;
     if args.meta {
-        let plans = match args.seed {
-            Some(seed) => vec![plan(&kind, seed)?],
-            None => plans(args, &kind)?,
-        };
-        return meta::run(args, &plans, meta::Replay::Seeds(&kind));
+        let seeds = args.seed.map_or_else(|| seeds(args), |seed| vec![seed]);
+        return meta::run(args, &seeds, meta::Replay::Seeds(&kind));
     }
     if let Some(seed) = args.seed {
         return one::run(args, plan(&kind, seed)?);
@@ -126,32 +126,54 @@ fn report(args: &ReportArgs) -> Result<u8, NotMade> {
 }
 
 /// The campaign configuration that the options select.
-fn kind(args: &SimulateArgs) -> Kind {
-    let usual = || match args.mutant {
-        Some(bug) => bug.profile(args.from).name,
-        None => "quick".to_owned(),
-    };
-    Kind {
-        profile: args.profile.clone().unwrap_or_else(usual),
-        mutant: args.mutant,
+fn kind(args: &SimulateArgs) -> Result<Kind, NotMade> {
+    let system = args.system.or(args.mutant.map(AnyBug::system));
+    let is_reference = system == Some(SystemName::Reference);
+    if is_reference && args.profile.is_some() {
+        return Err(NotMade(
+            "--profile configures the specimen, not the reference model: leave it out".to_owned(),
+        ));
     }
+    let mut kind = match args.mutant {
+        Some(bug) if system != Some(bug.system()) => {
+            return Err(NotMade(format!(
+                "{} is a planted bug of the other system: leave out --system",
+                bug.name()
+            )));
+        }
+        Some(bug) => bug.kind(),
+        None => Kind {
+            profile: if is_reference {
+                recovery::PROFILE
+            } else {
+                "quick"
+            }
+            .to_owned(),
+            mutant: None,
+        },
+    };
+    if let Some(profile) = &args.profile {
+        kind.profile.clone_from(profile);
+    }
+    Ok(kind)
 }
 
-fn plan(kind: &Kind, seed: u64) -> Result<Plan, NotMade> {
-    let plan = kind.plan(seed);
+fn plan(kind: &Kind, seed: u64) -> Result<AnyPlan, NotMade> {
+    let plan = AnyPlan::new(kind, seed);
     plan.ok_or_else(|| NotMade(format!("there is no profile {}", kind.profile)))
 }
 
 /// The seeds that the options select.
-fn plans(args: &SimulateArgs, kind: &Kind) -> Result<Vec<Plan>, NotMade> {
-    let usual = if args.mutant.is_some() {
+fn seeds(args: &SimulateArgs) -> Vec<u64> {
+    let default = if args.mutant.is_some() {
         MUTANT_SEEDS
     } else {
         SEEDS
     };
-    let places = 0..args.seeds.unwrap_or(usual);
-    let mine = places.filter(|index| args.shard.is_none_or(|shard| shard.has(*index)));
-    mine.map(|index| plan(kind, args.from.saturating_add(index)))
+    let indexes = 0..args.seeds.unwrap_or(default);
+    let in_shard = indexes.filter(|index| args.shard.is_none_or(|shard| shard.has(*index)));
+    in_shard
+        .map(|index| args.from.saturating_add(index))
         .collect()
 }
 

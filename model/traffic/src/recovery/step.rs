@@ -1,5 +1,6 @@
 //! The steps of a recovery program.
 
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value, json};
 
 use crate::dataset::Dataset;
@@ -8,7 +9,8 @@ use crate::dataset::Dataset;
 pub type Id = u32;
 
 /// A table that a step creates.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewTable {
     /// What later steps call it.
@@ -18,7 +20,8 @@ pub struct NewTable {
 }
 
 /// One step. Restores and exports are also drawn where the service has to reject them.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Step {
@@ -77,7 +80,8 @@ pub enum Step {
     ImportFiles {
         data: Dataset,
         format: Format,
-        compression: Option<&'static str>,
+        #[serde(deserialize_with = "compression")]
+        compression: Compression,
         objects: u16,
         target: NewTable,
     },
@@ -91,8 +95,24 @@ pub enum Step {
     Burst { table: Id, burst: Burst },
 }
 
+/// An alias, because serde would tie a visible `&str` to the lifetime of its input.
+type Compression = Option<&'static str>;
+
+fn compression<'de, D: Deserializer<'de>>(input: D) -> Result<Compression, D::Error> {
+    const NAMES: &[&str] = &["GZIP", "ZSTD"];
+    let known = |name: String| {
+        NAMES
+            .iter()
+            .copied()
+            .find(|it| *it == name)
+            .ok_or_else(|| serde::de::Error::unknown_variant(&name, NAMES))
+    };
+    Option::deserialize(input)?.map(known).transpose()
+}
+
 /// The settings that a restore overrides.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Overrides {
     /// None.
@@ -121,7 +141,8 @@ impl Overrides {
 }
 
 /// The format of exported or imported files.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Format {
     /// DynamoDB JSON.
@@ -144,7 +165,8 @@ impl Format {
 }
 
 /// What an export holds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Scope {
@@ -161,7 +183,8 @@ pub enum Scope {
 }
 
 /// A change of a table's settings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Change {
     /// Creates or deletes the global index at this position of the dataset's schema.
@@ -173,7 +196,8 @@ pub enum Change {
 }
 
 /// The operation of a burst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Burst {
     /// 50 calls a second (RATE-001).

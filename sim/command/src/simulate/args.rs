@@ -3,12 +3,15 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use lookback_sim::{Bug, Profile};
+use lookback_sim::Profile;
+
+use super::systems::{AnyBug, SystemName};
 
 /// The footer of `-h`.
 pub const EXAMPLES: &str = "\
 Examples:
   lookback simulate                                  200 seeds of quick on all cores
+  lookback simulate --system reference --seeds 1000  weeks of backups and restores on the reference model
   lookback simulate --profile swarm --seeds 1000     every family of faults: off, usual or heavy
   lookback simulate --profile swarm --seed 17 --html 17.html
   lookback simulate --bug segment-cut-short          a planted bug, until it is caught
@@ -21,6 +24,7 @@ Exit status: 0 nothing was found, 1 something was found, 2 the run could not be 
 pub const MORE_EXAMPLES: &str = "\
 Examples:
   lookback simulate                                  200 seeds of quick on all cores
+  lookback simulate --system reference --seeds 1000  weeks of backups and restores on the reference model
   lookback simulate --profile swarm --seeds 1000     every family of faults: off, usual or heavy
   lookback simulate --profile swarm --seed 17 --html 17.html --trace > 17.log
   lookback simulate --meta --seeds 20                compares the logs of two processes for each seed
@@ -45,6 +49,9 @@ const FINDINGS: &str = "Findings";
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
 pub struct SimulateArgs {
+    /// A small distributed store, or the reference model for 40 virtual days and more [default: specimen]
+    #[arg(long, value_name = "NAME", conflicts_with = "plan")]
+    pub system: Option<SystemName>,
     #[arg(long, value_name = "NAME", value_parser = profile, help = profile_help())]
     pub profile: Option<String>,
     /// How many seeds; with --bugs, at most for each bug [default: 200; 100 with --bugs or --bug]
@@ -58,8 +65,8 @@ pub struct SimulateArgs {
     pub plan: Option<PathBuf>,
     /// Run with this planted bug
     #[arg(long = "bug", visible_alias = "mutant", value_name = "NAME", value_parser = mutant)]
-    pub mutant: Option<Bug>,
-    /// Run with every planted bug, one after the other, until each is caught
+    pub mutant: Option<AnyBug>,
+    /// Run with every planted bug of the system, one after the other, until each is caught
     #[arg(long = "bugs", visible_alias = "mutants", conflicts_with_all = ["mutant", "profile", "shard", "plan"])]
     pub mutants: bool,
     /// Draw the run of the seed or plan as a page: nodes, faults, operations, cuts
@@ -98,9 +105,9 @@ pub struct SimulateArgs {
 /// A part of a campaign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
-    /// Which part, from 0.
+    /// The index of the shard, from 0.
     pub part: u64,
-    /// Of how many.
+    /// The number of shards.
     pub parts: u64,
 }
 
@@ -138,9 +145,9 @@ fn profile(text: &str) -> Result<String, String> {
     }
 }
 
-fn mutant(text: &str) -> Result<Bug, String> {
-    Bug::from_name(text).ok_or_else(|| {
-        let names: Vec<&str> = Bug::ALL.iter().map(|bug| bug.name()).collect();
+fn mutant(text: &str) -> Result<AnyBug, String> {
+    AnyBug::all().find(|bug| bug.name() == text).ok_or_else(|| {
+        let names: Vec<&str> = AnyBug::all().map(AnyBug::name).collect();
         format!("give one of {}", names.join(", "))
     })
 }

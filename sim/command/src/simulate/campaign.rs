@@ -3,12 +3,12 @@
 use std::time::Instant;
 
 use lookback_sim::campaign::Kind;
-use lookback_sim::{Campaign, Finding, Plan, Specimen, Watch, run_on};
+use lookback_sim::{Campaign, Finding, Watch};
 
 use super::args::SimulateArgs;
 use super::failing::Failing;
 use super::interrupt::Interrupt;
-use super::{FOUND, jobs, plans, pool, summary};
+use super::{FOUND, jobs, pool, seeds, summary};
 use lookback_command::{INTERRUPTED, NotMade, print, write};
 
 /// The maximum number of distinct findings that are shrunk.
@@ -18,28 +18,29 @@ const FLAT_MIN: usize = 100;
 
 /// Runs the campaign and returns the exit status.
 pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
-    let plans = plans(args, &kind)?;
+    let seeds = seeds(args);
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
     let mut whole = Campaign::new(kind.clone());
-    let work = |plan: &Plan| {
+    let work = |seed: &u64| {
         let mut one = Campaign::new(kind.clone());
-        one.add(plan.seed, &run_on(&Specimen, plan, Watch::default()));
-        one
+        one.add(*seed, &super::plan(&kind, *seed)?.run(Watch::default()));
+        Ok::<_, NotMade>(one)
     };
-    pool::in_order(jobs(args), &plans, &interrupt, work, |bar, plan, one| {
+    pool::in_order(jobs(args), &seeds, &interrupt, work, |bar, seed, one| {
+        let one = one?;
         let found = summary::failing(&one);
         if !found.is_empty() {
             bar.suspend(|| print(&found));
         }
         let joined = whole.join(one);
-        joined.map_err(|why| NotMade(format!("seed {}: {why}", plan.seed)))?;
+        joined.map_err(|why| NotMade(format!("seed {seed}: {why}")))?;
         bar.set_message(summary::pace(&whole, started.elapsed()));
         let window = (whole.seeds.len() / 4).max(FLAT_MIN);
         Ok(!(args.until_flat && whole.is_flat(window)))
     })?;
     if interrupt.is_requested() {
-        whole.interrupted_of(plans.len() as u64);
+        whole.interrupted_of(seeds.len() as u64);
     }
     print(&summary::text(&whole, Some(started.elapsed())));
     if let Some(path) = &args.json {

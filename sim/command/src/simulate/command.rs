@@ -2,20 +2,29 @@
 
 use lookback_sim::campaign::Kind;
 
+use super::systems::AnyBug;
 use lookback_command::program;
 
 /// The command that runs one seed of a campaign.
 pub fn of_seed(kind: &Kind, seed: u64) -> String {
-    let mut words = vec![program(), "simulate".to_owned()];
-    let usual = kind.mutant.map(|bug| bug.profile(seed).name);
-    if let Some(bug) = kind.mutant {
-        words.push(format!("--bug {}", bug.name()));
-    }
-    if usual.as_ref() != Some(&kind.profile) {
-        words.push(format!("--profile {}", kind.profile));
-    }
-    words.push(format!("--seed {seed}"));
-    words.join(" ")
+    format!(
+        "{} simulate {}",
+        program(),
+        seed_options(kind, seed).join(" ")
+    )
+}
+
+/// The options that select one seed of a campaign.
+pub fn seed_options(kind: &Kind, seed: u64) -> Vec<String> {
+    let seed = seed.to_string();
+    let mut options = match AnyBug::of(kind) {
+        Some(bug) if bug.kind() == *kind => vec!["--bug", bug.name()],
+        Some(bug) => vec!["--bug", bug.name(), "--profile", &kind.profile],
+        None if kind.profile == lookback_sim::recovery::PROFILE => vec!["--system", "reference"],
+        None => vec!["--profile", &kind.profile],
+    };
+    options.extend(["--seed", &seed]);
+    options.into_iter().map(str::to_owned).collect()
 }
 
 /// The command that runs a saved plan.

@@ -1,18 +1,19 @@
 //! Shrinks, saves and reports a failing plan.
 
 use indicatif::ProgressBar;
-use lookback_sim::shrink::{Budget, ShrinkResult, Size, shrink};
-use lookback_sim::{Finding, Plan, Specimen, Watch, run_on};
+use lookback_sim::shrink::{Bound, Size};
+use lookback_sim::{Finding, Watch};
 
 use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
+use super::systems::{AnyPlan, ShrunkPlan};
 use super::{command, saved};
 use lookback_command::{NotMade, print};
 
 /// A plan with a finding.
 pub struct Failing {
     /// The plan.
-    pub plan: Plan,
+    pub plan: AnyPlan,
     /// The finding to preserve.
     pub finding: Finding,
     /// The prefix of its file names.
@@ -29,7 +30,7 @@ impl Failing {
         runs_max: u32,
         bar: &ProgressBar,
         interrupt: &Interrupt,
-    ) -> Result<ShrinkResult, String> {
+    ) -> Result<ShrunkPlan, String> {
         let mut go_on = |runs, size: Size| {
             bar.set_position(u64::from(runs));
             bar.set_message(format!("{} steps, {} faults", size.steps, size.faults));
@@ -39,7 +40,7 @@ impl Failing {
             runs_max,
             go_on: &mut go_on,
         };
-        shrink(&Specimen, &self.plan, &self.finding, bound)
+        self.plan.shrink(&self.finding, bound)
     }
 
     /// Shrinks it, saves plan, history and verdict, and prints where.
@@ -58,7 +59,7 @@ impl Failing {
                 return Ok(());
             }
         };
-        let result = run_on(&Specimen, &shrunk.plan, Watch::default());
+        let result = shrunk.plan.run(Watch::default());
         let name = format!("{}-{}", self.name, self.finding.slug());
         let files = saved::save(&args.save, &name, &shrunk.plan, &result)?;
         let (before, after) = (shrunk.before, shrunk.after);

@@ -4,11 +4,12 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
+use lookback_sim::Watch;
 use lookback_sim::campaign::{Interrupted, Kind};
-use lookback_sim::{Plan, Specimen, Watch, run_on};
 
 use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
+use super::systems::AnyPlan;
 use super::{FOUND, jobs, pool};
 use lookback_command::{INTERRUPTED, NotMade, print};
 
@@ -25,19 +26,23 @@ pub enum Replay<'a> {
     /// By profile, planted bug and seed.
     Seeds(&'a Kind),
     /// By the file of the plan.
-    Plan(&'a Path),
+    Plan(&'a Path, &'a AnyPlan),
 }
 
 /// Compares the logs and returns the exit status.
-pub fn run(args: &SimulateArgs, plans: &[Plan], again: Replay<'_>) -> Result<u8, NotMade> {
+pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8, NotMade> {
     let interrupt = Interrupt::listen()?;
     let program = std::env::current_exe();
     let program = program.map_err(|error| NotMade(format!("--meta: {error}")))?;
     let started = Instant::now();
     let (mut lines, mut bytes, mut compared, mut differ) = (0, 0, 0, 0);
-    let work = |plan: &Plan| {
-        let theirs = other_process(&program, again, plan.seed)?;
-        let ours = match run_on(&Specimen, plan, Watch::traced()) {
+    let work = |seed: &u64| {
+        let plan = match replay {
+            Replay::Seeds(kind) => super::plan(kind, *seed)?,
+            Replay::Plan(_, plan) => plan.clone(),
+        };
+        let theirs = other_process(&program, replay, *seed)?;
+        let ours = match plan.run(Watch::traced()) {
             Ok(report) => report.logged.text,
             // A panic must be deterministic, too.
             Err(panic) => format!("{panic}\n"),
@@ -45,7 +50,7 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Replay<'_>) -> Result<u8,
         let differs = first_difference(&ours, &theirs);
         Ok::<_, NotMade>((ours.lines().count(), ours.len(), differs))
     };
-    pool::in_order(jobs(args), plans, &interrupt, work, |bar, plan, done| {
+    pool::in_order(jobs(args), seeds, &interrupt, work, |bar, seed, done| {
         let (more_lines, more_bytes, differs) = done?;
         compared += 1;
         lines += more_lines;
@@ -53,16 +58,15 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Replay<'_>) -> Result<u8,
         if let Some(Difference { line, ours, theirs }) = differs {
             differ += 1;
             let text = format!(
-                "seed {}: the logs of two processes differ in line {line}\n  {ours}\n  {theirs}\n",
-                plan.seed
+                "seed {seed}: the logs of two processes differ in line {line}\n  {ours}\n  {theirs}\n"
             );
             bar.suspend(|| print(&text));
         }
         Ok(true)
     })?;
-    let what = match again {
+    let what = match replay {
         Replay::Seeds(kind) => format!("{compared} seeds of {}", kind.profile),
-        Replay::Plan(path) => path.display().to_string(),
+        Replay::Plan(path, _) => path.display().to_string(),
     };
     print(&format!(
         "{what} in two processes each: {} ({lines} lines, {:.0} MB, {:.1} s)\n",
@@ -74,7 +78,7 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Replay<'_>) -> Result<u8,
         started.elapsed().as_secs_f64(),
     ));
     if interrupt.is_requested() {
-        let (after, of) = (compared, plans.len() as u64);
+        let (after, of) = (compared, seeds.len() as u64);
         print(&format!("{} seeds\n", Interrupted { after, of }));
         return Ok(INTERRUPTED);
     }
@@ -82,18 +86,15 @@ pub fn run(args: &SimulateArgs, plans: &[Plan], again: Replay<'_>) -> Result<u8,
 }
 
 /// The log of the seed from another process.
-fn other_process(program: &Path, again: Replay<'_>, seed: u64) -> Result<String, NotMade> {
+fn other_process(program: &Path, replay: Replay<'_>, seed: u64) -> Result<String, NotMade> {
     let mut command = Command::new(program);
     command.args(["simulate", "--trace", "--shrink-runs", "0"]);
-    match again {
-        Replay::Plan(path) => {
+    match replay {
+        Replay::Plan(path, _) => {
             command.arg("--plan").arg(path);
         }
         Replay::Seeds(kind) => {
-            command.args(["--profile", &kind.profile, "--seed", &seed.to_string()]);
-            if let Some(bug) = kind.mutant {
-                command.args(["--bug", bug.name()]);
-            }
+            command.args(super::command::seed_options(kind, seed));
         }
     }
     // A separate process group keeps Ctrl-C from the child, so that its run finishes.

@@ -4,25 +4,27 @@ use std::time::{Duration, Instant};
 
 use comfy_table::{CellAlignment, presets};
 use indicatif::ProgressBar;
-use lookback_sim::campaign::{Interrupted, Kind};
+use lookback_sim::campaign::Interrupted;
 use lookback_sim::shrink::Size;
-use lookback_sim::{Bug, Finding, Plan, Specimen, Watch, run_on};
+use lookback_sim::{Finding, Watch};
 use serde::Serialize;
 
 use super::args::SimulateArgs;
 use super::failing::Failing;
 use super::interrupt::Interrupt;
+use super::systems::{AnyBug, SystemName};
 use super::{FOUND, MUTANT_SEEDS, campaign, command, jobs, pool, saved};
 use lookback_command::{INTERRUPTED, NotMade, print, write};
 
 /// The result for one planted bug.
 #[derive(Serialize)]
 struct BugResult {
-    mutant: Bug,
+    mutant: AnyBug,
     /// The number of seeds needed; `None` if it escaped.
     seeds: Option<u64>,
     found: Option<Finding>,
-    told: Option<String>,
+    #[serde(rename = "told")]
+    description: Option<String>,
     virtual_s: f64,
     real_s: f64,
     /// The size of the failing plan before and after shrinking.
@@ -46,20 +48,16 @@ struct Table<'a> {
 pub fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
+    let system = args.system.unwrap_or(SystemName::Specimen);
+    let bugs: Vec<AnyBug> = AnyBug::all().filter(|bug| bug.system() == system).collect();
     let mut all = Vec::new();
-    let work = |bug: &Bug| caught(args, *bug, &interrupt);
-    pool::in_order(
-        jobs(args),
-        Bug::ALL,
-        &interrupt,
-        work,
-        |bar, bug, caught| {
-            bar.set_message(bug.name());
-            all.extend(caught?);
-            Ok(true)
-        },
-    )?;
-    let (after, of) = (all.len() as u64, Bug::ALL.len() as u64);
+    let work = |bug: &AnyBug| caught(args, *bug, &interrupt);
+    pool::in_order(jobs(args), &bugs, &interrupt, work, |bar, bug, caught| {
+        bar.set_message(bug.name());
+        all.extend(caught?);
+        Ok(true)
+    })?;
+    let (after, of) = (all.len() as u64, bugs.len() as u64);
     let interrupted = Some(Interrupted { after, of }).filter(|_| after < of);
     print(&text(args, &all, interrupted, started.elapsed()));
     if let Some(path) = &args.json {
@@ -85,7 +83,7 @@ pub fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
 /// Runs seeds until one catches the bug; `None` if interrupted first.
 fn caught(
     args: &SimulateArgs,
-    bug: Bug,
+    bug: AnyBug,
     interrupt: &Interrupt,
 ) -> Result<Option<BugResult>, NotMade> {
     let started = Instant::now();
@@ -93,7 +91,7 @@ fn caught(
         mutant: bug,
         seeds: None,
         found: None,
-        told: None,
+        description: None,
         virtual_s: 0.0,
         real_s: 0.0,
         before: None,
@@ -106,30 +104,29 @@ fn caught(
             return Ok(None);
         }
         let seed = args.from.saturating_add(index);
-        let clean = Plan::new(seed, bug.profile(seed));
-        let plan = clean.clone().with_bug(bug);
-        let result = run_on(&Specimen, &plan, Watch::default());
+        let plan = super::plan(&bug.kind(), seed)?;
+        let result = plan.run(Watch::default());
         if let Ok(report) = &result {
             caught.virtual_s += report.stats.virtual_us as f64 / 1e6;
         }
-        let Some(finding) = Finding::all(&result).into_iter().next() else {
+        let Some(finding) = Finding::all(&result)
+            .into_iter()
+            .find(|it| bug.is_caught_by(it))
+        else {
             continue;
         };
         caught.real_s = started.elapsed().as_secs_f64();
         caught.seeds = Some(index + 1);
-        caught.told = Finding::describe(&result);
+        caught.description = Finding::describe(&result);
         caught.found = Some(finding.clone());
-        caught.clean_flagged = Finding::describe(&run_on(&Specimen, &clean, Watch::default()));
-        let kind = Kind {
-            profile: plan.profile.name.clone(),
-            mutant: Some(bug),
-        };
+        let control = super::plan(&bug.control_kind(), seed)?;
+        caught.clean_flagged = Finding::describe(&control.run(Watch::default()));
         let failing = Failing {
-            name: campaign::name(&kind, seed),
+            name: campaign::name(&bug.kind(), seed),
             plan,
             finding,
         };
-        small(args, &failing, &mut caught, interrupt)?;
+        shrink_and_save(args, &failing, &mut caught, interrupt)?;
         return Ok(Some(caught));
     }
     caught.real_s = started.elapsed().as_secs_f64();
@@ -137,7 +134,7 @@ fn caught(
 }
 
 /// Shrinks the failing plan and saves it.
-fn small(
+fn shrink_and_save(
     args: &SimulateArgs,
     failing: &Failing,
     caught: &mut BugResult,
@@ -150,7 +147,7 @@ fn small(
     if let Ok(shrunk) = failing.shrunk(args.shrink_runs, &ProgressBar::hidden(), interrupt) {
         caught.before = Some(shrunk.before);
         caught.after = Some(shrunk.after);
-        let result = run_on(&Specimen, &shrunk.plan, Watch::default());
+        let result = shrunk.plan.run(Watch::default());
         let name = format!("{}-{}", failing.name, failing.finding.slug());
         saved::save(&args.save, &name, &shrunk.plan, &result)?;
     }
@@ -214,14 +211,11 @@ fn text(
         text.push_str(&format!("{interrupted} planted bugs\n"));
     }
     for it in all {
-        if let (Some(told), Some(seeds)) = (&it.clean_flagged, it.seeds) {
-            let kind = Kind {
-                profile: it.mutant.shown_by().to_owned(),
-                mutant: None,
-            };
+        if let (Some(description), Some(seeds)) = (&it.clean_flagged, it.seeds) {
+            let kind = it.mutant.control_kind();
             let seed = args.from.saturating_add(seeds - 1);
             text.push_str(&format!(
-                "{}   # flagged without a bug: {told}\n",
+                "{}   # flagged without a bug: {description}\n",
                 command::of_seed(&kind, seed)
             ));
         }
@@ -241,12 +235,12 @@ mod tests {
         args: SimulateArgs,
     }
 
-    fn flagged(mutant: Bug) -> BugResult {
+    fn flagged(mutant: AnyBug) -> BugResult {
         BugResult {
             mutant,
             seeds: Some(4),
             found: Some(Finding::Panic),
-            told: None,
+            description: None,
             virtual_s: 1.0,
             real_s: 1.0,
             before: None,
@@ -259,17 +253,16 @@ mod tests {
     #[test]
     fn a_clean_run_that_is_flagged_can_be_run_again() {
         let args = Options::parse_from(["simulate", "--mutants", "--from", "7"]).args;
-        for bug in Bug::ALL {
-            let text = text(&args, &[flagged(*bug)], None, Duration::ZERO);
+        for bug in AnyBug::all() {
+            let text = text(&args, &[flagged(bug)], None, Duration::ZERO);
             let line = text.lines().last().unwrap();
-            let (command, told) = line.split_once("   # ").unwrap();
-            assert_eq!(told, "flagged without a bug: what must not be");
+            let (command, description) = line.split_once("   # ").unwrap();
+            assert_eq!(description, "flagged without a bug: what must not be");
             let (_, words) = command.split_once("simulate ").unwrap();
             let words = std::iter::once("simulate").chain(words.split(' '));
             let again = Options::parse_from(words).args;
-            let kind = super::super::kind(&again);
-            let plan = super::super::plan(&kind, again.seed.unwrap()).unwrap();
-            assert_eq!(plan, Plan::new(10, bug.profile(10)), "{line}");
+            let kind = super::super::kind(&again).unwrap();
+            assert_eq!((kind, again.seed), (bug.control_kind(), Some(10)), "{line}");
         }
     }
 
@@ -277,7 +270,7 @@ mod tests {
     fn an_interrupted_table_says_so() {
         let args = Options::parse_from(["simulate", "--mutants"]).args;
         let interrupted = Interrupted { after: 1, of: 9 };
-        let all = [flagged(Bug::NoSync)];
+        let all = [flagged(AnyBug::all().next().unwrap())];
         let text = text(&args, &all, Some(interrupted), Duration::ZERO);
         assert!(
             text.contains("interrupted after 1 of 9 planted bugs"),

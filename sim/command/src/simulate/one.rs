@@ -4,12 +4,13 @@ use std::fmt::Write;
 use std::time::Instant;
 
 use lookback_checker::picture::{self, Glyphs};
-use lookback_sim::campaign::Kind;
-use lookback_sim::{Finding, Level, Plan, Report, Specimen, Steps, Watch, run_on};
+
+use lookback_sim::{Finding, Level, Report, Watch};
 
 use super::args::SimulateArgs;
 use super::failing::Failing;
 use super::interrupt::Interrupt;
+use super::systems::AnyPlan;
 use super::{FOUND, campaign, command, page};
 use lookback_command::{NotMade, print, write};
 
@@ -19,7 +20,7 @@ const COLUMNS: usize = 110;
 const VIOLATIONS_SHOWN_MAX: usize = 3;
 
 /// Runs the plan and returns the exit status. With `--trace`, standard output has only the log.
-pub fn run(args: &SimulateArgs, plan: Plan) -> Result<u8, NotMade> {
+pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, NotMade> {
     let watch = Watch {
         level: if args.trace {
             Level::Trace
@@ -30,11 +31,11 @@ pub fn run(args: &SimulateArgs, plan: Plan) -> Result<u8, NotMade> {
         ..Watch::default()
     };
     let started = Instant::now();
-    let result = run_on(&Specimen, &plan, watch);
+    let result = plan.run(watch);
     let real_s = started.elapsed().as_secs_f64();
     let text = match &result {
         Ok(report) => text(report, real_s),
-        Err(panic) => format!("seed {}: the simulation panicked: {panic}\n", plan.seed),
+        Err(panic) => format!("seed {}: the simulation panicked: {panic}\n", plan.seed()),
     };
     let again = again(args, &plan);
     match (&result, args.trace) {
@@ -53,17 +54,16 @@ pub fn run(args: &SimulateArgs, plan: Plan) -> Result<u8, NotMade> {
         eprintln!("drawn in {}", path.display());
     }
     if let Some(path) = &args.json {
-        let mut one = lookback_sim::Campaign::new(kind_of(&plan));
-        one.add(plan.seed, &result);
+        let mut one = lookback_sim::Campaign::new(plan.kind());
+        one.add(plan.seed(), &result);
         write(path, &one.to_json())?;
     }
     let Some(finding) = Finding::all(&result).into_iter().next() else {
         return Ok(0);
     };
-    let is_shrunk = matches!(plan.steps, Steps::Listed(_));
-    if !is_shrunk && !args.trace && args.shrink_runs > 0 {
+    if plan.is_generated() && !args.trace && args.shrink_runs > 0 {
         let failing = Failing {
-            name: campaign::name(&kind_of(&plan), plan.seed),
+            name: campaign::name(&plan.kind(), plan.seed()),
             plan,
             finding,
         };
@@ -73,17 +73,10 @@ pub fn run(args: &SimulateArgs, plan: Plan) -> Result<u8, NotMade> {
     Ok(FOUND)
 }
 
-fn kind_of(plan: &Plan) -> Kind {
-    Kind {
-        profile: plan.profile.name.clone(),
-        mutant: plan.bug,
-    }
-}
-
-fn again(args: &SimulateArgs, plan: &Plan) -> String {
+fn again(args: &SimulateArgs, plan: &AnyPlan) -> String {
     match &args.plan {
         Some(path) => command::of_plan(path),
-        None => command::of_seed(&kind_of(plan), plan.seed),
+        None => command::of_seed(&plan.kind(), plan.seed()),
     }
 }
 
@@ -106,10 +99,10 @@ fn text(report: &Report, real_s: f64) -> String {
         text,
         "  {} calls, {} of {} admin operations finished, {} artefacts, {} faults, {} messages, {} groups",
         stats.calls,
-        stats.deeds.result,
-        stats.deeds.started,
+        stats.deeds.ended,
+        stats.deeds.begun,
         stats.artefacts,
-        plan.faults.len(),
+        report.fault_count(),
         stats.messages,
         stats.groups,
     );

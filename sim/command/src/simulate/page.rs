@@ -25,7 +25,7 @@ pub fn of(report: &Report, again: &str) -> String {
         stats.virtual_us as f64 / 1e6,
         stats.calls,
         stats.artefacts,
-        plan.faults.len(),
+        report.fault_count(),
         stats.messages
     );
     let body = html! {

@@ -3,9 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use lookback_checker::history::to_lines;
-use lookback_sim::{Plan, Report, Specimen, System};
+use lookback_sim::Report;
 
 use super::case;
+use super::systems::AnyPlan;
 use lookback_checker::judged::{Expected, Promise};
 use lookback_command::{NotMade, write};
 
@@ -25,7 +26,7 @@ pub struct Files {
 pub fn save(
     folder: &Path,
     name: &str,
-    plan: &Plan,
+    plan: &AnyPlan,
     result: &Result<Report, String>,
 ) -> Result<Files, NotMade> {
     let path = |ending: &str| folder.join(format!("{name}.{ending}"));
@@ -60,7 +61,7 @@ pub fn save(
     rules.dedup();
     let expected = Expected {
         about: lookback_sim::Finding::describe(result).unwrap_or_default(),
-        contract: Promise::Whole(Box::new(Specimen.contract(&plan.profile))),
+        contract: Promise::Whole(Box::new(plan.contract())),
         outcome: report.verdict.outcome().into(),
         rules,
     };
@@ -68,7 +69,7 @@ pub fn save(
     write(&verdict, &format!("{text}\n"))?;
     files.others.extend([history, verdict]);
     let first = report.verdict.violations.first();
-    if let Some(Ok(case)) = first.map(|it| case::of(&report.history, it, plan.seed)) {
+    if let Some(Ok(case)) = first.map(|it| case::of(&report.history, it, plan.seed())) {
         let file = path("case.json");
         write(&file, &format!("{case:#}\n"))?;
         files.others.push(file);

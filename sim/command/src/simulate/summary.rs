@@ -23,8 +23,11 @@ fn rates(campaign: &Campaign, real: Duration) -> (f64, f64) {
 }
 
 fn virtual_s(campaign: &Campaign) -> f64 {
-    let us: i64 = campaign.seeds.values().map(|it| it.virtual_us).sum();
-    us as f64 / 1e6
+    campaign
+        .seeds
+        .values()
+        .map(|it| it.virtual_us as f64 / 1e6)
+        .sum()
 }
 
 /// One line for each failing seed: the command that reproduces it, and the finding.
@@ -102,7 +105,7 @@ pub fn text(campaign: &Campaign, real: Option<Duration>) -> String {
     if !campaign.never_reached().is_empty() {
         let _ = writeln!(
             text,
-            "  a campaign of {} seeds of swarm must reach each of them: this one does not count",
+            "  a campaign of {} seeds must reach each of them: this one does not count",
             lookback_sim::campaign::REACHES_ALL_FROM
         );
     }

@@ -1,0 +1,147 @@
+//! The reference model as a simulated system. Only this program depends on both the model and the simulation library.
+
+mod bucket;
+mod bugs;
+mod faulty;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use futures::future::LocalBoxFuture;
+use lookback_checker::Contract;
+use lookback_protocol::wire::Request;
+use lookback_reference::{Buckets, Caller, Choices, Service, Settings, Throttling};
+use lookback_sim::recovery::{PROFILE, Scenario};
+use lookback_sim::system::{Answered, Pace};
+use lookback_sim::{Profile, Stage, Store, System, time};
+use serde::{Deserialize, Serialize};
+
+use bucket::Bucket;
+pub use bugs::ReferenceBug;
+use faulty::FaultyFront;
+
+/// The version of the plan file format.
+pub const VERSION: u32 = 1;
+
+/// Everything that determines a run of the reference model. Stored as JSON.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReferencePlan {
+    version: u32,
+    pub reference: Reference,
+    pub scenario: Scenario,
+}
+
+/// The configuration of the model.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Reference {
+    choices: ChoiceMode,
+    throttling: RateLimits,
+    object_failures_per_mille: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bug: Option<ReferenceBug>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum ChoiceMode {
+    Exact,
+    Typical,
+    Adversarial,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum RateLimits {
+    Documented,
+    Observed,
+}
+
+impl ReferencePlan {
+    /// The periods are coprime, so any 30 consecutive seeds cover every configuration.
+    pub fn new(seed: u64, bug: Option<ReferenceBug>) -> Self {
+        let reference = Reference {
+            choices: match seed % 3 {
+                0 => ChoiceMode::Adversarial,
+                1 => ChoiceMode::Exact,
+                _ => ChoiceMode::Typical,
+            },
+            throttling: match seed % 5 {
+                0 => RateLimits::Observed,
+                _ => RateLimits::Documented,
+            },
+            object_failures_per_mille: if seed.is_multiple_of(2) { 40 } else { 0 },
+            bug,
+        };
+        Self {
+            version: VERSION,
+            reference,
+            scenario: Scenario::new(seed),
+        }
+    }
+}
+
+impl System for Reference {
+    fn name(&self) -> &str {
+        self.bug.map_or(PROFILE, ReferenceBug::system_name)
+    }
+
+    fn contract(&self, _: &Profile) -> Contract {
+        Contract::dynamodb_exclusive()
+    }
+
+    fn pace(&self) -> Pace {
+        Pace::Exact
+    }
+
+    fn start(&self, stage: &Stage) -> Rc<dyn Store> {
+        let settings = Settings {
+            choices: match self.choices {
+                ChoiceMode::Exact => Choices::exact(),
+                ChoiceMode::Typical => Choices::typical(),
+                ChoiceMode::Adversarial => Choices::adversarial(stage.plan.seed),
+            },
+            throttling: match self.throttling {
+                RateLimits::Documented => Throttling::Documented,
+                RateLimits::Observed => Throttling::Observed,
+            },
+        };
+        Rc::new(ReferenceStore {
+            service: RefCell::new(Service::new(settings).with_buckets(Buckets::Served)),
+            bucket: RefCell::new(Bucket::new(stage, self.object_failures_per_mille)),
+            front: self.bug.map(FaultyFront::new).map(RefCell::new),
+        })
+    }
+}
+
+struct ReferenceStore {
+    service: RefCell<Service>,
+    bucket: RefCell<Bucket>,
+    front: Option<RefCell<FaultyFront>>,
+}
+
+fn caller() -> Caller {
+    Caller::new("111122223333", "us-east-1")
+}
+
+impl Store for ReferenceStore {
+    fn call(self: Rc<Self>, _client: u32, request: Request) -> LocalBoxFuture<'static, Answered> {
+        Box::pin(async move {
+            let service = &mut *self.service.borrow_mut();
+            self.bucket.borrow_mut().run_due_transfers(service);
+            Some(match &self.front {
+                Some(front) => front.borrow_mut().apply(service, request),
+                None => service.apply(time::now_us(), &caller(), request),
+            })
+        })
+    }
+
+    fn put_object(&self, name: String, bytes: Vec<u8>) {
+        self.bucket.borrow_mut().insert(name, bytes);
+    }
+
+    fn object(self: Rc<Self>, name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {
+        Box::pin(async move { self.bucket.borrow_mut().get(&name) })
+    }
+}

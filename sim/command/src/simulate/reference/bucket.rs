@@ -1,0 +1,116 @@
+//! An in-memory bucket whose calls sometimes fail, and the transfers between it and the model.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::rc::Rc;
+
+use lookback_formats::import::ImportSource;
+use lookback_formats::{ExportPlan, Sink, write_export};
+use lookback_protocol::wire::import::ImportTableDescription;
+use lookback_reference::{Failure, Service};
+use lookback_sim::recovery::OBJECT_STORE_FAILURE;
+use lookback_sim::{Stage, time};
+use oorandom::Rand32;
+
+pub struct Bucket {
+    objects: BTreeMap<String, Rc<[u8]>>,
+    failures_per_mille: u32,
+    random: Rand32,
+    stage: Stage,
+}
+
+impl Bucket {
+    pub fn new(stage: &Stage, failures_per_mille: u32) -> Self {
+        Self {
+            objects: BTreeMap::new(),
+            failures_per_mille,
+            random: Rand32::new(stage.plan.seed),
+            stage: stage.clone(),
+        }
+    }
+
+    fn inject_failure(&mut self, key: &str) -> io::Result<()> {
+        if self.random.rand_range(0..1_000) >= self.failures_per_mille {
+            return Ok(());
+        }
+        self.stage.fault("objects", key);
+        Err(io::ErrorKind::ConnectionReset.into())
+    }
+
+    pub fn insert(&mut self, key: String, bytes: Vec<u8>) {
+        self.objects.insert(key, bytes.into());
+    }
+
+    pub fn get(&mut self, key: &str) -> Option<Rc<[u8]>> {
+        self.inject_failure(key).ok()?;
+        self.objects.get(key).cloned()
+    }
+
+    /// Writes the exports and reads the imports that are due, as the reference server does.
+    pub fn run_due_transfers(&mut self, service: &mut Service) {
+        while let Some(export) = service.next_begun_export() {
+            let written = self.put(&export.started, &mut |_| Ok(()));
+            service.export_begun(&export.arn, written.map_err(failure));
+        }
+        while let Some(export) = service.next_due_export(time::now_us()) {
+            let plan = ExportPlan::new(&export.description, &export.key).map_err(io::Error::other);
+            let written = plan.and_then(|plan| write_export(&plan, &export, self));
+            let arn = export.description.export_arn.unwrap_or_default();
+            service.export_written(&arn, written.map_err(failure));
+        }
+        while let Some(import) = service.next_due_import(time::now_us()) {
+            let arn = import.description.import_arn.as_deref().unwrap_or_default();
+            if service.open_import(arn) {
+                let read = self.import(service, arn, &import.description);
+                service.import_ended(arn, read.map_err(failure));
+            }
+        }
+    }
+
+    /// Returns the number of uncompressed bytes.
+    fn import(
+        &mut self,
+        service: &mut Service,
+        arn: &str,
+        import: &ImportTableDescription,
+    ) -> io::Result<u64> {
+        let source = ImportSource::of(import).map_err(io::Error::other)?;
+        let location = import.s3_bucket_source.as_ref();
+        let prefix = location
+            .and_then(|it| it.s3_key_prefix.as_deref())
+            .unwrap_or_default();
+        let mut objects = self.objects.clone();
+        objects.retain(|key, _| key.starts_with(prefix));
+        let mut bytes = 0;
+        for (key, object) in objects {
+            self.inject_failure(&key)?;
+            let mut items = source.read(&*object);
+            service.import_items(arn, &mut items);
+            bytes += items.bytes();
+        }
+        Ok(bytes)
+    }
+}
+
+/// Only an injected failure gets the code that the workload accepts.
+fn failure(error: io::Error) -> Failure {
+    let code = match error.kind() {
+        io::ErrorKind::ConnectionReset => OBJECT_STORE_FAILURE,
+        _ => "InternalServerError",
+    };
+    Failure::new(code, error.to_string())
+}
+
+impl Sink for Bucket {
+    fn put(
+        &mut self,
+        key: &str,
+        write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.inject_failure(key)?;
+        let mut bytes = Vec::new();
+        write(&mut bytes)?;
+        self.insert(key.to_owned(), bytes);
+        Ok(())
+    }
+}

@@ -1,0 +1,60 @@
+//! The catalogue of the reference model's planted bugs. `faulty` implements them.
+
+use serde::{Deserialize, Serialize};
+
+macro_rules! bugs {
+    ($(#[doc = $about:literal] $variant:ident $name:literal $clause:literal;)*) => {
+        /// A planted bug in front of the reference model.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        pub enum ReferenceBug { $(#[doc = $about] #[serde(rename = $name)] $variant,)* }
+
+        impl ReferenceBug {
+            pub const ALL: &[Self] = &[$(Self::$variant,)*];
+
+            pub fn name(self) -> &'static str {
+                match self { $(Self::$variant => $name,)* }
+            }
+
+            /// The name of the model with this bug, in histories and campaign results.
+            pub fn system_name(self) -> &'static str {
+                match self { $(Self::$variant => concat!("reference+", $name),)* }
+            }
+
+            /// The clause that a violation must cite for the bug to count as caught.
+            pub fn clause(self) -> &'static str {
+                match self { $(Self::$variant => $clause,)* }
+            }
+        }
+
+        #[test]
+        fn every_bug_is_documented() {
+            let page = include_str!("../../../../../docs/simulation-reference.md");
+            $(assert!(page.contains(concat!("| `", $name, "` |", $about, " | ", $clause, " |")), $name);)*
+        }
+    };
+}
+
+bugs! {
+    /// A backup holds the items of 62 seconds before its request.
+    BackupTooOld "backup-before-the-band" "CONSISTENCY-001";
+    /// A backup holds the items of 62 seconds after its request.
+    BackupTooNew "backup-after-the-band" "CONSISTENCY-001";
+    /// A SYSTEM backup disappears ten seconds before its 35 days are over.
+    ExpiresEarly "system-backup-expires-early" "SYSTEM-BACKUP-004";
+    /// A SYSTEM backup is still described ten seconds after its 35 days.
+    ExpiresLate "system-backup-expires-late" "SYSTEM-BACKUP-006";
+    /// A SYSTEM backup is listed with an expiry time after 34 days.
+    WrongExpiryTime "system-backup-reports-34-days" "SYSTEM-BACKUP-004";
+    /// ListBackups allows four calls per second instead of five.
+    LimitTooLow "rate-limit-off-by-one" "RATE-004";
+    /// DescribeContinuousBackups is throttled for three seconds once its limit was exceeded.
+    ThrottleSticks "throttling-outlasts-the-burst" "RATE-006";
+    /// A CreateBackup above the limit is throttled, but creates the backup.
+    ThrottledCreateApplied "throttled-backup-is-created" "ERRORS-015";
+    /// Deleting a table deletes its USER backups.
+    BackupsDeletedWithTable "backups-deleted-with-the-table" "SURVIVAL-001";
+    /// After a table is deleted, its USER backups restore as empty tables.
+    BackupsEmptiedWithTable "backups-emptied-with-the-table" "CONSISTENCY-001";
+    /// A SYSTEM backup lacks the writes of the last two seconds before the deletion.
+    SystemBackupTooOld "system-backup-two-seconds-old" "SYSTEM-BACKUP-007";
+}

@@ -1,0 +1,291 @@
+//! Implements the planted bugs as a layer in front of the model, so that the model itself has no switches.
+
+use std::collections::BTreeMap;
+
+use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::time::{DAY_US, SECOND_US};
+use lookback_protocol::wire::backup::{BackupSummary, DescribeBackupOutput};
+use lookback_protocol::wire::{Operation, Request, Response};
+use lookback_reference::Service;
+use lookback_sim::time::now_us;
+use serde_json::{Map, Value, json};
+
+use super::{ReferenceBug as Bug, caller};
+
+const EXPIRY_ERROR_US: i64 = 10 * SECOND_US;
+
+pub struct FaultyFront {
+    bug: Bug,
+    /// By ARN.
+    backups: BTreeMap<String, Backup>,
+    /// By table: the time of each write, and the items just before it.
+    snapshots: BTreeMap<String, Vec<(i64, Vec<Value>)>>,
+    /// Restored tables whose items are replaced before their first scan.
+    replacements: BTreeMap<String, Vec<Value>>,
+    /// The times of the calls that the faulty rate limiter counts.
+    counted_us: Vec<i64>,
+    /// Throttled requests that are executed later.
+    deferred: Vec<Request>,
+}
+
+#[derive(Default)]
+struct Backup {
+    table: String,
+    created_us: i64,
+    /// Set for SYSTEM backups.
+    expires_us: Option<i64>,
+    table_deleted: bool,
+    description: Option<DescribeBackupOutput>,
+}
+
+impl FaultyFront {
+    pub fn new(bug: Bug) -> Self {
+        Self {
+            bug,
+            backups: BTreeMap::new(),
+            snapshots: BTreeMap::new(),
+            replacements: BTreeMap::new(),
+            counted_us: Vec::new(),
+            deferred: Vec::new(),
+        }
+    }
+
+    pub fn apply(
+        &mut self,
+        service: &mut Service,
+        request: Request,
+    ) -> Result<Response, ServiceError> {
+        if let Some(result) = self.intercept(&request) {
+            return result;
+        }
+        self.prepare(service, &request);
+        let mut result = service.apply(now_us(), &caller(), request.clone());
+        match &mut result {
+            Ok(response) => self.observe(&request, response),
+            Err(error) if error.code == ErrorCode::ThrottlingException => {
+                match (self.bug, request.operation()) {
+                    (Bug::ThrottleSticks, Operation::DescribeContinuousBackups) => {
+                        self.counted_us.push(now_us())
+                    }
+                    (Bug::ThrottledCreateApplied, Operation::CreateBackup) => {
+                        self.deferred.push(request)
+                    }
+                    _ => {}
+                }
+            }
+            Err(_) => {}
+        }
+        result
+    }
+
+    /// The responses that bypass the model.
+    fn intercept(&mut self, request: &Request) -> Option<Result<Response, ServiceError>> {
+        let error = |code, message| Some(Err(ServiceError::new(code, message)));
+        let throttled = || error(ErrorCode::ThrottlingException, "Rate exceeded");
+        let not_found = || error(ErrorCode::BackupNotFoundException, "Backup not found");
+        match (self.bug, request) {
+            (Bug::LimitTooLow, Request::ListBackups(_)) => {
+                self.counted_us.retain(|at_us| now_us() - at_us < SECOND_US);
+                self.counted_us.push(now_us());
+                throttled().filter(|_| self.counted_us.len() > 4)
+            }
+            (Bug::ThrottleSticks, Request::DescribeContinuousBackups(_)) => {
+                let since_us = now_us() - self.counted_us.last()?;
+                throttled().filter(|_| since_us < 3 * SECOND_US)
+            }
+            (Bug::ExpiresLate, Request::DescribeBackup(input)) => {
+                let backup = self.backups.get(&input.backup_arn)?;
+                let overdue = (0..EXPIRY_ERROR_US).contains(&(now_us() - backup.expires_us?));
+                overdue.then_some(Ok(backup.description.clone()?.into()))
+            }
+            (_, Request::DescribeBackup(input)) if self.hides(&input.backup_arn) => not_found(),
+            (_, Request::RestoreTableFromBackup(input)) if self.hides(&input.backup_arn) => {
+                not_found()
+            }
+            _ => None,
+        }
+    }
+
+    fn hides(&self, arn: &str) -> bool {
+        self.backups
+            .get(arn)
+            .is_some_and(|backup| match (self.bug, backup.expires_us) {
+                (Bug::ExpiresEarly, Some(expires_us)) => now_us() > expires_us - EXPIRY_ERROR_US,
+                (Bug::BackupsDeletedWithTable, None) => backup.table_deleted,
+                _ => false,
+            })
+    }
+
+    /// The side effects before a request reaches the model.
+    fn prepare(&mut self, service: &mut Service, request: &Request) {
+        match request {
+            Request::Scan(scan) => {
+                if let Some(items) = self.replacements.remove(&scan.table_name) {
+                    replace_items(service, &scan.table_name, items);
+                }
+            }
+            Request::ListBackups(_) => {
+                self.deferred
+                    .retain(|request| service.apply(now_us(), &caller(), request.clone()).is_err());
+            }
+            _ if matches!(
+                self.bug,
+                Bug::BackupTooOld | Bug::BackupTooNew | Bug::SystemBackupTooOld
+            ) =>
+            {
+                for table in changed_tables(request) {
+                    let snapshots = self.snapshots.entry(table.clone()).or_default();
+                    snapshots.push((now_us(), scan(service, table)));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Tracks the backups in a response, and falsifies it.
+    fn observe(&mut self, request: &Request, response: &mut Response) {
+        match (request, response) {
+            (Request::CreateBackup(input), Response::CreateBackup(output)) => {
+                if let Some(details) = &output.backup_details {
+                    let backup = Backup {
+                        table: input.table_name.clone(),
+                        created_us: now_us(),
+                        ..Backup::default()
+                    };
+                    self.backups.insert(details.backup_arn.clone(), backup);
+                }
+            }
+            (_, Response::ListBackups(output)) => {
+                let summaries = output.backup_summaries.get_or_insert_default();
+                summaries.retain_mut(|summary| self.keeps_listed(summary));
+            }
+            (Request::DescribeBackup(input), Response::DescribeBackup(output)) => {
+                if let Some(backup) = self.backups.get_mut(&input.backup_arn) {
+                    backup.description = Some(DescribeBackupOutput::clone(output));
+                }
+            }
+            (Request::DeleteTable(input), _) => {
+                for backup in self.backups.values_mut() {
+                    backup.table_deleted |= backup.table == input.table_name;
+                }
+            }
+            (Request::RestoreTableFromBackup(input), _) => {
+                if let Some(items) = self.wrong_items(&input.backup_arn) {
+                    self.replacements
+                        .insert(input.target_table_name.clone(), items);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn keeps_listed(&mut self, summary: &mut BackupSummary) -> bool {
+        let arn = summary.backup_arn.clone().unwrap_or_default();
+        if let (Some(created), Some(expires)) = (
+            summary.backup_creation_date_time,
+            &mut summary.backup_expiry_date_time,
+        ) {
+            self.backups.entry(arn.clone()).or_insert(Backup {
+                table: summary.table_name.clone().unwrap_or_default(),
+                created_us: created.0,
+                expires_us: Some(expires.0),
+                ..Backup::default()
+            });
+            if self.bug == Bug::WrongExpiryTime {
+                expires.0 -= DAY_US;
+            }
+        }
+        !self.hides(&arn)
+    }
+
+    /// The items that a restore of this backup returns instead of the right ones.
+    fn wrong_items(&self, arn: &str) -> Option<Vec<Value>> {
+        let backup = self.backups.get(arn)?;
+        let shift_s = match (self.bug, backup.expires_us) {
+            (Bug::BackupTooOld, None) => -62,
+            (Bug::BackupTooNew, None) => 62,
+            (Bug::SystemBackupTooOld, Some(_)) => -2,
+            (Bug::BackupsEmptiedWithTable, None) => return backup.table_deleted.then(Vec::new),
+            _ => return None,
+        };
+        let mut snapshots = self.snapshots.get(&backup.table)?.iter();
+        let (_, items) =
+            snapshots.find(|(at_us, _)| *at_us > backup.created_us + shift_s * SECOND_US)?;
+        Some(items.clone())
+    }
+}
+
+fn changed_tables(request: &Request) -> Vec<&String> {
+    match request {
+        Request::PutItem(input) => vec![&input.table_name],
+        Request::UpdateItem(input) => vec![&input.table_name],
+        Request::DeleteItem(input) => vec![&input.table_name],
+        Request::DeleteTable(input) => vec![&input.table_name],
+        Request::BatchWriteItem(input) => input.request_items.keys().collect(),
+        Request::TransactWriteItems(input) => {
+            let tables = input.transact_items.iter().flat_map(|item| {
+                [
+                    item.put.as_ref().map(|it| &it.table_name),
+                    item.update.as_ref().map(|it| &it.table_name),
+                    item.delete.as_ref().map(|it| &it.table_name),
+                ]
+            });
+            tables.flatten().collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Calls the model, and returns the array at `pointer` in its response.
+fn call(service: &mut Service, operation: &str, input: &Value, pointer: &str) -> Vec<Value> {
+    let target = format!("DynamoDB_20120810.{operation}");
+    let answer = service.answer(
+        now_us(),
+        &caller(),
+        Some(&target),
+        input.to_string().as_bytes(),
+    );
+    let mut output: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
+    let array = output.pointer_mut(pointer).and_then(Value::as_array_mut);
+    array.map(std::mem::take).unwrap_or_default()
+}
+
+fn scan(service: &mut Service, table: &str) -> Vec<Value> {
+    call(
+        service,
+        "Scan",
+        &json!({"TableName": table, "ConsistentRead": true}),
+        "/Items",
+    )
+}
+
+fn replace_items(service: &mut Service, table: &str, items: Vec<Value>) {
+    let schema = call(
+        service,
+        "DescribeTable",
+        &json!({ "TableName": table }),
+        "/Table/KeySchema",
+    );
+    for item in scan(service, table) {
+        let names = schema
+            .iter()
+            .filter_map(|key| key.get("AttributeName")?.as_str());
+        let key: Map<_, _> = names
+            .filter_map(|name| Some((name.to_owned(), item.get(name)?.clone())))
+            .collect();
+        call(
+            service,
+            "DeleteItem",
+            &json!({"TableName": table, "Key": key}),
+            "",
+        );
+    }
+    for item in items {
+        call(
+            service,
+            "PutItem",
+            &json!({"TableName": table, "Item": item}),
+            "",
+        );
+    }
+}

@@ -1,0 +1,215 @@
+//! One interface to the plans and planted bugs of both simulated systems.
+
+use lookback_checker::Contract;
+use lookback_sim::campaign::Kind;
+use lookback_sim::recovery::{self, PROFILE};
+use lookback_sim::shrink::{self, Bound, Size};
+use lookback_sim::{Bug, Finding, Plan, Report, Specimen, System, Watch, run_on};
+use serde::Serialize;
+use serde_json::Value;
+
+use super::reference::{self, ReferenceBug, ReferencePlan};
+
+/// The value of `--system`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum SystemName {
+    Specimen,
+    Reference,
+}
+
+/// A planted bug of either system, serialised as its name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub enum AnyBug {
+    Specimen(Bug),
+    Reference(ReferenceBug),
+}
+
+impl AnyBug {
+    pub fn all() -> impl Iterator<Item = Self> {
+        let specimen = Bug::ALL.iter().copied().map(Self::Specimen);
+        specimen.chain(ReferenceBug::ALL.iter().copied().map(Self::Reference))
+    }
+
+    /// The bug of a campaign. `Kind::mutant` can only hold the specimen's, so the model's are part of the profile name.
+    pub fn of(kind: &Kind) -> Option<Self> {
+        let reference = ReferenceBug::ALL
+            .iter()
+            .find(|bug| bug.system_name() == kind.profile);
+        kind.mutant
+            .map(Self::Specimen)
+            .or(reference.copied().map(Self::Reference))
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Specimen(bug) => bug.name(),
+            Self::Reference(bug) => bug.name(),
+        }
+    }
+
+    pub fn system(self) -> SystemName {
+        match self {
+            Self::Specimen(_) => SystemName::Specimen,
+            Self::Reference(_) => SystemName::Reference,
+        }
+    }
+
+    /// The campaign that exposes the bug.
+    pub fn kind(self) -> Kind {
+        let (profile, mutant) = match self {
+            Self::Specimen(bug) => (bug.shown_by(), Some(bug)),
+            Self::Reference(bug) => (bug.system_name(), None),
+        };
+        Kind {
+            profile: profile.to_owned(),
+            mutant,
+        }
+    }
+
+    /// The same campaign without the bug.
+    pub fn control_kind(self) -> Kind {
+        let profile = match self {
+            Self::Specimen(bug) => bug.shown_by(),
+            Self::Reference(_) => PROFILE,
+        };
+        Kind {
+            profile: profile.to_owned(),
+            mutant: None,
+        }
+    }
+
+    pub fn is_caught_by(self, finding: &Finding) -> bool {
+        match self {
+            Self::Specimen(_) => true,
+            Self::Reference(bug) => {
+                matches!(finding, Finding::Violation { rule, .. } if rule == bug.clause())
+            }
+        }
+    }
+}
+
+/// A plan of either system.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(untagged)]
+pub enum AnyPlan {
+    Specimen(Box<Plan>),
+    Reference(ReferencePlan),
+}
+
+/// The result of shrinking.
+pub struct ShrunkPlan {
+    pub plan: AnyPlan,
+    pub before: Size,
+    pub after: Size,
+    pub runs: u32,
+    /// False if the bound stopped it.
+    pub finished: bool,
+}
+
+impl AnyPlan {
+    /// `None` if the profile is unknown.
+    pub fn new(kind: &Kind, seed: u64) -> Option<Self> {
+        Some(match AnyBug::of(kind) {
+            Some(AnyBug::Reference(bug)) => Self::Reference(ReferencePlan::new(seed, Some(bug))),
+            None if kind.profile == PROFILE => Self::Reference(ReferencePlan::new(seed, None)),
+            _ => Self::Specimen(Box::new(kind.plan(seed)?)),
+        })
+    }
+
+    pub fn from_json(text: &str) -> Result<Self, String> {
+        let file: Value = lookback_files::read(text, reference::VERSION).unwrap_or_default();
+        if file.get("reference").is_none() && file.get("scenario").is_none() {
+            return Ok(Self::Specimen(Box::new(Plan::from_json(text)?)));
+        }
+        let plan: ReferencePlan =
+            lookback_files::read(text, reference::VERSION).map_err(|error| error.to_string())?;
+        plan.scenario.validate()?;
+        Ok(Self::Reference(plan))
+    }
+
+    pub fn to_json(&self) -> String {
+        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
+    }
+
+    pub fn seed(&self) -> u64 {
+        match self {
+            Self::Specimen(plan) => plan.seed,
+            Self::Reference(plan) => plan.scenario.seed,
+        }
+    }
+
+    pub fn kind(&self) -> Kind {
+        let (profile, mutant) = match self {
+            Self::Specimen(plan) => (plan.profile.name.as_str(), plan.bug),
+            Self::Reference(plan) => (plan.reference.name(), None),
+        };
+        Kind {
+            profile: profile.to_owned(),
+            mutant,
+        }
+    }
+
+    pub fn contract(&self) -> Contract {
+        match self {
+            Self::Specimen(plan) => Specimen.contract(&plan.profile),
+            Self::Reference(_) => Contract::dynamodb_exclusive(),
+        }
+    }
+
+    /// Whether the steps are still those that the seed generates, rather than shrunk or edited ones.
+    pub fn is_generated(&self) -> bool {
+        match self {
+            Self::Specimen(plan) => plan.steps == lookback_sim::Steps::Drawn,
+            Self::Reference(plan) => plan.scenario == recovery::Scenario::new(self.seed()),
+        }
+    }
+
+    /// An `Err` is the message of a panic.
+    pub fn run(&self, watch: Watch) -> Result<Report, String> {
+        match self {
+            Self::Specimen(plan) => run_on(&Specimen, plan, watch),
+            Self::Reference(plan) => recovery::run(&plan.reference, &plan.scenario, watch),
+        }
+    }
+
+    pub fn shrink(&self, finding: &Finding, bound: Bound<'_>) -> Result<ShrunkPlan, String> {
+        Ok(match self {
+            Self::Specimen(plan) => {
+                let shrink::Shrunk {
+                    plan,
+                    before,
+                    after,
+                    runs,
+                    finished,
+                } = shrink::shrink(&Specimen, plan, finding, bound)?;
+                ShrunkPlan {
+                    plan: Self::Specimen(Box::new(plan)),
+                    before,
+                    after,
+                    runs,
+                    finished,
+                }
+            }
+            Self::Reference(plan) => {
+                let recovery::ShrunkScenario {
+                    scenario,
+                    before,
+                    after,
+                    runs,
+                    finished,
+                    ..
+                } = recovery::shrink(&plan.reference, &plan.scenario, finding, bound);
+                let mut plan = plan.clone();
+                plan.scenario = scenario;
+                ShrunkPlan {
+                    plan: Self::Reference(plan),
+                    before,
+                    after,
+                    runs,
+                    finished,
+                }
+            }
+        })
+    }
+}

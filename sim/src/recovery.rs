@@ -1,0 +1,50 @@
+//! Runs a recovery program of `lookback-traffic` against a [`System`] for at least 40 virtual days.
+//!
+//! One client executes the program. Others write around each backup, export and deletion, and probe each SYSTEM backup
+//! around its expiry. All of them use an unreliable network. The checker then judges the history.
+
+mod backups;
+mod client;
+mod driver;
+mod exports;
+mod imports;
+mod scenario;
+mod shrink;
+mod situations;
+mod tables;
+mod writers;
+
+use crate::run::{Report, Watch, run_and_judge};
+use crate::system::System;
+
+pub use scenario::Scenario;
+pub use shrink::{ShrunkScenario, shrink};
+
+/// The profile name of campaigns of the reference model.
+pub const PROFILE: &str = "reference";
+
+/// The `FailureCode` of an export or import that an injected fault ended. Any other failure is a finding.
+pub const OBJECT_STORE_FAILURE: &str = "S3Unavailable";
+
+/// Runs a scenario and checks its history. The report's plan holds only the seed and the system's name.
+///
+/// # Errors
+/// The simulation panicked: its message.
+pub fn run(system: &dyn System, scenario: &Scenario, watch: Watch) -> Result<Report, String> {
+    let plan = scenario.plan(system.name());
+    let mut report = run_and_judge(system, &plan, watch, |stage, store| {
+        driver::run(stage, store, scenario)
+    })?;
+    // These runs are small enough to be judged completely, so an open question must not pass.
+    report.broken.extend(
+        report
+            .verdict
+            .unknowns
+            .first()
+            .map(|unknown| crate::Broken {
+                promise: "the checker could not judge the whole history",
+                subject: format!("{} ({})", unknown.subject, unknown.reason),
+            }),
+    );
+    Ok(report)
+}

@@ -1,0 +1,292 @@
+//! Steps with backups and restores. They only record calls and scans: the checker decides whether a backup had to
+//! exist, and what it had to contain.
+
+use futures::future::join_all;
+use lookback_protocol::error::ErrorCode::{self, BackupNotFoundException};
+use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
+use lookback_protocol::wire::Operation;
+use lookback_traffic::recovery::{Burst, Id, Overrides};
+use serde_json::{Value, json};
+
+use super::client::{Client, Reply, epoch_seconds, merged, text, time_us};
+use super::situations::Situation;
+use super::tables::Table;
+use crate::runtime::{Sleep, now_us, sleep_us};
+
+/// SYSTEM-BACKUP-004.
+const RETENTION_US: i64 = 35 * DAY_US;
+/// The age from which a time is restorable, whatever the service's lag (PITR-CFG-014).
+const RESTORABLE_AGE_US: i64 = 601 * SECOND_US;
+/// The number in the names of restored tables that no step uses.
+const PROBE_NAME: Id = 9_999;
+
+#[derive(Clone)]
+pub(super) struct Backup {
+    arn: String,
+    created_us: i64,
+    is_system: bool,
+    table: Id,
+}
+
+impl Backup {
+    /// Reads `BackupDetails` or a `BackupSummary`.
+    fn new(details: &Value, table: Id) -> Option<Self> {
+        Some(Self {
+            arn: text(details, "/BackupArn")?.to_owned(),
+            created_us: time_us(details, "/BackupCreationDateTime")?,
+            is_system: text(details, "/BackupType")? == "SYSTEM",
+            table,
+        })
+    }
+}
+
+impl Client {
+    pub fn backup(&self, id: Id) -> Option<Backup> {
+        self.driver.state.borrow().backups.get(&id).cloned()
+    }
+
+    pub async fn create_backup(&self, table: Id, id: Id) -> Option<()> {
+        let input =
+            json!({ "TableName": self.table(table)?.name, "BackupName": format!("backup-{id}") });
+        self.write_around_band(table).await;
+        let body = self
+            .call(Operation::CreateBackup, &input, &[])
+            .await?
+            .body()?;
+        let backup = body
+            .get("BackupDetails")
+            .and_then(|it| Backup::new(it, table));
+        let backup = self.driver.required(backup, "BackupDetails")?;
+        self.driver.state.borrow_mut().backups.insert(id, backup);
+        Some(())
+    }
+
+    pub async fn delete_backup(&self, id: Id) -> Option<()> {
+        let input = json!({ "BackupArn": self.backup(id)?.arn });
+        self.call(Operation::DeleteBackup, &input, &[BackupNotFoundException])
+            .await
+            .map(drop)
+    }
+
+    pub async fn list_backups(&self, table: Option<&str>) -> Option<()> {
+        let input = json!({ "TableName": table, "BackupType": "ALL" });
+        let cursor = ("LastEvaluatedBackupArn", "ExclusiveStartBackupArn");
+        self.all_pages(Operation::ListBackups, input, cursor)
+            .await
+            .map(drop)
+    }
+
+    /// Waits until the SYSTEM backup of a deleted table is listed, and schedules probes on both sides of its expiry.
+    pub async fn find_system_backup(&self, table: Id, table_id: Option<&str>) -> Option<Backup> {
+        let input = json!({ "TableName": self.table(table)?.name, "BackupType": "SYSTEM" });
+        let find = |body: &Value| {
+            let mut summaries = body.get("BackupSummaries")?.as_array()?.iter();
+            Backup::new(
+                summaries.find(|it| text(it, "/TableId") == table_id)?,
+                table,
+            )
+        };
+        let backup = self.poll(Operation::ListBackups, &input, &[], find).await?;
+        for side in [-1, 1] {
+            let (client, backup, input) =
+                (Client::new(&self.driver), backup.clone(), input.clone());
+            let offset_us = side * self.draws.between(1_100, 5_000) * MILLISECOND_US;
+            self.driver.spawn(async move {
+                Sleep::until(backup.created_us + RETENTION_US + offset_us).await;
+                client.call(Operation::ListBackups, &input, &[]).await;
+                match client
+                    .restore_backup(&backup, PROBE_NAME, Overrides::None)
+                    .await
+                {
+                    Some(_) => client
+                        .driver
+                        .count_if(side < 0, Situation::RestoreBeforeExpiry),
+                    None => client.driver.count_if(side > 0, Situation::GoneAfterExpiry),
+                }
+            });
+        }
+        Some(backup)
+    }
+
+    pub async fn restore_backup(
+        &self,
+        backup: &Backup,
+        name: Id,
+        overrides: Overrides,
+    ) -> Option<Table> {
+        let input = json!({ "BackupArn": backup.arn });
+        let allowed = &[BackupNotFoundException];
+        let ready = |body: &Value| {
+            (text(body, "/BackupDescription/BackupDetails/BackupStatus") != Some("CREATING"))
+                .then_some(())
+        };
+        self.poll(Operation::DescribeBackup, &input, allowed, ready)
+            .await?;
+        let source = self.table(backup.table)?;
+        let is_namesake = |it: &Table| it.name == source.name && !it.is_deleted;
+        let recreated =
+            source.is_deleted && self.driver.state.borrow().tables.values().any(is_namesake);
+        let input = merged(input, overrides.members());
+        let reply = self
+            .call_with(
+                Operation::RestoreTableFromBackup,
+                self.with_new_target(&input, name),
+                allowed,
+            )
+            .await?;
+        let copy = self.read_copy(&reply, &source).await?;
+        self.driver
+            .count_if(recreated, Situation::RestoreAfterRecreation);
+        if !backup.is_system {
+            self.driver
+                .count_if(source.is_deleted, Situation::RestoreAfterDeletion);
+            self.driver.count_if(
+                now_us() - backup.created_us > RETENTION_US,
+                Situation::OldBackupRestored,
+            );
+        }
+        Some(copy)
+    }
+
+    pub async fn restore_to_time(
+        &self,
+        table: Id,
+        mark: Option<Id>,
+        name: Id,
+        overrides: Overrides,
+    ) -> Option<Table> {
+        let source = self.table(table)?;
+        let at_us = mark.and_then(|mark| self.mark_us(mark));
+        let input = json!({
+            "SourceTableName": source.name,
+            "RestoreDateTime": at_us.map(epoch_seconds),
+            "UseLatestRestorableTime": at_us.is_none().then_some(true),
+        });
+        let input = merged(input, overrides.members());
+        let reply = self
+            .call_in_window(
+                Operation::RestoreTableToPointInTime,
+                self.with_new_target(&input, name),
+                &source,
+                at_us,
+            )
+            .await?;
+        let copy = self.read_copy(&reply, &source).await?;
+        self.driver.count(Situation::RestoredToTime);
+        Some(copy)
+    }
+
+    /// Each attempt of a restore gets its own target, since an unanswered one may have created its table.
+    fn with_new_target(&self, input: &Value, name: Id) -> impl FnMut() -> Value {
+        move || {
+            merged(
+                input.clone(),
+                json!({ "TargetTableName": self.reserve_name(name) }),
+            )
+        }
+    }
+
+    /// Scans the table of a restore, if the restore was accepted.
+    async fn read_copy(&self, restore: &Reply, source: &Table) -> Option<Table> {
+        let body = restore.body()?;
+        let name = self
+            .driver
+            .required(text(&body, "/TableDescription/TableName"), "TableName")?;
+        let copy = self.new_table(name.to_owned(), &source.data).await?;
+        self.scan(name).await?;
+        self.driver.stage.recorder.count_scanned_restore();
+        Some(copy)
+    }
+
+    /// Starts a restore or an export of a time. It may be rejected only if the table's window does not contain that time.
+    pub async fn call_in_window(
+        &self,
+        operation: Operation,
+        mut input: impl FnMut() -> Value,
+        table: &Table,
+        at_us: Option<i64>,
+    ) -> Option<Reply> {
+        let allowed = match at_us {
+            _ if !table.has_recovery => &[ErrorCode::PointInTimeRecoveryUnavailableException][..],
+            Some(_) => &[
+                ErrorCode::InvalidRestoreTimeException,
+                ErrorCode::InvalidExportTimeException,
+            ],
+            None => &[],
+        };
+        let reply = self.call_with(operation, &mut input, allowed).await?;
+        let Some(at_us) = at_us.filter(|_| reply.result.is_err() && table.has_recovery) else {
+            return Some(reply);
+        };
+        until_restorable(at_us).await;
+        let reply = self.call_with(operation, input, allowed).await?;
+        if reply.result.is_err() {
+            let promise = "a time inside the recovery window is rejected (PITR-CFG-015)";
+            self.driver.ensure(
+                self.is_before_window(table, at_us).await?,
+                promise,
+                &table.name,
+            )?;
+            self.driver.count(Situation::OutsideWindow);
+        }
+        Some(reply)
+    }
+
+    pub async fn is_before_window(&self, table: &Table, at_us: i64) -> Option<bool> {
+        let input = json!({ "TableName": table.name });
+        let body = self
+            .call(Operation::DescribeContinuousBackups, &input, &[])
+            .await?
+            .body()?;
+        let member = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime";
+        Some(at_us < self.driver.required(time_us(&body, member), member)? + SECOND_US)
+    }
+
+    /// Sends more simultaneous calls than the rate allows, and a second later exactly as many as it allows.
+    pub async fn burst(&self, table: Id, burst: Burst) -> Option<()> {
+        let (operation, limit) = match burst {
+            Burst::CreateBackup => (Operation::CreateBackup, 50),
+            Burst::ListBackups => (Operation::ListBackups, 5),
+            Burst::DescribeContinuousBackups => (Operation::DescribeContinuousBackups, 10),
+            _ => return self.unsupported(&burst),
+        };
+        let name = &self.table(table)?.name;
+        let call = |_| async move {
+            let client = Client::new(&self.driver);
+            let backup = (burst == Burst::CreateBackup).then(|| format!("burst-{}", client.number));
+            let request = client.request(
+                operation,
+                &json!({ "TableName": name, "BackupName": backup }),
+            )?;
+            client.send(request, None).await.1?.ok()
+        };
+        join_all((0..burst.calls()).map(call)).await;
+        sleep_us(SECOND_US + MILLISECOND_US).await;
+        let responses = join_all((0..limit).map(call)).await;
+        self.driver.count_if(
+            responses.iter().all(Option::is_some),
+            Situation::BurstAtLimit,
+        );
+        Some(())
+    }
+
+    /// Records what is left at the end, so that the checker sees lost backups and effects of throttled calls.
+    pub async fn audit(&self) {
+        let backups = self.driver.state.borrow().backups.clone();
+        for backup in backups
+            .values()
+            .filter(|it| !it.is_system && self.driver.scenario.final_restores)
+        {
+            self.restore_backup(backup, PROBE_NAME, Overrides::None)
+                .await;
+        }
+        self.list_backups(None).await;
+        let cursor = ("LastEvaluatedTableName", "ExclusiveStartTableName");
+        self.all_pages(Operation::ListTables, json!({}), cursor)
+            .await;
+    }
+}
+
+pub(super) fn until_restorable(at_us: i64) -> Sleep {
+    Sleep::until(at_us + RESTORABLE_AGE_US)
+}

@@ -1,0 +1,341 @@
+//! A client: sends requests over an unreliable network, records them, and retries.
+//!
+//! Methods return `None` to abandon the current step. If the reason is a finding, they have reported it.
+
+use std::rc::Rc;
+
+use lookback_checker::history::{Entry, Fault};
+use lookback_protocol::error::ErrorCode;
+use lookback_protocol::time::{HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US};
+use lookback_protocol::wire::{Operation, Request, Response};
+use serde_json::Value;
+
+use super::driver::Driver;
+use super::situations::Situation;
+use crate::draws::{Draws, Stream};
+use crate::runtime::{self, now_us, sleep_us};
+use crate::system::Answered;
+
+const TIMEOUT_US: i64 = 8 * SECOND_US;
+/// Longer than the band, so that a late write can cross it.
+const WRITE_DELAY_US_MAX: i64 = 90 * SECOND_US;
+/// The liveness bound: four times the longest export that the contract allows (EXPORT-FULL-018).
+const DEADLINE_US: i64 = 2 * HOUR_US;
+
+/// Errors that waiting removes.
+const TRANSIENT: [ErrorCode; 3] = [
+    ErrorCode::ThrottlingException,
+    ErrorCode::BackupInUseException,
+    ErrorCode::ContinuousBackupsUnavailableException,
+];
+
+pub(super) struct Client {
+    pub driver: Rc<Driver>,
+    pub draws: Draws,
+    pub number: u32,
+}
+
+/// The final response to a call.
+pub(super) struct Reply {
+    /// The id of the last attempt, if it was recorded.
+    pub id: Option<u64>,
+    pub result: Result<Response, ErrorCode>,
+}
+
+impl Reply {
+    /// The JSON body, if the call succeeded.
+    pub fn body(&self) -> Option<Value> {
+        let mut body = Vec::new();
+        self.result.as_ref().ok()?.to_json(&mut body);
+        serde_json::from_slice(&body).ok()
+    }
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum NetworkFault {
+    RequestLost,
+    ResponseLost,
+    Late,
+    Duplicated,
+}
+
+/// The history omits status polls. It shows the creation, import or deletion of a table as one entry, retries included:
+/// after an unanswered one, the checker could not tell which table a name refers to.
+fn records_each_attempt(operation: Operation) -> bool {
+    use Operation::{
+        CreateTable, DeleteTable, DescribeExport, DescribeImport, DescribeTable, ImportTable,
+    };
+    !matches!(
+        operation,
+        CreateTable | DeleteTable | ImportTable | DescribeTable | DescribeExport | DescribeImport
+    )
+}
+
+impl Client {
+    pub fn new(driver: &Rc<Driver>) -> Self {
+        let number = driver.next_client.replace(driver.next_client.get() + 1);
+        let draws = Draws::numbered(driver.scenario.seed, Stream::Clients, number);
+        Self {
+            driver: Rc::clone(driver),
+            draws,
+            number,
+        }
+    }
+
+    pub fn request(&self, operation: Operation, input: &Value) -> Option<Request> {
+        match Request::parse(operation, input.to_string().as_bytes()) {
+            Ok(request) => Some(request),
+            Err(error) => self
+                .driver
+                .fail("a generated request is invalid", format!("{error:?}")),
+        }
+    }
+
+    /// Makes one attempt. Calls on items name their `table`; only they can arrive after the timeout.
+    pub async fn send(&self, request: Request, table: Option<&str>) -> (Option<u64>, Answered) {
+        let (driver, operation) = (&self.driver, request.operation());
+        let recorder = &driver.stage.recorder;
+        let id = records_each_attempt(operation).then(|| recorder.call(self.number, &request));
+        let fault = self.draw_fault(id);
+        if let Some(table) = table.filter(|_| fault.is_some()) {
+            driver
+                .state
+                .borrow_mut()
+                .retired_names
+                .insert(table.to_owned());
+        }
+        let result = runtime::within_us(TIMEOUT_US, self.transmit(request, fault, table.is_some()))
+            .await
+            .flatten();
+        if let Some(id) = id {
+            recorder.returned(id, result.as_ref());
+        }
+        let outcome = match &result {
+            Some(Ok(_)) => "ok",
+            Some(Err(error)) => error.code.name(),
+            None => "no answer",
+        };
+        let (log, name) = (&driver.stage.log, format!("c{}", self.number));
+        log.event(&name, operation.name(), format_args!("{outcome}"));
+        log.trace(&name, "response", format_args!("{result:?}"));
+        if matches!(&result, Some(Err(error)) if error.code == ErrorCode::ThrottlingException) {
+            driver.count(Situation::Throttled);
+            driver.count_if(
+                operation == Operation::CreateBackup,
+                Situation::BackupThrottled,
+            );
+        }
+        (id, result)
+    }
+
+    fn draw_fault(&self, call: Option<u64>) -> Option<NetworkFault> {
+        let scenario = &self.driver.scenario;
+        let faults = [
+            (
+                NetworkFault::RequestLost,
+                "request-dropped",
+                scenario.lost_per_mille / 2,
+            ),
+            (
+                NetworkFault::ResponseLost,
+                "answer-dropped",
+                scenario.lost_per_mille.div_ceil(2),
+            ),
+            (NetworkFault::Late, "delayed", scenario.late_per_mille),
+            (
+                NetworkFault::Duplicated,
+                "duplicated",
+                scenario.duplicated_per_mille,
+            ),
+        ];
+        let (fault, kind, _) = faults
+            .into_iter()
+            .find(|(.., per_mille)| self.draws.chance(*per_mille))?;
+        let stage = &self.driver.stage;
+        stage
+            .log
+            .event("fault", kind, format_args!("c{}", self.number));
+        stage.recorder.push(Entry::Fault(Fault {
+            at_us: now_us(),
+            kind: kind.to_owned(),
+            call,
+            note: None,
+        }));
+        Some(fault)
+    }
+
+    /// Never resolves if the request or the response is lost.
+    async fn transmit(
+        &self,
+        request: Request,
+        fault: Option<NetworkFault>,
+        may_straggle: bool,
+    ) -> Answered {
+        let latency = || sleep_us(self.draws.between(200, 3_000));
+        let deliver = |request| Rc::clone(&self.driver.store).call(self.number, request);
+        let lose = |situation| {
+            self.driver.count(situation);
+            std::future::pending()
+        };
+        latency().await;
+        let result = match fault {
+            None => deliver(request).await,
+            Some(NetworkFault::RequestLost) => lose(Situation::RequestLost).await,
+            Some(NetworkFault::ResponseLost) => {
+                deliver(request).await;
+                lose(Situation::ResponseLost).await
+            }
+            Some(NetworkFault::Late) if may_straggle && self.draws.chance(500) => {
+                self.deliver_later(request, TIMEOUT_US);
+                lose(Situation::WriteAfterTimeout).await
+            }
+            Some(NetworkFault::Late) => {
+                sleep_us(self.draws.between(0, TIMEOUT_US - SECOND_US)).await;
+                deliver(request).await
+            }
+            Some(NetworkFault::Duplicated) => {
+                self.driver.count(Situation::Duplicated);
+                let first = deliver(request.clone()).await;
+                if may_straggle {
+                    self.deliver_later(request, 0);
+                } else {
+                    latency().await;
+                    deliver(request).await;
+                }
+                first
+            }
+        };
+        latency().await;
+        result
+    }
+
+    fn deliver_later(&self, request: Request, delay_us_min: i64) {
+        let delay = sleep_us(self.draws.between(delay_us_min, WRITE_DELAY_US_MAX));
+        let (store, number) = (Rc::clone(&self.driver.store), self.number);
+        self.driver.spawn(async move {
+            delay.await;
+            store.call(number, request).await;
+        });
+    }
+
+    /// Retries after timeouts and transient errors. Any other error is a finding unless it is `allowed`.
+    pub async fn call(
+        &self,
+        operation: Operation,
+        input: &Value,
+        allowed: &[ErrorCode],
+    ) -> Option<Reply> {
+        self.call_with(operation, || input.clone(), allowed).await
+    }
+
+    /// Like [`Self::call`], with a new input for each attempt.
+    pub async fn call_with(
+        &self,
+        operation: Operation,
+        mut input: impl FnMut() -> Value,
+        allowed: &[ErrorCode],
+    ) -> Option<Reply> {
+        let started_us = now_us();
+        loop {
+            match self.send(self.request(operation, &input())?, None).await {
+                (id, Some(Ok(response))) => {
+                    return Some(Reply {
+                        id,
+                        result: Ok(response),
+                    });
+                }
+                (id, Some(Err(error))) if allowed.contains(&error.code) => {
+                    return Some(Reply {
+                        id,
+                        result: Err(error.code),
+                    });
+                }
+                (_, Some(Err(error))) if !TRANSIENT.contains(&error.code) => {
+                    return self.driver.fail(
+                        "a valid request is rejected",
+                        format!("{} ({error})", operation.name()),
+                    );
+                }
+                _ => self.back_off(operation, started_us).await?,
+            }
+        }
+    }
+
+    /// Repeats a call until `extract` accepts its body, which is `null` after an `allowed` error.
+    pub async fn poll<T>(
+        &self,
+        operation: Operation,
+        input: &Value,
+        allowed: &[ErrorCode],
+        extract: impl Fn(&Value) -> Option<T>,
+    ) -> Option<T> {
+        let started_us = now_us();
+        loop {
+            let body = self.call(operation, input, allowed).await?.body();
+            if let Some(value) = extract(&body.unwrap_or_default()) {
+                return Some(value);
+            }
+            self.back_off(operation, started_us).await?;
+        }
+    }
+
+    /// Fetches all pages. `cursor` names the member of a response and that of the next request.
+    pub async fn all_pages(
+        &self,
+        operation: Operation,
+        mut input: Value,
+        cursor: (&str, &str),
+    ) -> Option<Vec<Response>> {
+        let mut pages = Vec::new();
+        loop {
+            let reply = self.call(operation, &input, &[]).await?;
+            let next = reply.body()?.get_mut(cursor.0).map(Value::take);
+            pages.extend(reply.result);
+            let Some(next) = next else { return Some(pages) };
+            if pages.len() > 10_000 {
+                return self.driver.fail("the pages do not end", operation.name());
+            }
+            input.as_object_mut()?.insert(cursor.1.to_owned(), next);
+        }
+    }
+
+    async fn back_off(&self, operation: Operation, started_us: i64) -> Option<()> {
+        let elapsed_us = now_us() - started_us;
+        if elapsed_us > DEADLINE_US {
+            self.driver
+                .state
+                .borrow_mut()
+                .unfinished
+                .push(format!("waiting on {}", operation.name()));
+            return None;
+        }
+        sleep_us((3 * elapsed_us).clamp(300 * MILLISECOND_US, 5 * MINUTE_US)).await;
+        Some(())
+    }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        self.driver.store.leave(self.number);
+    }
+}
+
+pub(super) fn text<'a>(body: &'a Value, pointer: &str) -> Option<&'a str> {
+    body.pointer(pointer)?.as_str()
+}
+
+pub(super) fn time_us(body: &Value, pointer: &str) -> Option<i64> {
+    Some((body.pointer(pointer)?.as_f64()? * 1e6).round() as i64)
+}
+
+pub(super) fn epoch_seconds(at_us: i64) -> f64 {
+    at_us as f64 / 1e6
+}
+
+/// The members of both objects.
+pub(super) fn merged(mut object: Value, more: impl Into<Value>) -> Value {
+    if let (Value::Object(members), Value::Object(more)) = (&mut object, more.into()) {
+        members.extend(more);
+    }
+    object
+}

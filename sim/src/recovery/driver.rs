@@ -1,0 +1,237 @@
+//! Executes the steps of a program, and holds the state that the clients share.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use futures::FutureExt;
+use futures::future::RemoteHandle;
+use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
+use lookback_traffic::dataset::Activity;
+use lookback_traffic::recovery::{Id, Step};
+
+use super::Scenario;
+use super::backups::Backup;
+use super::client::Client;
+use super::exports::Export;
+use super::situations::Situation;
+use super::tables::Table;
+use crate::run::WorkloadResult;
+use crate::runtime::{self, EPOCH_US, Sleep, now_us, sleep_us};
+use crate::{Broken, Stage, Store, Tally};
+
+/// Longer than every retention period of the contract.
+const DURATION_US_MIN: i64 = 40 * DAY_US;
+
+pub(super) struct Driver {
+    pub stage: Stage,
+    pub store: Rc<dyn Store>,
+    pub scenario: Scenario,
+    pub next_client: Cell<u32>,
+    pub state: RefCell<State>,
+    tally: RefCell<Tally>,
+    counts: RefCell<BTreeMap<&'static str, u64>>,
+    tasks: RefCell<Vec<RemoteHandle<()>>>,
+}
+
+/// What the steps have created. A step whose input is missing, as after a failed export, is skipped.
+#[derive(Default)]
+pub(super) struct State {
+    /// Includes deleted tables.
+    pub tables: BTreeMap<Id, Table>,
+    pub backups: BTreeMap<Id, Backup>,
+    pub exports: BTreeMap<Id, Export>,
+    pub marks_us: BTreeMap<Id, i64>,
+    /// The names of tables that may exist.
+    pub used_names: BTreeSet<String>,
+    /// Names that are never reused, because a write to them may still arrive.
+    pub retired_names: BTreeSet<String>,
+    pub unfinished: Vec<String>,
+}
+
+pub(super) async fn run(stage: Stage, store: Rc<dyn Store>, scenario: &Scenario) -> WorkloadResult {
+    let driver = Rc::new(Driver {
+        stage,
+        store,
+        scenario: scenario.clone(),
+        next_client: Cell::new(0),
+        state: RefCell::default(),
+        tally: RefCell::default(),
+        counts: RefCell::new(Situation::ALL.iter().map(|it| (it.name(), 0)).collect()),
+        tasks: RefCell::default(),
+    });
+    let client = Client::new(&driver);
+    for step in &scenario.steps {
+        driver
+            .stage
+            .log
+            .event("program", "step", format_args!("{step:?}"));
+        let completed = client.execute(step).await.is_some();
+        driver.check_invariants();
+        let mut tally = driver.tally.borrow_mut();
+        tally.begun += 1;
+        tally.ended += u32::from(completed);
+    }
+    Sleep::until(EPOCH_US + DURATION_US_MIN).await;
+    let next_task = || driver.tasks.borrow_mut().pop();
+    while let Some(task) = next_task() {
+        task.await;
+    }
+    client.audit().await;
+    driver.check_invariants();
+    WorkloadResult {
+        unfinished: driver.state.take().unfinished,
+        tally: driver.tally.take(),
+        sometimes: driver.counts.take(),
+        steps: None,
+    }
+}
+
+impl Driver {
+    /// Starts a task that the run waits for.
+    pub fn spawn<T>(&self, future: impl Future<Output = T> + 'static) {
+        let (task, handle) = async { drop(future.await) }.remote_handle();
+        runtime::spawn(task);
+        self.tasks.borrow_mut().push(handle);
+    }
+
+    pub fn count(&self, situation: Situation) {
+        self.count_if(true, situation);
+    }
+
+    pub fn count_if(&self, condition: bool, situation: Situation) {
+        *self
+            .counts
+            .borrow_mut()
+            .entry(situation.name())
+            .or_default() += u64::from(condition);
+    }
+
+    /// Reports a broken promise. Returns `None`, which abandons the step.
+    pub fn fail<T>(&self, promise: &'static str, subject: impl Into<String>) -> Option<T> {
+        let broken = Broken {
+            promise,
+            subject: subject.into(),
+        };
+        *self.tally.borrow_mut().broken.entry(broken).or_default() += 1;
+        None
+    }
+
+    pub fn ensure(&self, holds: bool, promise: &'static str, subject: &str) -> Option<()> {
+        if holds {
+            Some(())
+        } else {
+            self.fail(promise, subject)
+        }
+    }
+
+    /// Reports a missing member of a response, which would otherwise skip the step silently.
+    pub fn required<T>(&self, value: Option<T>, member: &str) -> Option<T> {
+        value.or_else(|| self.fail("a response lacks this member", member))
+    }
+
+    fn check_invariants(&self) {
+        if let Some(violation) = self.store.violated_invariant() {
+            self.fail::<()>("an invariant of the store is violated", violation);
+        }
+    }
+}
+
+impl Client {
+    async fn execute(&self, step: &Step) -> Option<()> {
+        match *step {
+            Step::CreateTable {
+                target,
+                ref data,
+                has_indexes,
+            } => self.create_table(target, data, has_indexes).await,
+            Step::Write { table } => self.write_round(table, Activity::Write).await,
+            Step::WriteExpiring { table } => {
+                let now_s = (now_us() / SECOND_US).unsigned_abs();
+                self.write_round(table, Activity::PutExpiring(now_s)).await
+            }
+            Step::Read { table } => self.scan(&self.table(table)?.name).await.map(drop),
+            Step::Wait { duration_s } => {
+                sleep_us(i64::try_from(duration_s).ok()? * SECOND_US)
+                    .map(Some)
+                    .await
+            }
+            Step::Mark { mark } => self.mark(mark),
+            Step::SetRecovery { table, period_days } => self.set_recovery(table, period_days).await,
+            Step::CreateBackup { table, backup } => self.create_backup(table, backup).await,
+            Step::DeleteBackup { backup } => self.delete_backup(backup).await,
+            Step::DeleteTable {
+                table,
+                system_backup,
+            } => self.delete_table(table, system_backup).await,
+            Step::RestoreBackup {
+                backup,
+                target,
+                overrides,
+            } => {
+                let copy = self
+                    .restore_backup(&self.backup(backup)?, target.name, overrides)
+                    .await?;
+                self.set_table(target.id, copy)
+            }
+            Step::RestoreToTime {
+                table,
+                mark,
+                target,
+                overrides,
+            } => {
+                let copy = self
+                    .restore_to_time(table, mark, target.name, overrides)
+                    .await?;
+                self.set_table(target.id, copy)
+            }
+            Step::Export {
+                table,
+                export,
+                format,
+                scope,
+            } => self.export(table, export, format, scope).await,
+            Step::ReadExport { export } => self.read_export_again(export).await,
+            Step::ImportExport { export, target } => self.import_export(export, target).await,
+            Step::ImportFiles {
+                ref data,
+                format,
+                objects,
+                target,
+                ..
+            } => self.import_files(data, format, objects, target).await,
+            Step::Change { table, change } => self.change(table, change).await,
+            Step::ListBackups { table } => self.list_backups(Some(&self.table(table)?.name)).await,
+            Step::ListExports { table } => self.list_exports(table).await,
+            Step::Burst { table, burst } => self.burst(table, burst).await,
+            _ => self.unsupported(step),
+        }
+    }
+
+    pub fn unsupported(&self, step: &impl std::fmt::Debug) -> Option<()> {
+        self.driver.fail(
+            "the simulation does not implement this step",
+            format!("{step:?}"),
+        )
+    }
+
+    /// Reads the client's skewed clock, while writers are busy on the newest table with PITR.
+    fn mark(&self, mark: Id) -> Option<()> {
+        let skew_ms = i64::from(self.driver.scenario.clock_skew_ms_max);
+        let at_ms = now_us() / MILLISECOND_US + self.draws.between(-skew_ms, skew_ms);
+        let mut state = self.driver.state.borrow_mut();
+        state.marks_us.insert(mark, at_ms * MILLISECOND_US);
+        if let Some((id, _)) = state
+            .tables
+            .iter()
+            .rfind(|(_, table)| table.has_recovery && !table.is_deleted)
+        {
+            self.write_around_instant(*id, at_ms * MILLISECOND_US);
+        }
+        Some(())
+    }
+
+    pub fn mark_us(&self, mark: Id) -> Option<i64> {
+        self.driver.state.borrow().marks_us.get(&mark).copied()
+    }
+}

@@ -1,0 +1,329 @@
+//! Steps that export tables. The items of the exported files become artefacts of the history.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use lookback_checker::history::Artefact;
+use lookback_formats::manifest::{FileEntry, Summary};
+use lookback_formats::{Md5, RecordReader};
+use lookback_protocol::error::ErrorCode;
+use lookback_protocol::export::ExportRecord;
+use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
+use lookback_protocol::value::Item;
+use lookback_protocol::wire::{Operation, Response};
+use lookback_traffic::artefact::{changed, raw};
+use lookback_traffic::recovery::{Format, Id, Scope};
+use serde_json::{Value, json};
+
+use super::OBJECT_STORE_FAILURE;
+use super::backups::until_restorable;
+use super::client::{Client, Reply, epoch_seconds, merged, text, time_us};
+use super::situations::Situation;
+use crate::runtime::{now_us, sleep_us};
+
+pub(super) const BUCKET: &str = "simulation";
+/// An attribute that only the concurrent writers' items have.
+const FILTER_ATTRIBUTE: &str = "writer";
+const READ_ATTEMPTS: usize = 100;
+
+/// A completed export.
+#[derive(Clone)]
+pub(super) struct Export {
+    pub table: Id,
+    pub format: Format,
+    /// The key of its summary manifest.
+    pub manifest: String,
+    arn: String,
+    call: Option<u64>,
+    export_time_us: Option<i64>,
+    completed_us: i64,
+    records: Vec<ExportRecord>,
+}
+
+impl Export {
+    pub fn items(&self) -> Vec<Arc<Item>> {
+        let items = self.records.iter().filter_map(|record| match record {
+            ExportRecord::Item(item) => Some(Arc::clone(item)),
+            ExportRecord::Change(_) => None,
+        });
+        items.collect()
+    }
+}
+
+impl Client {
+    pub fn completed_export(&self, id: Id) -> Option<Export> {
+        self.driver.state.borrow().exports.get(&id).cloned()
+    }
+
+    pub async fn export(&self, table: Id, id: Id, format: Format, scope: Scope) -> Option<()> {
+        let export = match scope {
+            Scope::Full { mark } => {
+                self.export_full(table, format, mark.and_then(|it| self.mark_us(it)))
+                    .await
+            }
+            Scope::Filtered => self.export_filtered(table, format).await,
+            Scope::Incremental {
+                from,
+                to,
+                new_image_only,
+            } => {
+                self.export_changes(
+                    table,
+                    format,
+                    (self.mark_us(from)?, self.mark_us(to)?),
+                    new_image_only,
+                )
+                .await
+            }
+            _ => return self.unsupported(&scope),
+        }?;
+        self.driver.state.borrow_mut().exports.insert(id, export);
+        Some(())
+    }
+
+    fn export_input(&self, table: Id, format: Format, members: Value) -> Option<Value> {
+        let input = json!({ "TableArn": self.table(table)?.arn, "S3Bucket": BUCKET, "ExportFormat": format.name() });
+        Some(merged(input, members))
+    }
+
+    async fn export_at(
+        &self,
+        table: Id,
+        format: Format,
+        at_us: Option<i64>,
+        filter: Option<Value>,
+    ) -> Option<Export> {
+        let members =
+            json!({ "ExportTime": at_us.map(epoch_seconds), "FilterSpecification": filter });
+        let input = self.export_input(table, format, members)?;
+        if at_us.is_none() {
+            self.write_around_band(table).await;
+        }
+        let reply = self
+            .call_in_window(
+                Operation::ExportTableToPointInTime,
+                || input.clone(),
+                &self.table(table)?,
+                at_us,
+            )
+            .await?;
+        self.finish_export(&reply, table, format).await
+    }
+
+    async fn export_full(&self, table: Id, format: Format, at_us: Option<i64>) -> Option<Export> {
+        let export = self.export_at(table, format, at_us, None).await?;
+        let kind = at_us.map_or("export", |_| "export-at");
+        self.record(&export, kind, export.export_time_us, &export.items())?;
+        Some(export)
+    }
+
+    /// A history cannot hold a partial artefact, so only the filter is checked.
+    async fn export_filtered(&self, table: Id, format: Format) -> Option<Export> {
+        let filter = json!({ "FilterExpression": "attribute_exists(#a)", "ExpressionAttributeNames": { "#a": FILTER_ATTRIBUTE } });
+        let export = self.export_at(table, format, None, Some(filter)).await?;
+        let matches = export
+            .items()
+            .iter()
+            .all(|item| item.contains_key(FILTER_ATTRIBUTE));
+        self.driver.ensure(
+            matches,
+            "an exported item does not match the filter (EXPORT-FULL-023)",
+            &export.arn,
+        )?;
+        Some(export)
+    }
+
+    /// Applied to a full export of its start, an incremental export must give the items at its end.
+    async fn export_changes(
+        &self,
+        table: Id,
+        format: Format,
+        (from_us, to_us): (i64, i64),
+        new_image_only: bool,
+    ) -> Option<Export> {
+        let base = self.export_full(table, format, Some(from_us)).await?;
+        let period = json!({
+            "ExportFromTime": epoch_seconds(from_us),
+            "ExportToTime": epoch_seconds(to_us),
+            "ExportViewType": new_image_only.then_some("NEW_IMAGE"),
+        });
+        let members =
+            json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period });
+        let input = self.export_input(table, format, members)?;
+        until_restorable(to_us).await;
+        let allowed = [
+            ErrorCode::InvalidExportTimeException,
+            ErrorCode::ValidationException,
+        ];
+        let reply = self
+            .call(Operation::ExportTableToPointInTime, &input, &allowed)
+            .await?;
+        if reply.result.is_err() && (15 * MINUTE_US..=DAY_US).contains(&(to_us - from_us)) {
+            let source = self.table(table)?;
+            let promise = "a valid period is rejected (EXPORT-INCR-006, -007)";
+            self.driver.ensure(
+                self.is_before_window(&source, from_us).await?,
+                promise,
+                &source.name,
+            )?;
+        }
+        let export = self.finish_export(&reply, table, format).await?;
+        let changes = export.records.iter().filter_map(|record| match record {
+            ExportRecord::Change(change) => Some(change.clone()),
+            ExportRecord::Item(_) => None,
+        });
+        // The end is not part of the period (EXPORT-INCR-003).
+        self.record(
+            &export,
+            "export-at",
+            Some(to_us - 1),
+            &changed(base.items(), changes.collect()),
+        )?;
+        self.driver
+            .count_if(!export.records.is_empty(), Situation::IncrementalApplied);
+        Some(export)
+    }
+
+    fn record(
+        &self,
+        export: &Export,
+        kind: &str,
+        anchor_us: Option<i64>,
+        items: &[Arc<Item>],
+    ) -> Option<()> {
+        self.driver.stage.recorder.artefact(Artefact {
+            kind: kind.to_owned(),
+            table: self.table(export.table)?.name,
+            call: export.call,
+            anchor_us,
+            items: raw(items),
+            ..Artefact::default()
+        });
+        Some(())
+    }
+
+    /// Waits for an export, if it was accepted, and reads its files.
+    async fn finish_export(&self, started: &Reply, table: Id, format: Format) -> Option<Export> {
+        let body = started.body()?;
+        let arn = self
+            .driver
+            .required(text(&body, "/ExportDescription/ExportArn"), "ExportArn")?;
+        let input = json!({ "ExportArn": arn });
+        let description = self
+            .until_completed(
+                Operation::DescribeExport,
+                &input,
+                "ExportDescription",
+                "/ExportStatus",
+            )
+            .await?;
+        let manifest = self
+            .driver
+            .required(text(&description, "/ExportManifest"), "ExportManifest")?;
+        let Some(records) = self.read_records(manifest).await else {
+            return self.driver.fail(
+                "the files of a completed export are missing or damaged (EXPORT-FORMAT-017)",
+                arn,
+            );
+        };
+        Some(Export {
+            table,
+            format,
+            manifest: manifest.to_owned(),
+            arn: arn.to_owned(),
+            call: started.id,
+            export_time_us: time_us(&description, "/ExportTime"),
+            completed_us: now_us(),
+            records,
+        })
+    }
+
+    /// Polls an export or an import until it ends. Returns its description, the `member` of the response, if it completed.
+    pub async fn until_completed(
+        &self,
+        operation: Operation,
+        input: &Value,
+        member: &str,
+        status: &str,
+    ) -> Option<Value> {
+        let ended = |body: &Value| {
+            body.get(member)
+                .filter(|it| text(it, status) != Some("IN_PROGRESS"))
+                .cloned()
+        };
+        let description = self.poll(operation, input, &[], ended).await?;
+        if text(&description, status) == Some("COMPLETED") {
+            return Some(description);
+        }
+        let code = text(&description, "/FailureCode").unwrap_or_default();
+        self.driver.ensure(
+            code == OBJECT_STORE_FAILURE,
+            "an export or import fails without a fault",
+            code,
+        )?;
+        self.driver.count(Situation::TransferFailed);
+        None
+    }
+
+    async fn read_object(&self, key: &str) -> Option<Rc<[u8]>> {
+        for _ in 0..READ_ATTEMPTS {
+            if let Some(bytes) = Rc::clone(&self.driver.store).object(key.to_owned()).await {
+                return Some(bytes);
+            }
+            sleep_us(SECOND_US).await;
+        }
+        None
+    }
+
+    /// `None` if a file is unreadable, or does not match the checksums and the count of the manifests.
+    async fn read_records(&self, manifest: &str) -> Option<Vec<ExportRecord>> {
+        let summary = Summary::read(&self.read_object(manifest).await?).ok()?;
+        let format = lookback_formats::Format::from_name(&summary.output_format)?;
+        let mut records = Vec::new();
+        for file in
+            FileEntry::read_all(&self.read_object(&summary.manifest_files_s3_key).await?).ok()?
+        {
+            let bytes = self.read_object(&file.data_file_s3_key).await;
+            let bytes = bytes.filter(|bytes| Md5::of(bytes).to_base64() == file.md5_checksum)?;
+            for record in RecordReader::new(&*bytes, format) {
+                records.push(record.ok()?);
+            }
+        }
+        (records.len() as u64 == summary.item_count).then_some(records)
+    }
+
+    pub async fn read_export_again(&self, id: Id) -> Option<()> {
+        let export = self.completed_export(id)?;
+        let is_unchanged = self.read_records(&export.manifest).await == Some(export.records);
+        self.driver.ensure(
+            is_unchanged,
+            "the files of an export have changed (SURVIVAL-011)",
+            &export.arn,
+        )
+    }
+
+    pub async fn list_exports(&self, table: Id) -> Option<()> {
+        let input = json!({ "TableArn": self.table(table)?.arn, "MaxResults": 2 });
+        let pages = self
+            .all_pages(Operation::ListExports, input, ("NextToken", "NextToken"))
+            .await?;
+        let summaries = pages.into_iter().filter_map(|page| match page {
+            Response::ListExports(output) => output.export_summaries,
+            _ => None,
+        });
+        let listed: Vec<String> = summaries.flatten().filter_map(|it| it.export_arn).collect();
+        let state = self.driver.state.borrow();
+        // Exports are listed for 90 days from their start.
+        let mut recent = state
+            .exports
+            .values()
+            .filter(|it| it.table == table && now_us() - it.completed_us < 89 * DAY_US);
+        recent.try_for_each(|it| {
+            self.driver.ensure(
+                listed.contains(&it.arn),
+                "an export is not listed (EXPORT-API-001)",
+                &it.arn,
+            )
+        })
+    }
+}

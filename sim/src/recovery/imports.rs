@@ -1,0 +1,122 @@
+//! Steps that import tables. The history declares the source's items as the table's initial content, so the checker
+//! compares them with the first scan.
+
+use std::sync::Arc;
+
+use lookback_checker::history::{self, Entry};
+use lookback_protocol::export::ExportRecord;
+use lookback_protocol::value::Item;
+use lookback_protocol::wire::Operation;
+use lookback_traffic::artefact::raw;
+use lookback_traffic::dataset::{Activity, Dataset};
+use lookback_traffic::recovery::{Format, Id, NewTable};
+use serde_json::value::to_raw_value;
+use serde_json::{Value, json};
+
+use super::client::{Client, merged, text};
+use super::exports::BUCKET;
+use super::situations::Situation;
+use crate::runtime::now_us;
+
+fn source(prefix: &str, format: &str, compression: &str) -> Value {
+    json!({
+        "S3BucketSource": { "S3Bucket": BUCKET, "S3KeyPrefix": prefix },
+        "InputFormat": format,
+        "InputCompressionType": compression,
+    })
+}
+
+impl Client {
+    pub async fn import_export(&self, id: Id, target: NewTable) -> Option<()> {
+        let export = self.completed_export(id)?;
+        let (folder, _) = export.manifest.rsplit_once('/')?;
+        let source = source(&format!("{folder}/data/"), export.format.name(), "GZIP");
+        self.import(
+            source,
+            &self.table(export.table)?.data,
+            &export.items(),
+            target,
+        )
+        .await?;
+        self.driver.count(Situation::ExportImported);
+        Some(())
+    }
+
+    /// Uploads the first round of `data` uncompressed, and imports it. Small datasets are never drawn as CSV.
+    pub async fn import_files(
+        &self,
+        data: &Dataset,
+        format: Format,
+        objects: u16,
+        target: NewTable,
+    ) -> Option<()> {
+        let Some(format) = lookback_formats::Format::from_name(format.name()) else {
+            return self.unsupported(&format);
+        };
+        let data = data.after(Activity::Write, [].into());
+        let items: Vec<_> = data
+            .contents()
+            .items()
+            .map(|(_, item)| Arc::new(item.clone()))
+            .collect();
+        let prefix = format!("import-{}/", target.id);
+        let items_per_object = items.len().div_ceil(objects.max(1).into()).max(1);
+        for (number, chunk) in items.chunks(items_per_object).enumerate() {
+            let mut bytes = Vec::new();
+            for item in chunk {
+                format.write_record(&ExportRecord::Item(Arc::clone(item)), &mut bytes);
+            }
+            self.driver
+                .store
+                .put_object(format!("{prefix}{number}"), bytes);
+        }
+        self.import(
+            source(&prefix, format.name(), "NONE"),
+            &data,
+            &items,
+            target,
+        )
+        .await
+    }
+
+    async fn import(
+        &self,
+        source: Value,
+        data: &Dataset,
+        items: &[Arc<Item>],
+        target: NewTable,
+    ) -> Option<()> {
+        let name = self.reserve_name(target.name);
+        let definition = merged(
+            json!({ "TableName": name }),
+            data.schema().definition(|index| !index.is_local),
+        );
+        let members = json!({ "ClientToken": format!("import-{}", target.id), "TableCreationParameters": definition });
+        let body = self
+            .call(Operation::ImportTable, &merged(source, members), &[])
+            .await?
+            .body()?;
+        let input = json!({ "ImportArn": text(&body, "/ImportTableDescription/ImportArn") });
+        self.driver
+            .stage
+            .recorder
+            .push(Entry::Table(history::Table {
+                name: name.clone(),
+                at_us: now_us(),
+                key_schema: to_raw_value(definition.get("KeySchema")?).ok()?,
+                attribute_definitions: to_raw_value(definition.get("AttributeDefinitions")?)
+                    .ok()?,
+                items: raw(items),
+            }));
+        self.until_completed(
+            Operation::DescribeImport,
+            &input,
+            "ImportTableDescription",
+            "/ImportStatus",
+        )
+        .await?;
+        let table = self.new_table(name, data).await?;
+        self.scan(&table.name).await?;
+        self.set_table(target.id, table)
+    }
+}

@@ -1,0 +1,103 @@
+//! The inputs of a recovery run.
+
+use lookback_protocol::time::{DAY_US, SECOND_US};
+use lookback_traffic::recovery::{Program, Programs, Step};
+use serde::{Deserialize, Serialize};
+
+use crate::draws::{Draws, Stream};
+use crate::plan::{Plan, Profile, Rates};
+
+/// A recovery program, the clients beside it, and the faults of their network.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Scenario {
+    /// The seed of all random decisions during the run.
+    pub seed: u64,
+    /// The number of clients that write concurrently with the program.
+    pub(super) writers: u8,
+    /// The share of calls whose request or response is lost.
+    pub(super) lost_per_mille: u32,
+    pub(super) late_per_mille: u32,
+    pub(super) duplicated_per_mille: u32,
+    /// The maximum error of the clock from which a client takes restore and export times.
+    pub(super) clock_skew_ms_max: u32,
+    /// Whether the remaining USER backups are restored at the end.
+    pub(super) final_restores: bool,
+    pub(super) steps: Vec<Step>,
+}
+
+impl Scenario {
+    /// The scenario of a seed. Each kind of fault is absent, rare or frequent.
+    pub fn new(seed: u64) -> Self {
+        let draws = Draws::new(seed, Stream::Swarm);
+        let pick = |values: &[u32]| draws.pick(values).copied().unwrap_or(0);
+        let mut programs = Programs::default();
+        programs.has_small_data = true;
+        Self {
+            seed,
+            writers: 3,
+            lost_per_mille: pick(&[0, 0, 10, 40]),
+            late_per_mille: pick(&[0, 0, 10, 40]),
+            duplicated_per_mille: pick(&[0, 0, 10, 40]),
+            clock_skew_ms_max: pick(&[0, 500, 90_000]),
+            final_restores: true,
+            steps: programs.draw(seed, 0).steps().to_vec(),
+        }
+    }
+
+    /// Checks a scenario that was read from a file.
+    ///
+    /// # Errors
+    /// A message that names the invalid member.
+    pub fn validate(&self) -> Result<(), String> {
+        if self
+            .lost_per_mille
+            .max(self.late_per_mille)
+            .max(self.duplicated_per_mille)
+            > 200
+        {
+            return Err("scenario: each of the `_per_mille` members is at most 200".to_owned());
+        }
+        if self.wait_us() > 365 * DAY_US {
+            return Err("scenario.steps: the waits add up to more than 365 days".to_owned());
+        }
+        let valid = self.program();
+        for (index, step) in self.steps.iter().enumerate() {
+            if let Step::CreateTable { data, .. } | Step::ImportFiles { data, .. } = step
+                && let Some(problem) = data.problem()
+            {
+                return Err(format!("scenario.steps[{index}]: {problem}"));
+            }
+            if valid.steps().get(index) != Some(step) {
+                return Err(format!(
+                    "scenario.steps[{index}] cannot follow the earlier steps: check the ids that it uses"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn program(&self) -> Program {
+        Program::new(self.steps.iter().cloned())
+    }
+
+    /// The sum of the program's waits.
+    pub(super) fn wait_us(&self) -> i64 {
+        let total_s = self.steps.iter().fold(0_i64, |total_s, step| match step {
+            Step::Wait { duration_s } => total_s.saturating_add_unsigned(*duration_s),
+            _ => total_s,
+        });
+        total_s.saturating_mul(SECOND_US)
+    }
+
+    /// A plan without faults, because a store's context and a report need one.
+    pub(super) fn plan(&self, name: &str) -> Plan {
+        let profile = Profile {
+            name: name.to_owned(),
+            clients: 1,
+            rates: Rates::default(),
+            ..Profile::quick(self.seed)
+        };
+        Plan::new(self.seed, profile)
+    }
+}

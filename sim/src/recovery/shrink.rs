@@ -1,0 +1,121 @@
+//! Shrinks a failing scenario: first its faults and writers, then its program.
+
+use lookback_traffic::recovery::Program;
+
+use super::{Scenario, run};
+use crate::shrink::{Bound, Size};
+use crate::{Finding, System, Watch};
+
+/// The result of [`shrink`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ShrunkScenario {
+    /// The smallest scenario found.
+    pub scenario: Scenario,
+    /// The original size. `load_us` is the sum of the program's waits.
+    pub before: Size,
+    /// The size of `scenario`.
+    pub after: Size,
+    /// The number of runs used.
+    pub runs: u32,
+    /// False if the bound stopped the search.
+    pub finished: bool,
+}
+
+const SIMPLIFICATIONS: [fn(&mut Scenario); 7] = [
+    |it| it.lost_per_mille = 0,
+    |it| it.late_per_mille = 0,
+    |it| it.duplicated_per_mille = 0,
+    |it| it.clock_skew_ms_max = 0,
+    |it| it.writers = 0,
+    |it| it.writers = it.writers.min(1),
+    |it| it.final_restores = false,
+];
+
+/// Shrinks a scenario whose run has this finding.
+pub fn shrink(
+    system: &dyn System,
+    scenario: &Scenario,
+    finding: &Finding,
+    bound: Bound<'_>,
+) -> ShrunkScenario {
+    let (before, _) = measure(system, scenario);
+    let best = ShrunkScenario {
+        scenario: scenario.clone(),
+        before,
+        after: before,
+        runs: 1,
+        finished: true,
+    };
+    let mut search = Search {
+        system,
+        finding,
+        bound,
+        best,
+    };
+    loop {
+        let start = search.best.scenario.clone();
+        for simplify in SIMPLIFICATIONS {
+            search.attempt(simplify);
+        }
+        // Removing a step also removes those that depend on it, so early steps promise the most.
+        let mut index = 0;
+        while index < search.best.scenario.steps.len() {
+            let removed = search.attempt(|it| {
+                it.steps.remove(index);
+                it.steps = it.program().steps().to_vec();
+            });
+            index += usize::from(!removed);
+        }
+        while search.best.finished && search.simplify_program() {}
+        if search.best.scenario == start {
+            return search.best;
+        }
+    }
+}
+
+fn measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
+    let result = run(system, scenario, Watch::default());
+    let size = Size {
+        steps: scenario.steps.len(),
+        faults: result.as_ref().map_or(0, |report| report.fault_count()),
+        load_us: scenario.wait_us(),
+    };
+    (size, Finding::all(&result))
+}
+
+struct Search<'a, 'b> {
+    system: &'a dyn System,
+    finding: &'a Finding,
+    bound: Bound<'b>,
+    best: ShrunkScenario,
+}
+
+impl Search<'_, '_> {
+    /// Keeps a change if the finding remains.
+    fn attempt(&mut self, change: impl FnOnce(&mut Scenario)) -> bool {
+        let best = &mut self.best;
+        let mut candidate = best.scenario.clone();
+        change(&mut candidate);
+        best.finished &=
+            best.runs < self.bound.runs_max && (self.bound.go_on)(best.runs, best.after);
+        if !best.finished || candidate == best.scenario {
+            return false;
+        }
+        best.runs += 1;
+        let (size, findings) = measure(self.system, &candidate);
+        let fails = findings.contains(self.finding);
+        if fails {
+            (best.scenario, best.after) = (candidate, size);
+        }
+        fails
+    }
+
+    fn simplify_program(&mut self) -> bool {
+        let programs = self.best.scenario.program().simplifications();
+        programs
+            .iter()
+            .map(Program::steps)
+            .any(|steps| self.attempt(|it| it.steps = steps.to_vec()))
+    }
+}

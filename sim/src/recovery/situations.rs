@@ -1,0 +1,61 @@
+//! The edges that a campaign of recovery runs must reach.
+
+#![cfg_attr(
+    not(test),
+    expect(dead_code, reason = "only the test reads the descriptions")
+)]
+
+crate::sometimes::situations! {
+    Situation:
+    /// A write is acknowledged 60 to 63 seconds before a backup or an export.
+    WriteBeforeBand "write-just-before-the-band";
+    /// A write is acknowledged 57 to 60 seconds before or after a backup or an export.
+    WriteInsideBand "write-just-inside-the-band";
+    /// A write is acknowledged 60 to 63 seconds after a backup or an export.
+    WriteAfterBand "write-just-after-the-band";
+    /// A SYSTEM backup is restored in the last five seconds of its 35 days.
+    RestoreBeforeExpiry "restore-just-before-expiry";
+    /// A SYSTEM backup is gone in the first seconds after its 35 days.
+    GoneAfterExpiry "gone-just-after-expiry";
+    /// A burst of exactly the documented rate is accepted.
+    BurstAtLimit "burst-at-the-limit";
+    /// A call is throttled.
+    Throttled "call-throttled";
+    /// A CreateBackup is throttled.
+    BackupThrottled "backup-throttled";
+    /// A write is rejected because its table has just been deleted.
+    WriteRacesDeletion "write-races-a-deletion";
+    /// A USER backup is restored after its table was deleted.
+    RestoreAfterDeletion "restore-after-deletion";
+    /// A backup is restored while another table has the name of its source.
+    RestoreAfterRecreation "restore-after-recreation";
+    /// A USER backup is restored after more than 35 days.
+    OldBackupRestored "user-backup-outlives-35-days";
+    /// A table is restored to a point in time.
+    RestoredToTime "point-in-time-restored";
+    /// A restore or an export is rejected because its time is outside the recovery window.
+    OutsideWindow "time-outside-the-window";
+    /// An incremental export with changes is applied to a full one.
+    IncrementalApplied "incremental-export-applied";
+    /// An export is imported and compared.
+    ExportImported "export-imported";
+    /// An export or an import fails because the object store does.
+    TransferFailed "transfer-failed";
+    /// A request is lost.
+    RequestLost "request-lost";
+    /// A call is executed, and its response is lost.
+    ResponseLost "response-lost";
+    /// A write arrives after its client has given up.
+    WriteAfterTimeout "write-after-its-timeout";
+    /// A request arrives twice.
+    Duplicated "request-duplicated";
+}
+
+#[test]
+fn every_situation_is_documented() {
+    let page = include_str!("../../../docs/simulation-reference.md");
+    for situation in Situation::ALL {
+        let row = format!("| `{}` | {} |", situation.name(), situation.about());
+        assert!(page.contains(&row), "{row}");
+    }
+}

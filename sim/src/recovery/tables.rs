@@ -1,0 +1,292 @@
+//! Steps that create, write, change, read and delete tables.
+
+use std::sync::Arc;
+
+use lookback_protocol::error::ErrorCode::{
+    self, ResourceInUseException, ResourceNotFoundException, ValidationException,
+};
+use lookback_protocol::time::{DAY_US, SECOND_US};
+use lookback_protocol::value::Item;
+use lookback_protocol::wire::{Operation, Response};
+use lookback_traffic::dataset::{Activity, Dataset};
+use lookback_traffic::recovery::{Change, Id, NewTable};
+use serde_json::{Map, Value, json};
+
+use super::client::{Client, merged, text};
+use crate::runtime::{now_us, sleep_us};
+
+#[derive(Clone)]
+pub(super) struct Table {
+    pub name: String,
+    pub arn: String,
+    /// Generates the program's next writes.
+    pub data: Dataset,
+    pub has_recovery: bool,
+    pub is_deleted: bool,
+    has_ttl: bool,
+    has_expiring_items: bool,
+}
+
+impl Table {
+    /// The members of CreateTable without name and indexes.
+    pub fn key_definition(&self) -> Map<String, Value> {
+        self.data.schema().definition(|_| false)
+    }
+}
+
+fn global_indexes(description: &Value) -> impl Iterator<Item = &Value> {
+    description
+        .get("GlobalSecondaryIndexes")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten()
+}
+
+impl Client {
+    pub fn table(&self, id: Id) -> Option<Table> {
+        self.driver.state.borrow().tables.get(&id).cloned()
+    }
+
+    pub fn set_table(&self, id: Id, table: Table) -> Option<()> {
+        self.driver.state.borrow_mut().tables.insert(id, table);
+        Some(())
+    }
+
+    /// Reserves the name with this number. A suffix avoids tables that unanswered calls may have created.
+    pub fn reserve_name(&self, number: Id) -> String {
+        let mut state = self.driver.state.borrow_mut();
+        let mut names = (0_u32..).map(|suffix| format!("table-{number}-{suffix}"));
+        let name = names.find(|name| {
+            !state.retired_names.contains(name) && state.used_names.insert(name.clone())
+        });
+        name.unwrap_or_default()
+    }
+
+    /// Waits until a table and its indexes are ACTIVE, and returns its description.
+    async fn until_active(&self, name: &str) -> Option<Value> {
+        let active = |body: &Value| {
+            let table = body.get("Table")?;
+            let indexes_ready =
+                global_indexes(table).all(|it| text(it, "/IndexStatus") == Some("ACTIVE"));
+            (indexes_ready && text(table, "/TableStatus")? == "ACTIVE").then(|| table.clone())
+        };
+        self.poll(
+            Operation::DescribeTable,
+            &json!({ "TableName": name }),
+            &[ResourceNotFoundException],
+            active,
+        )
+        .await
+    }
+
+    /// Waits for a table that is being created, restored or imported.
+    pub async fn new_table(&self, name: String, data: &Dataset) -> Option<Table> {
+        let description = self.until_active(&name).await?;
+        Some(Table {
+            name,
+            arn: self
+                .driver
+                .required(text(&description, "/TableArn"), "TableArn")?
+                .to_owned(),
+            data: data.clone(),
+            has_recovery: false,
+            is_deleted: false,
+            has_ttl: false,
+            has_expiring_items: false,
+        })
+    }
+
+    /// Records a call and its retries as one. A retry that fails with one of `repeated` shows that an earlier attempt
+    /// succeeded; `description` then stands in for its lost response.
+    async fn call_as_one(
+        &self,
+        operation: Operation,
+        input: &Value,
+        repeated: &[ErrorCode],
+        description: &Value,
+    ) -> Option<()> {
+        let recorder = &self.driver.stage.recorder;
+        let id = recorder.call(self.number, &self.request(operation, input)?);
+        let result = self.call(operation, input, repeated).await?.result;
+        let substitute = |_| {
+            Response::parse(
+                operation,
+                json!({ "TableDescription": description })
+                    .to_string()
+                    .as_bytes(),
+            )
+        };
+        recorder.returned(id, Some(&result.or_else(substitute)));
+        Some(())
+    }
+
+    pub async fn create_table(
+        &self,
+        target: NewTable,
+        data: &Dataset,
+        has_indexes: bool,
+    ) -> Option<()> {
+        let name = self.reserve_name(target.name);
+        let input = merged(
+            json!({ "TableName": name }),
+            data.schema().definition(|_| has_indexes),
+        );
+        self.call_as_one(
+            Operation::CreateTable,
+            &input,
+            &[ResourceInUseException],
+            &json!({}),
+        )
+        .await?;
+        self.set_table(target.id, self.new_table(name, data).await?)
+    }
+
+    pub async fn delete_table(&self, id: Id, system_backup: Option<Id>) -> Option<()> {
+        let table = Table {
+            is_deleted: true,
+            ..self.table(id)?
+        };
+        let description = self.until_active(&table.name).await?;
+        self.write_around_instant(id, now_us() + 2 * SECOND_US);
+        sleep_us(2 * SECOND_US).await;
+        let input = json!({ "TableName": table.name });
+        let repeated = [ResourceInUseException, ResourceNotFoundException];
+        self.call_as_one(Operation::DeleteTable, &input, &repeated, &description)
+            .await?;
+        self.poll(
+            Operation::DescribeTable,
+            &input,
+            &[ResourceNotFoundException],
+            Value::as_null,
+        )
+        .await?;
+        self.set_table(id, table.clone());
+        // Lets the writers' last calls return before the name is reused.
+        sleep_us(SECOND_US).await;
+        self.driver
+            .state
+            .borrow_mut()
+            .used_names
+            .remove(&table.name);
+        if table.has_recovery {
+            let backup = self
+                .find_system_backup(id, text(&description, "/TableId"))
+                .await?;
+            self.driver
+                .state
+                .borrow_mut()
+                .backups
+                .extend(system_backup.zip(Some(backup)));
+        }
+        Some(())
+    }
+
+    /// Sends each write once. The checker derives the items from the responses, so lost and rejected writes are fine.
+    pub async fn write_round(&self, id: Id, activity: Activity) -> Option<()> {
+        let mut table = self.table(id)?;
+        let schema = table.data.schema();
+        for write in table.data.next_writes(activity) {
+            let request = self.request(
+                Operation::from_name(write.operation)?,
+                &write.body(&schema, &table.name),
+            )?;
+            self.send(request, Some(&table.name)).await;
+        }
+        table.data = table.data.after(activity, [].into());
+        table.has_expiring_items |= activity != Activity::Write;
+        self.set_table(id, table)
+    }
+
+    pub async fn scan(&self, name: &str) -> Option<Vec<Arc<Item>>> {
+        let input = json!({ "TableName": name, "ConsistentRead": true });
+        let pages = self
+            .all_pages(
+                Operation::Scan,
+                input,
+                ("LastEvaluatedKey", "ExclusiveStartKey"),
+            )
+            .await?;
+        let items = pages.into_iter().filter_map(|page| match page {
+            Response::Scan(output) => output.items,
+            _ => None,
+        });
+        Some(items.flatten().map(|item| item.0).collect())
+    }
+
+    pub async fn set_recovery(&self, id: Id, period_days: Option<u8>) -> Option<()> {
+        let table = Table {
+            has_recovery: period_days.is_some(),
+            ..self.table(id)?
+        };
+        let specification = json!({ "PointInTimeRecoveryEnabled": table.has_recovery, "RecoveryPeriodInDays": period_days });
+        let input =
+            json!({ "TableName": table.name, "PointInTimeRecoverySpecification": specification });
+        self.call(Operation::UpdateContinuousBackups, &input, &[])
+            .await?;
+        self.set_table(id, table)
+    }
+
+    pub async fn change(&self, id: Id, change: Change) -> Option<()> {
+        let mut table = self.table(id)?;
+        let description = self.until_active(&table.name).await?;
+        let (operation, members) = match change {
+            Change::ToggleStream => {
+                let enable =
+                    description.pointer("/StreamSpecification/StreamEnabled") != Some(&json!(true));
+                let stream = json!({ "StreamEnabled": enable, "StreamViewType": enable.then_some("KEYS_ONLY") });
+                (
+                    Operation::UpdateTable,
+                    json!({ "StreamSpecification": stream }),
+                )
+            }
+            Change::ToggleTimeToLive => {
+                table.has_ttl = !table.has_ttl;
+                let ttl = json!({ "Enabled": table.has_ttl, "AttributeName": "expires_s" });
+                (
+                    Operation::UpdateTimeToLive,
+                    json!({ "TimeToLiveSpecification": ttl }),
+                )
+            }
+            Change::ToggleIndex(position) => (
+                Operation::UpdateTable,
+                toggle_index(&table.data, position, &description)?,
+            ),
+            _ => return self.unsupported(&change),
+        };
+        // A retry after a lost response finds the change already made.
+        let repeated = [
+            ValidationException,
+            ResourceInUseException,
+            ResourceNotFoundException,
+            ErrorCode::LimitExceededException,
+        ];
+        self.call(
+            operation,
+            &merged(json!({ "TableName": table.name }), members),
+            &repeated,
+        )
+        .await?;
+        self.until_active(&table.name).await?;
+        if table.has_ttl && std::mem::take(&mut table.has_expiring_items) {
+            // Half of the time that expiry may take (TTL-006), so that later steps can overlap with it.
+            sleep_us(DAY_US).await;
+        }
+        self.set_table(id, table)
+    }
+}
+
+/// The members of an UpdateTable request that creates the index, or deletes it if it exists.
+fn toggle_index(data: &Dataset, position: usize, description: &Value) -> Option<Value> {
+    let schema = data.schema();
+    let name = schema.indexes.get(position)?.name;
+    if global_indexes(description).any(|index| text(index, "/IndexName") == Some(name)) {
+        return Some(
+            json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": name } }] }),
+        );
+    }
+    let definition = schema.definition(|index| index.name == name);
+    Some(json!({
+        "AttributeDefinitions": definition.get("AttributeDefinitions"),
+        "GlobalSecondaryIndexUpdates": [{ "Create": definition.get("GlobalSecondaryIndexes")?.get(0) }],
+    }))
+}
