@@ -3,7 +3,7 @@
 //! The specimen knows nothing of DynamoDB's one-minute band. It stays within the band because its clock skew does.
 
 use lookback_checker::Contract;
-use lookback_checker::contract::{Around, Scope};
+use lookback_checker::contract::{Scope, TimeMargins};
 use lookback_protocol::time::MINUTE_US;
 
 use crate::plan::Profile;
@@ -22,11 +22,11 @@ pub fn contract(profile: &Profile) -> Contract {
     let skew_us = contract.skew_us;
     for promise in contract.artefacts.values_mut() {
         // The checker widens each band by the skew, but the documented minute already includes it.
-        if promise.band_us == Around::both(MINUTE_US) {
-            promise.band_us = Around::both(MINUTE_US - skew_us);
+        if promise.band_us == TimeMargins::both(MINUTE_US) {
+            promise.band_us = TimeMargins::both(MINUTE_US - skew_us);
         }
         if let Some(margin) = &mut promise.margin_us {
-            *margin = Around::both(margin.before + skew_us);
+            *margin = TimeMargins::both(margin.before + skew_us);
         }
         promise.tied = Scope::Item;
     }

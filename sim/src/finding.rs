@@ -28,14 +28,14 @@ pub enum Finding {
 
 /// A violation that the workload detected and that a history cannot express.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Broken {
+pub struct BrokenPromise {
     /// The promise and its clause, without details of the run.
     pub promise: &'static str,
     /// The affected table.
     pub subject: String,
 }
 
-impl fmt::Display for Broken {
+impl fmt::Display for BrokenPromise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.subject, self.promise)
     }
@@ -148,7 +148,7 @@ mod tests {
     fn a_broken_promise_names_its_clause_and_no_table() {
         let plan = crate::Plan::new(1, crate::Profile::quick(1));
         let run = |subject: &str| Report {
-            broken: vec![Broken {
+            broken: vec![BrokenPromise {
                 promise: "the window reaches back too far (PITR-CFG-008)",
                 subject: subject.to_owned(),
             }],

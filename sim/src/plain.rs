@@ -25,7 +25,7 @@ use lookback_traffic::{DeedKind, Family, Mix, TableShape};
 
 use crate::partition::key_attributes;
 use crate::plan::{Profile, Rates};
-use crate::system::{Answered, Store};
+use crate::system::{CallResult, Store};
 use crate::time;
 
 #[allow(deprecated)]
@@ -89,7 +89,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
     }
 
     /// Answers a request. `None` if its outcome is unknown.
-    async fn answer(&self, request: Request) -> Answered {
+    async fn answer(&self, request: Request) -> CallResult {
         match self.dispatch(request).await {
             Ok(response) => Some(Ok(response?)),
             Err(error) => Some(Err(error)),
@@ -238,7 +238,7 @@ fn returns_old_item(return_values: &Option<String>) -> bool {
 }
 
 impl<V: KeyValueStore + 'static> Store for StoreAdapter<V> {
-    fn call(self: Rc<Self>, _client: u32, request: Request) -> LocalBoxFuture<'static, Answered> {
+    fn call(self: Rc<Self>, _client: u32, request: Request) -> LocalBoxFuture<'static, CallResult> {
         Box::pin(async move {
             time::sleep_us(LATENCY_US).await;
             let answer = self.answer(request).await;

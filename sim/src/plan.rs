@@ -6,7 +6,7 @@ mod step;
 use serde::{Deserialize, Serialize};
 
 pub use profile::{Profile, Rates};
-pub use step::{Call, Doing, Lane, Listed, Step, Steps, TableDeed};
+pub use step::{Action, AdminStep, Call, Lane, Step, StepList, Steps};
 
 use crate::bugs::Bug;
 use crate::fault::{ScheduledFault, schedule};
@@ -28,7 +28,7 @@ pub struct Plan {
     /// Client calls and admin operations.
     pub steps: Steps,
     /// The faults, in the order of time.
-    pub faults: Vec<Planned>,
+    pub faults: Vec<ScheduledFault>,
     /// The cluster, load and hardware parameters.
     pub profile: Profile,
 }
@@ -37,7 +37,7 @@ impl Plan {
     /// A plan whose steps and faults are generated from the seed.
     pub fn new(seed: u64, profile: Profile) -> Self {
         let mut faults = schedule(seed, &profile);
-        faults.extend(profile.fixed_faults());
+        faults.extend(profile.long_outage());
         faults.sort_by_key(|fault| fault.at_us);
         Self {
             version: VERSION,
@@ -58,7 +58,7 @@ impl Plan {
     }
 
     /// Replaces the generated steps with an explicit list.
-    pub fn with_steps(self, steps: Listed) -> Self {
+    pub fn with_steps(self, steps: StepList) -> Self {
         Self {
             steps: Steps::Listed(steps),
             ..self

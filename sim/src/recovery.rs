@@ -14,7 +14,7 @@ mod situations;
 mod tables;
 mod writers;
 
-use crate::run::{Report, Watch, run_and_judge};
+use crate::run::{Report, RunOptions, run_and_judge};
 use crate::system::System;
 
 pub use scenario::Scenario;
@@ -30,10 +30,14 @@ pub const OBJECT_STORE_FAILURE: &str = "S3Unavailable";
 ///
 /// # Errors
 /// The simulation panicked: its message.
-pub fn run(system: &dyn System, scenario: &Scenario, watch: Watch) -> Result<Report, String> {
+pub fn run(
+    system: &dyn System,
+    scenario: &Scenario,
+    options: RunOptions,
+) -> Result<Report, String> {
     let plan = scenario.plan(system.name());
-    let mut report = run_and_judge(system, &plan, watch, |stage, store| {
-        driver::run(stage, store, scenario)
+    let mut report = run_and_judge(system, &plan, options, |context, store| {
+        driver::run(context, store, scenario)
     })?;
     // These runs are small enough to be judged completely, so an open question must not pass.
     report.broken.extend(
@@ -41,7 +45,7 @@ pub fn run(system: &dyn System, scenario: &Scenario, watch: Watch) -> Result<Rep
             .verdict
             .unknowns
             .first()
-            .map(|unknown| crate::Broken {
+            .map(|unknown| crate::BrokenPromise {
                 promise: "the checker could not judge the whole history",
                 subject: format!("{} ({})", unknown.subject, unknown.reason),
             }),

@@ -6,14 +6,14 @@ use std::rc::Rc;
 use lookback_checker::history::Entry;
 use lookback_checker::{History, Options, Verdict, judge};
 
-use crate::Broken;
+use crate::BrokenPromise;
 use crate::event_log::{EventLog, Level, LogSummary};
-use crate::plan::{Listed, Plan};
+use crate::plan::{Plan, StepList};
 use crate::recorder::Recorder;
 use crate::runtime::{self, Sleep};
 use crate::specimen::Specimen;
-use crate::system::{Stage, Store, System};
-use crate::workload::{Tally, Workload};
+use crate::system::{RunContext, Store, System};
+use crate::workload::{AdminStats, Workload};
 
 /// Polling interval of the liveness phase.
 const POLL_INTERVAL_US: i64 = 200_000;
@@ -22,7 +22,7 @@ const START_US: i64 = 30_000_000;
 
 /// What to record of a run. These options do not affect its behaviour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Watch {
+pub struct RunOptions {
     /// How much is logged.
     pub level: Level,
     /// Whether the log's text is kept.
@@ -31,7 +31,7 @@ pub struct Watch {
     pub list_steps: bool,
 }
 
-impl Watch {
+impl RunOptions {
     /// Logs at trace level and keeps the text.
     pub fn traced() -> Self {
         Self {
@@ -54,15 +54,15 @@ pub struct Report {
     /// Operations that did not finish in time: liveness violations.
     pub unfinished: Vec<String>,
     /// Violations that the workload detected and that a history cannot express.
-    pub broken: Vec<Broken>,
+    pub broken: Vec<BrokenPromise>,
     /// Occurrences of each rare situation, by name, including zeros.
     pub sometimes: BTreeMap<&'static str, u64>,
     /// The event log.
-    pub logged: Logged,
+    pub logged: LogSummary,
     /// Statistics.
     pub stats: Stats,
     /// The executed steps, if requested. A plan with these steps repeats the run.
-    pub steps: Option<Listed>,
+    pub steps: Option<StepList>,
 }
 
 /// Statistics of a run.
@@ -79,7 +79,7 @@ pub struct Stats {
     /// Groups that had a leader.
     pub groups: usize,
     /// Admin operations: backups, restores, exports and table deletions.
-    pub deeds: Tally,
+    pub deeds: AdminStats,
 }
 
 impl Report {
@@ -124,9 +124,9 @@ impl Report {
 /// What a workload reports beside the history.
 pub(crate) struct WorkloadResult {
     pub unfinished: Vec<String>,
-    pub tally: Tally,
+    pub tally: AdminStats,
     pub sometimes: BTreeMap<&'static str, u64>,
-    pub steps: Option<Listed>,
+    pub steps: Option<StepList>,
 }
 
 /// Runs a plan on the specimen and checks the history.
@@ -134,16 +134,16 @@ pub(crate) struct WorkloadResult {
 /// # Errors
 /// The simulation panicked: its message.
 pub fn run(plan: &Plan) -> Result<Report, String> {
-    run_on(&Specimen, plan, Watch::default())
+    run_on(&Specimen, plan, RunOptions::default())
 }
 
 /// Runs a plan on any store and checks the history.
 ///
 /// # Errors
 /// The simulation panicked: its message.
-pub fn run_on(system: &dyn System, plan: &Plan, watch: Watch) -> Result<Report, String> {
-    run_and_judge(system, plan, watch, |stage, store| async move {
-        let workload = Workload::new(&stage, &store, watch.list_steps);
+pub fn run_on(system: &dyn System, plan: &Plan, options: RunOptions) -> Result<Report, String> {
+    run_and_judge(system, plan, options, |context, store| async move {
+        let workload = Workload::new(&context, &store, options.list_steps);
         let mut unfinished = Vec::new();
         if runtime::within_us(START_US, workload.create_tables())
             .await
@@ -151,8 +151,8 @@ pub fn run_on(system: &dyn System, plan: &Plan, watch: Watch) -> Result<Report, 
         {
             unfinished.push("the initial tables were never created".to_owned());
         }
-        safety(&stage, &store, &workload).await;
-        unfinished.extend(liveness(&stage, &store, &workload).await);
+        safety(&context, &store, &workload).await;
+        unfinished.extend(liveness(&context, &store, &workload).await);
         WorkloadResult {
             unfinished,
             tally: workload.tally(),
@@ -166,21 +166,21 @@ pub fn run_on(system: &dyn System, plan: &Plan, watch: Watch) -> Result<Report, 
 pub(crate) fn run_and_judge<F: Future<Output = WorkloadResult>>(
     system: &dyn System,
     plan: &Plan,
-    watch: Watch,
-    workload: impl FnOnce(Stage, Rc<dyn Store>) -> F + Send,
+    options: RunOptions,
+    workload: impl FnOnce(RunContext, Rc<dyn Store>) -> F + Send,
 ) -> Result<Report, String> {
     let contract = &system.contract(&plan.profile);
     let mut report = runtime::run(plan.seed, system.pace(), || async move {
         let mut names = vec![system.name(), &plan.profile.name];
         names.dedup();
-        let stage = Stage {
+        let context = RunContext {
             plan: Rc::new(plan.clone()),
-            log: Rc::new(EventLog::new(plan.seed, watch.level, watch.keep_log)),
+            log: Rc::new(EventLog::new(plan.seed, options.level, options.keep_log)),
             recorder: Rc::new(Recorder::new(plan.seed, names.join(" "), &contract.name)),
         };
-        let store = system.start(&stage);
-        let result = workload(stage.clone(), Rc::clone(&store)).await;
-        let report = unjudged_report(&stage, &*store, result);
+        let store = system.start(&context);
+        let result = workload(context.clone(), Rc::clone(&store)).await;
+        let report = unjudged_report(&context, &*store, result);
         store.stop();
         // Aborted tasks are dropped only when the executor runs again.
         runtime::sleep_us(1).await;
@@ -190,18 +190,18 @@ pub(crate) fn run_and_judge<F: Future<Output = WorkloadResult>>(
     Ok(report)
 }
 
-fn unjudged_report(stage: &Stage, store: &dyn Store, result: WorkloadResult) -> Report {
-    let (calls, artefacts) = stage.recorder.counts();
+fn unjudged_report(context: &RunContext, store: &dyn Store, result: WorkloadResult) -> Report {
+    let (calls, artefacts) = context.recorder.counts();
     let mut figures = store.figures();
     figures.sometimes.extend(result.sometimes);
     Report {
-        plan: Plan::clone(&stage.plan),
-        history: stage.recorder.end(),
+        plan: Plan::clone(&context.plan),
+        history: context.recorder.end(),
         verdict: Verdict::default(),
         unfinished: result.unfinished,
         broken: result.tally.broken.keys().cloned().collect(),
         sometimes: figures.sometimes,
-        logged: stage.log.take(),
+        logged: context.log.take(),
         stats: Stats {
             virtual_us: runtime::elapsed_us(),
             calls,
@@ -215,8 +215,8 @@ fn unjudged_report(stage: &Stage, store: &dyn Store, result: WorkloadResult) -> 
 }
 
 /// The safety phase: load and faults.
-async fn safety(stage: &Stage, store: &Rc<dyn Store>, workload: &Rc<Workload>) {
-    for planned in stage.plan.faults.iter().cloned() {
+async fn safety(context: &RunContext, store: &Rc<dyn Store>, workload: &Rc<Workload>) {
+    for planned in context.plan.faults.iter().cloned() {
         let store = Rc::clone(store);
         runtime::spawn(async move {
             Sleep::until(runtime::EPOCH_US + planned.at_us).await;
@@ -224,25 +224,29 @@ async fn safety(stage: &Stage, store: &Rc<dyn Store>, workload: &Rc<Workload>) {
         });
     }
     workload.start();
-    Sleep::until(runtime::EPOCH_US + stage.plan.profile.load_us).await;
+    Sleep::until(runtime::EPOCH_US + context.plan.profile.load_us).await;
 }
 
 /// The liveness phase. Returns the operations that do not finish after the last fault.
-async fn liveness(stage: &Stage, store: &Rc<dyn Store>, workload: &Rc<Workload>) -> Vec<String> {
-    let faults = stage.plan.faults.iter();
+async fn liveness(
+    context: &RunContext,
+    store: &Rc<dyn Store>,
+    workload: &Rc<Workload>,
+) -> Vec<String> {
+    let faults = context.plan.faults.iter();
     let last_us = faults.map(|it| it.at_us + it.lasts_us).max().unwrap_or(0);
     Sleep::until(runtime::EPOCH_US + last_us + 1).await;
     store.settle();
-    stage.log.event("run", "settle", format_args!(""));
+    context.log.event("run", "settle", format_args!(""));
     // A deletion waits for other operations on its table, so each completion restarts the timeout.
     let left = || workload.tally().open.len();
     let mut open = left();
-    let mut until_us = runtime::now_us() + stage.plan.profile.settle_us;
+    let mut until_us = runtime::now_us() + context.plan.profile.settle_us;
     while open > 0 && runtime::now_us() < until_us {
         runtime::sleep_us(POLL_INTERVAL_US).await;
         if left() < open {
             open = left();
-            until_us = runtime::now_us() + stage.plan.profile.settle_us;
+            until_us = runtime::now_us() + context.plan.profile.settle_us;
         }
     }
     // Lets calls in flight return or time out.

@@ -4,13 +4,13 @@ use std::fmt;
 
 use crate::finding::Finding;
 use crate::plan::{Plan, Steps};
-use crate::run::{Watch, run_on};
+use crate::run::{RunOptions, run_on};
 use crate::shrink::{Budget, ShrinkResult, shrink};
 use crate::system::System;
 
 /// A finding, and the smallest plan that shows it.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct SearchResult {
     /// The seed that showed it first.
     pub seed: u64,
     /// The class of the failure.
@@ -18,7 +18,7 @@ pub struct Found {
     /// A description of the failure.
     pub told: String,
     /// The shrunk plan.
-    pub small: Shrunk,
+    pub small: ShrinkResult,
 }
 
 /// Returns the first failing seed, shrunk with at most `runs_max` runs; `None` if all seeds pass.
@@ -27,25 +27,25 @@ pub fn search(
     plan: impl Fn(u64) -> Plan,
     seeds: impl IntoIterator<Item = u64>,
     runs_max: u32,
-) -> Option<Found> {
+) -> Option<SearchResult> {
     seeds.into_iter().find_map(|seed| {
         let plan = plan(seed);
-        let ended = run_on(system, &plan, Watch::default());
+        let ended = run_on(system, &plan, RunOptions::default());
         let finding = Finding::all(&ended).into_iter().next()?;
-        let bound = Budget {
+        let budget = Budget {
             runs_max,
             go_on: &mut |_, _| true,
         };
-        Some(Found {
+        Some(SearchResult {
             seed,
             told: Finding::describe(&ended)?,
-            small: shrink(system, &plan, &finding, bound).ok()?,
+            small: shrink(system, &plan, &finding, budget).ok()?,
             finding,
         })
     })
 }
 
-impl fmt::Display for Found {
+impl fmt::Display for SearchResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (before, after) = (self.small.before.steps, self.small.after.steps);
         writeln!(f, "seed {}: {}", self.seed, self.told)?;

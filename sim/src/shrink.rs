@@ -15,8 +15,8 @@ mod gaps;
 mod reduce;
 
 use crate::finding::Finding;
-use crate::plan::{Listed, Plan, Steps};
-use crate::run::{Report, Watch, run_on};
+use crate::plan::{Plan, StepList, Steps};
+use crate::run::{Report, RunOptions, run_on};
 use crate::system::System;
 
 #[allow(deprecated)]
@@ -83,7 +83,7 @@ pub fn shrink(
 ) -> Result<ShrinkResult, String> {
     let plan = listed(system, plan)?;
     let mut reproduces =
-        |plan: &Plan| Finding::all(&run_on(system, plan, Watch::default())).contains(finding);
+        |plan: &Plan| Finding::all(&run_on(system, plan, RunOptions::default())).contains(finding);
     shrink_by(plan, &mut reproduces, budget)
         .ok_or_else(|| format!("with its steps listed the run has no {finding} any more"))
 }
@@ -93,9 +93,9 @@ pub fn shrink(
 /// # Errors
 /// The simulation panicked, so the steps are unknown.
 pub fn listed(system: &dyn System, plan: &Plan) -> Result<Plan, String> {
-    let watch = Watch {
+    let watch = RunOptions {
         list_steps: true,
-        ..Watch::default()
+        ..RunOptions::default()
     };
     let report: Report = run_on(system, plan, watch)?;
     let steps = report.steps.unwrap_or_default();
@@ -188,15 +188,15 @@ impl Search<'_> {
     }
 
     /// The steps of the current plan.
-    fn listed(&self) -> Listed {
+    fn listed(&self) -> StepList {
         match &self.plan.steps {
             Steps::Listed(listed) => listed.clone(),
-            Steps::Drawn => Listed::default(),
+            Steps::Drawn => StepList::default(),
         }
     }
 
     /// Tries the plan with other steps.
-    fn try_steps(&mut self, steps: Listed) -> bool {
+    fn try_steps(&mut self, steps: StepList) -> bool {
         let plan = Plan {
             steps: Steps::Listed(steps),
             ..self.plan.clone()

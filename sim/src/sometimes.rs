@@ -104,7 +104,7 @@ pub enum Activity {
 
 /// The coverage counters of a run.
 #[derive(Debug, Default)]
-pub struct Seen {
+pub struct Coverage {
     counts: RefCell<BTreeMap<Sometimes, u64>>,
     /// The number of running instances of each activity.
     activities: RefCell<BTreeMap<Activity, u32>>,
@@ -115,7 +115,7 @@ pub struct Seen {
 /// Marks an activity as running until it is dropped, which also happens in a crash.
 #[derive(Debug)]
 pub struct ActivityGuard<'a> {
-    seen: &'a Seen,
+    seen: &'a Coverage,
     activity: Activity,
 }
 
@@ -131,7 +131,7 @@ impl Drop for ActivityGuard<'_> {
     }
 }
 
-impl Seen {
+impl Coverage {
     /// Starts an activity.
     pub fn doing(&self, activity: Activity) -> ActivityGuard<'_> {
         let meets = match activity {
@@ -222,14 +222,14 @@ mod tests {
 
     #[test]
     fn every_situation_has_a_name_of_its_own() {
-        let counts = Seen::default().counts();
+        let counts = Coverage::default().counts();
         assert_eq!(counts.len(), Sometimes::ALL.len());
         assert!(counts.values().all(|count| *count == 0));
     }
 
     #[test]
     fn occurrences_are_counted() {
-        let seen = Seen::default();
+        let seen = Coverage::default();
         seen.saw(Sometimes::OldMap);
         seen.saw_if(true, Sometimes::OldMap);
         seen.saw_if(false, Sometimes::OldMap);

@@ -15,7 +15,7 @@ use crate::host::Host;
 use crate::message::{Answer, Rpc};
 use crate::plan::Profile;
 use crate::runtime::{self, Pace, Task};
-use crate::system::{Answered, Figures, Stage, Store, System};
+use crate::system::{CallResult, RunContext, Store, StoreStats, System};
 use crate::world::World;
 
 /// How long a client waits for an answer, in microseconds.
@@ -38,7 +38,7 @@ impl System for Specimen {
         Pace::Exact
     }
 
-    fn start(&self, stage: &Stage) -> Rc<dyn Store> {
+    fn start(&self, stage: &RunContext) -> Rc<dyn Store> {
         let world = World::new(stage);
         let pumping = Rc::clone(&world);
         let pump = runtime::spawn(async move {
@@ -90,7 +90,7 @@ impl Cluster {
 }
 
 impl Store for Cluster {
-    fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, Answered> {
+    fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult> {
         Box::pin(async move {
             let (host, router) = self.client(client);
             let rpc = Rpc::Client(Rc::new(request));
@@ -127,8 +127,8 @@ impl Store for Cluster {
         self.pump.abort();
     }
 
-    fn figures(&self) -> Figures {
-        Figures {
+    fn figures(&self) -> StoreStats {
+        StoreStats {
             messages: self.world.bus.sent(),
             groups: self.world.groups_led(),
             sometimes: self.world.sometimes(),

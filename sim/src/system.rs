@@ -20,6 +20,8 @@ use lookback_checker::Contract;
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response};
 
+#[allow(deprecated)]
+pub use crate::compat::{Answered, Figures, Stage};
 use crate::event_log::EventLog;
 use crate::fault::ScheduledFault;
 use crate::plan::{Plan, Profile};
@@ -27,7 +29,7 @@ use crate::recorder::Recorder;
 pub use crate::runtime::Pace;
 
 /// The result of a call; `None` if no response arrived.
-pub type Answered = Option<Result<Response, ServiceError>>;
+pub type CallResult = Option<Result<Response, ServiceError>>;
 
 /// A kind of store that can be simulated. Concurrent runs share one value.
 pub trait System: Sync {
@@ -43,20 +45,20 @@ pub trait System: Sync {
     }
 
     /// Starts a store. Background work runs in tasks ([`crate::time::spawn`]).
-    fn start(&self, stage: &Stage) -> Rc<dyn Store>;
+    fn start(&self, context: &RunContext) -> Rc<dyn Store>;
 }
 
 /// A store in the simulated world.
 pub trait Store {
     /// Handles a request. The client drops the future after eight seconds. The call then may or may not take effect,
     /// as when the result is `None`.
-    fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, Answered>;
+    fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult>;
 
     /// Releases the state of a client that will not call again.
     fn leave(&self, _client: u32) {}
 
-    /// Injects a fault and resolves when it is over. Record it with [`Stage::fault`]; ignore kinds that do not apply.
-    fn fault(self: Rc<Self>, _planned: Planned) -> LocalBoxFuture<'static, ()> {
+    /// Injects a fault and resolves when it is over. Record it with [`RunContext::fault`]; ignore kinds that do not apply.
+    fn fault(self: Rc<Self>, _planned: ScheduledFault) -> LocalBoxFuture<'static, ()> {
         Box::pin(async {})
     }
 
@@ -80,14 +82,14 @@ pub trait Store {
     }
 
     /// Statistics for the report.
-    fn figures(&self) -> Figures {
-        Figures::default()
+    fn figures(&self) -> StoreStats {
+        StoreStats::default()
     }
 }
 
 /// Statistics of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Figures {
+pub struct StoreStats {
     /// Messages that were sent.
     pub messages: u64,
     /// Groups of replicas that had a leader.
@@ -98,7 +100,7 @@ pub struct Figures {
 
 /// The context in which a store runs.
 #[derive(Clone, Debug)]
-pub struct Stage {
+pub struct RunContext {
     /// The plan of the run.
     pub plan: Rc<Plan>,
     /// The event log.
@@ -107,7 +109,7 @@ pub struct Stage {
     pub(crate) recorder: Rc<Recorder>,
 }
 
-impl Stage {
+impl RunContext {
     /// Records a fault in the log and the history.
     pub fn fault(&self, kind: &str, note: &str) {
         self.log.event("fault", kind, format_args!("{note}"));

@@ -16,16 +16,16 @@ use std::rc::Rc;
 use lookback_protocol::wire::Request;
 use lookback_traffic::Traffic;
 
-use crate::plan::{Doing, Lane, Listed, Step, Steps};
+use crate::plan::{Action, Lane, Step, StepList, Steps};
 use crate::runtime;
 use crate::specimen::CLIENT_TIMEOUT_US;
-use crate::system::{Answered, Stage, Store};
+use crate::system::{CallResult, RunContext, Store};
 
-pub use admin::Tally;
+pub use admin::AdminStats;
 
 /// The clients and admin operations of one run.
 pub struct Workload {
-    stage: Stage,
+    context: RunContext,
     store: Rc<dyn Store>,
     traffic: Traffic,
     /// When the clients stop, true time in microseconds.
@@ -37,7 +37,7 @@ pub struct Workload {
     /// The number of running admin operations by table. A deletion needs exclusive access.
     busy: RefCell<BTreeMap<String, u32>>,
     deleting: RefCell<BTreeSet<String>>,
-    tally: RefCell<Tally>,
+    tally: RefCell<AdminStats>,
     /// The executed steps, if they are to be listed.
     done: Option<RefCell<Vec<Step>>>,
     /// When PITR was last disabled, by table: the recovery window must not start earlier.
@@ -52,10 +52,10 @@ pub struct Caller {
 
 impl Workload {
     /// The load of a plan.
-    pub fn new(stage: &Stage, store: &Rc<dyn Store>, list_steps: bool) -> Rc<Self> {
-        let plan = &stage.plan;
+    pub fn new(context: &RunContext, store: &Rc<dyn Store>, list_steps: bool) -> Rc<Self> {
+        let plan = &context.plan;
         Rc::new(Self {
-            stage: stage.clone(),
+            context: context.clone(),
             store: Rc::clone(store),
             traffic: Traffic::new(plan.seed, &plan.profile.load, "sim"),
             stop_us: runtime::EPOCH_US + plan.profile.load_us,
@@ -71,7 +71,7 @@ impl Workload {
 
     /// Spawns the clients and the admin operations.
     pub fn start(self: &Rc<Self>) {
-        for number in 0..self.stage.plan.profile.clients {
+        for number in 0..self.context.plan.profile.clients {
             runtime::spawn(self.caller_of(number).run_lane(Lane::Client(number)));
         }
         runtime::spawn(Rc::clone(self).run_admin_lane());
@@ -83,12 +83,12 @@ impl Workload {
     }
 
     /// The admin operations so far.
-    pub fn tally(&self) -> Tally {
+    pub fn tally(&self) -> AdminStats {
         self.tally.borrow().clone()
     }
 
     /// The executed steps in order of time, if they were recorded.
-    pub fn listed(&self) -> Option<Listed> {
+    pub fn listed(&self) -> Option<StepList> {
         let mut steps = self.done.as_ref()?.borrow().clone();
         steps.sort_by_key(|step| (step.at_us, step.by));
         let mut tables = self.tables();
@@ -96,7 +96,7 @@ impl Workload {
         if self.has_expiring() {
             tables.push(expiry::TABLE.to_owned());
         }
-        Some(Listed {
+        Some(StepList {
             tables,
             steps,
             read_at_end: self.reads_at_end(),
@@ -105,7 +105,7 @@ impl Workload {
 
     /// The tables to create, except the TTL table.
     fn tables(&self) -> Vec<String> {
-        match &self.stage.plan.steps {
+        match &self.context.plan.steps {
             Steps::Drawn => self.traffic.names().to_vec(),
             Steps::Listed(listed) => {
                 let names = listed.tables.iter();
@@ -118,14 +118,14 @@ impl Workload {
     }
 
     fn reads_at_end(&self) -> bool {
-        match &self.stage.plan.steps {
+        match &self.context.plan.steps {
             Steps::Drawn => true,
             Steps::Listed(listed) => listed.read_at_end,
         }
     }
 
     /// Records the start of a step.
-    fn begin(&self, by: Lane, doing: &Doing) {
+    fn begin(&self, by: Lane, doing: &Action) {
         if let Some(done) = &self.done {
             done.borrow_mut().push(Step {
                 at_us: runtime::elapsed_us(),
@@ -155,8 +155,8 @@ impl Workload {
 
 impl Caller {
     /// Makes a recorded call; returns its id and result.
-    async fn call(&self, request: Request) -> (u64, Answered) {
-        let recorder = &self.workload.stage.recorder;
+    async fn call(&self, request: Request) -> (u64, CallResult) {
+        let recorder = &self.workload.context.recorder;
         let id = recorder.call(self.number, &request);
         let operation = request.operation().name();
         let ended = self.call_unrecorded(request).await;
@@ -171,14 +171,16 @@ impl Caller {
     }
 
     /// Makes a call that the history omits.
-    async fn call_unrecorded(&self, request: Request) -> Answered {
+    async fn call_unrecorded(&self, request: Request) -> CallResult {
         let answer = Rc::clone(&self.workload.store).call(self.number, request);
-        runtime::within_us(PATIENCE_US, answer).await.flatten()
+        runtime::within_us(CLIENT_TIMEOUT_US, answer)
+            .await
+            .flatten()
     }
 
     /// Logs an event of this client.
     fn log(&self, what: &str, rest: std::fmt::Arguments<'_>) {
-        let log = &self.workload.stage.log;
+        let log = &self.workload.context.log;
         log.event(format_args!("c{}", self.number), what, rest);
     }
 }

@@ -19,9 +19,9 @@ use crate::plan::Plan;
 use crate::recorder::Recorder;
 use crate::router::Router;
 use crate::runtime::{self, Task};
-use crate::sometimes::{Seen, Sometimes};
+use crate::sometimes::{Coverage, Sometimes};
 use crate::storage::{Replica, Storage};
-use crate::system::Stage;
+use crate::system::RunContext;
 
 /// The first router's number; storage nodes have 1, 2, 3, ...
 const FIRST_ROUTER: NodeId = 100;
@@ -38,7 +38,7 @@ pub struct World {
     /// Records the history that clients observe.
     pub recorder: Rc<Recorder>,
     /// Coverage counts of rare situations.
-    pub sometimes: Seen,
+    pub sometimes: Coverage,
     /// The object store.
     pub objects: ObjectStore,
     /// The network.
@@ -63,7 +63,7 @@ struct PhysicalMachine {
 
 impl World {
     /// A world in which nothing has started.
-    pub fn new(stage: &Stage) -> Rc<Self> {
+    pub fn new(stage: &RunContext) -> Rc<Self> {
         let (seed, profile) = (stage.plan.seed, &stage.plan.profile);
         let draws = |stream| Draws::new(seed, stream);
         let links = Links {
@@ -98,7 +98,7 @@ impl World {
             plan: Rc::clone(&stage.plan),
             log: Rc::clone(&stage.log),
             recorder: Rc::clone(&stage.recorder),
-            sometimes: Seen::default(),
+            sometimes: Coverage::default(),
             objects: ObjectStore::new(
                 draws(Stream::Objects),
                 profile.object_us,

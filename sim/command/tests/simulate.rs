@@ -16,7 +16,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use lookback_checker::judged::{Expected, Judged};
+use lookback_checker::judged::{ExpectedOutcome, ExpectedVerdict};
 use lookback_runner::case::{lint, load};
 use lookback_runner::corpus::{Corpus, Source};
 use lookback_runner::run::{Options, Verdict, run_case};
@@ -168,11 +168,11 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
     // Checking the saved history gives the saved verdict.
     let lines = std::fs::read(folder.with_ending("jsonl")).unwrap();
     let history = lookback_checker::history::read(&lines).unwrap();
-    let expected: Expected =
+    let expected: ExpectedVerdict =
         serde_json::from_str(&read(folder.with_ending("verdict.json"))).unwrap();
     let contract = expected.contract.contract().unwrap();
     assert_eq!(expected.difference(&history, &contract), None);
-    assert_eq!(expected.outcome, Judged::Violation);
+    assert_eq!(expected.outcome, ExpectedOutcome::Violation);
 }
 
 /// Runs a case file against the reference model.

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use lookback_checker::Contract;
 use lookback_protocol::wire::AnswerItem;
 use lookback_sim::plain::{self, KeyValueStore, StoreAdapter};
-use lookback_sim::{Found, Plan, Profile, Stage, Store, System, search, time};
+use lookback_sim::{Plan, Profile, RunContext, SearchResult, Store, System, search, time};
 
 type Items = BTreeMap<String, AnswerItem>;
 
@@ -91,7 +91,7 @@ impl System for BufferedSystem {
         Contract::snapshot()
     }
 
-    fn start(&self, _stage: &Stage) -> Rc<dyn Store> {
+    fn start(&self, _stage: &RunContext) -> Rc<dyn Store> {
         let store = StoreAdapter::new(BufferedStore::default());
         let merging = Rc::clone(&store);
         time::spawn(async move {
@@ -104,7 +104,7 @@ impl System for BufferedSystem {
     }
 }
 
-fn found() -> Option<Found> {
+fn found() -> Option<SearchResult> {
     let plan = |seed| Plan::new(seed, plain::profile(seed));
     search(&BufferedSystem, plan, 1..20, 500)
 }

@@ -15,13 +15,13 @@ pub enum Steps {
     #[default]
     Drawn,
     /// These steps and no others.
-    Listed(Listed),
+    Listed(StepList),
 }
 
 /// An explicit list of steps, from which the shrinker can remove some.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Listed {
+pub struct StepList {
     /// The names of the tables to create: those of the profile, and the TTL table.
     pub tables: Vec<String>,
     /// The steps, in the order of time.
@@ -40,7 +40,7 @@ pub struct Step {
     pub by: Lane,
     /// The action.
     #[serde(rename = "do")]
-    pub doing: Doing,
+    pub doing: Action,
 }
 
 /// A sequence of steps with one actor. In files: `client-3`, `expiring`, `deeds`.
@@ -92,11 +92,11 @@ impl TryFrom<String> for Lane {
 /// What a step does.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Doing {
+pub enum Action {
     /// Sends a request, and fetches any further pages.
     Call(Call),
     /// Runs an admin operation.
-    Deed(TableDeed),
+    Deed(AdminStep),
 }
 
 /// A request of a step.
@@ -117,7 +117,7 @@ pub struct Call {
 /// An admin operation on a table, such as a backup, a restore or a deletion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct TableDeed {
+pub struct AdminStep {
     /// The operation.
     pub kind: DeedKind,
     /// The table.

@@ -194,7 +194,7 @@ impl Client {
             .required(text(&body, "/TableDescription/TableName"), "TableName")?;
         let copy = self.new_table(name.to_owned(), &source.data).await?;
         self.scan(name).await?;
-        self.driver.stage.recorder.count_scanned_restore();
+        self.driver.context.recorder.count_scanned_restore();
         Some(copy)
     }
 

@@ -14,7 +14,7 @@ use super::driver::Driver;
 use super::situations::Situation;
 use crate::draws::{Draws, Stream};
 use crate::runtime::{self, now_us, sleep_us};
-use crate::system::Answered;
+use crate::system::CallResult;
 
 const TIMEOUT_US: i64 = 8 * SECOND_US;
 /// Longer than the band, so that a late write can cross it.
@@ -92,9 +92,9 @@ impl Client {
     }
 
     /// Makes one attempt. Calls on items name their `table`; only they can arrive after the timeout.
-    pub async fn send(&self, request: Request, table: Option<&str>) -> (Option<u64>, Answered) {
+    pub async fn send(&self, request: Request, table: Option<&str>) -> (Option<u64>, CallResult) {
         let (driver, operation) = (&self.driver, request.operation());
-        let recorder = &driver.stage.recorder;
+        let recorder = &driver.context.recorder;
         let id = records_each_attempt(operation).then(|| recorder.call(self.number, &request));
         let fault = self.draw_fault(id);
         if let Some(table) = table.filter(|_| fault.is_some()) {
@@ -115,7 +115,7 @@ impl Client {
             Some(Err(error)) => error.code.name(),
             None => "no answer",
         };
-        let (log, name) = (&driver.stage.log, format!("c{}", self.number));
+        let (log, name) = (&driver.context.log, format!("c{}", self.number));
         log.event(&name, operation.name(), format_args!("{outcome}"));
         log.trace(&name, "response", format_args!("{result:?}"));
         if matches!(&result, Some(Err(error)) if error.code == ErrorCode::ThrottlingException) {
@@ -151,11 +151,11 @@ impl Client {
         let (fault, kind, _) = faults
             .into_iter()
             .find(|(.., per_mille)| self.draws.chance(*per_mille))?;
-        let stage = &self.driver.stage;
-        stage
+        let context = &self.driver.context;
+        context
             .log
             .event("fault", kind, format_args!("c{}", self.number));
-        stage.recorder.push(Entry::Fault(Fault {
+        context.recorder.push(Entry::Fault(Fault {
             at_us: now_us(),
             kind: kind.to_owned(),
             call,
@@ -170,7 +170,7 @@ impl Client {
         request: Request,
         fault: Option<NetworkFault>,
         may_straggle: bool,
-    ) -> Answered {
+    ) -> CallResult {
         let latency = || sleep_us(self.draws.between(200, 3_000));
         let deliver = |request| Rc::clone(&self.driver.store).call(self.number, request);
         let lose = |situation| {
@@ -187,7 +187,7 @@ impl Client {
             }
             Some(NetworkFault::Late) if may_straggle && self.draws.chance(500) => {
                 self.deliver_later(request, TIMEOUT_US);
-                lose(Situation::WriteAfterTimeout).await
+                lose(Situation::ArrivesAfterTimeout).await
             }
             Some(NetworkFault::Late) => {
                 sleep_us(self.draws.between(0, TIMEOUT_US - SECOND_US)).await;

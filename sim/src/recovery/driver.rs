@@ -18,18 +18,18 @@ use super::situations::Situation;
 use super::tables::Table;
 use crate::run::WorkloadResult;
 use crate::runtime::{self, EPOCH_US, Sleep, now_us, sleep_us};
-use crate::{Broken, Stage, Store, Tally};
+use crate::{AdminStats, BrokenPromise, RunContext, Store};
 
 /// Longer than every retention period of the contract.
 const DURATION_US_MIN: i64 = 40 * DAY_US;
 
 pub(super) struct Driver {
-    pub stage: Stage,
+    pub context: RunContext,
     pub store: Rc<dyn Store>,
     pub scenario: Scenario,
     pub next_client: Cell<u32>,
     pub state: RefCell<State>,
-    tally: RefCell<Tally>,
+    tally: RefCell<AdminStats>,
     counts: RefCell<BTreeMap<&'static str, u64>>,
     tasks: RefCell<Vec<RemoteHandle<()>>>,
 }
@@ -49,9 +49,13 @@ pub(super) struct State {
     pub unfinished: Vec<String>,
 }
 
-pub(super) async fn run(stage: Stage, store: Rc<dyn Store>, scenario: &Scenario) -> WorkloadResult {
+pub(super) async fn run(
+    context: RunContext,
+    store: Rc<dyn Store>,
+    scenario: &Scenario,
+) -> WorkloadResult {
     let driver = Rc::new(Driver {
-        stage,
+        context,
         store,
         scenario: scenario.clone(),
         next_client: Cell::new(0),
@@ -63,7 +67,7 @@ pub(super) async fn run(stage: Stage, store: Rc<dyn Store>, scenario: &Scenario)
     let client = Client::new(&driver);
     for step in &scenario.steps {
         driver
-            .stage
+            .context
             .log
             .event("program", "step", format_args!("{step:?}"));
         let completed = client.execute(step).await.is_some();
@@ -109,7 +113,7 @@ impl Driver {
 
     /// Reports a broken promise. Returns `None`, which abandons the step.
     pub fn fail<T>(&self, promise: &'static str, subject: impl Into<String>) -> Option<T> {
-        let broken = Broken {
+        let broken = BrokenPromise {
             promise,
             subject: subject.into(),
         };

@@ -191,7 +191,7 @@ impl Client {
         anchor_us: Option<i64>,
         items: &[Arc<Item>],
     ) -> Option<()> {
-        self.driver.stage.recorder.artefact(Artefact {
+        self.driver.context.recorder.artefact(Artefact {
             kind: kind.to_owned(),
             table: self.table(export.table)?.name,
             call: export.call,

@@ -98,7 +98,7 @@ impl Client {
             .body()?;
         let input = json!({ "ImportArn": text(&body, "/ImportTableDescription/ImportArn") });
         self.driver
-            .stage
+            .context
             .recorder
             .push(Entry::Table(history::Table {
                 name: name.clone(),

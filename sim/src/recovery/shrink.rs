@@ -3,8 +3,8 @@
 use lookback_traffic::recovery::Program;
 
 use super::{Scenario, run};
-use crate::shrink::{Bound, Size};
-use crate::{Finding, System, Watch};
+use crate::shrink::{Budget, Size};
+use crate::{Finding, RunOptions, System};
 
 /// The result of [`shrink`].
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ pub fn shrink(
     system: &dyn System,
     scenario: &Scenario,
     finding: &Finding,
-    bound: Bound<'_>,
+    budget: Budget<'_>,
 ) -> ShrunkScenario {
     let (before, _) = measure(system, scenario);
     let best = ShrunkScenario {
@@ -50,7 +50,7 @@ pub fn shrink(
     let mut search = Search {
         system,
         finding,
-        bound,
+        budget,
         best,
     };
     loop {
@@ -75,7 +75,7 @@ pub fn shrink(
 }
 
 fn measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
-    let result = run(system, scenario, Watch::default());
+    let result = run(system, scenario, RunOptions::default());
     let size = Size {
         steps: scenario.steps.len(),
         faults: result.as_ref().map_or(0, |report| report.fault_count()),
@@ -87,7 +87,7 @@ fn measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
 struct Search<'a, 'b> {
     system: &'a dyn System,
     finding: &'a Finding,
-    bound: Bound<'b>,
+    budget: Budget<'b>,
     best: ShrunkScenario,
 }
 
@@ -98,7 +98,7 @@ impl Search<'_, '_> {
         let mut candidate = best.scenario.clone();
         change(&mut candidate);
         best.finished &=
-            best.runs < self.bound.runs_max && (self.bound.go_on)(best.runs, best.after);
+            best.runs < self.budget.runs_max && (self.budget.go_on)(best.runs, best.after);
         if !best.finished || candidate == best.scenario {
             return false;
         }

@@ -45,8 +45,8 @@ crate::sometimes::situations! {
     RequestLost "request-lost";
     /// A call is executed, and its response is lost.
     ResponseLost "response-lost";
-    /// A write arrives after its client has given up.
-    WriteAfterTimeout "write-after-its-timeout";
+    /// A call on an item arrives after its client has given up.
+    ArrivesAfterTimeout "call-after-its-timeout";
     /// A request arrives twice.
     Duplicated "request-duplicated";
 }

@@ -105,7 +105,7 @@ impl Client {
         repeated: &[ErrorCode],
         description: &Value,
     ) -> Option<()> {
-        let recorder = &self.driver.stage.recorder;
+        let recorder = &self.driver.context.recorder;
         let id = recorder.call(self.number, &self.request(operation, input)?);
         let result = self.call(operation, input, repeated).await?.result;
         let substitute = |_| {

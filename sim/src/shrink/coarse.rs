@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Search;
-use crate::plan::{Doing, Listed, Plan, Step};
+use crate::plan::{Action, Plan, Step, StepList};
 
 /// How long the load phase continues after its last step, so that the step can complete.
 const AFTER_US: i64 = 1_000_000;
@@ -37,7 +37,7 @@ pub(super) fn truncate(search: &mut Search<'_>) {
 }
 
 /// The plan up to a time.
-fn cut(plan: &Plan, mut listed: Listed, last_us: i64) -> Plan {
+fn cut(plan: &Plan, mut listed: StepList, last_us: i64) -> Plan {
     listed.steps.retain(|step| step.at_us <= last_us);
     let mut plan = plan.clone();
     plan.faults
@@ -57,7 +57,7 @@ pub(super) fn remove_groups(search: &mut Search<'_>) {
     }
     if search.listed().read_at_end {
         let listed = search.listed();
-        search.try_steps(Listed {
+        search.try_steps(StepList {
             read_at_end: false,
             ..listed
         });
@@ -79,8 +79,8 @@ pub(super) fn remove_groups(search: &mut Search<'_>) {
 /// Whether a step uses a table.
 fn uses_table(step: &Step, table: &str) -> bool {
     match &step.doing {
-        Doing::Deed(deed) => deed.table == table,
-        Doing::Call(call) => {
+        Action::Deed(deed) => deed.table == table,
+        Action::Call(call) => {
             let mut body = Vec::new();
             call.request.to_json(&mut body);
             let name = format!("\"{table}\"");

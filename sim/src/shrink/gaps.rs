@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Search;
-use crate::plan::{Listed, Plan};
+use crate::plan::{Plan, StepList};
 
 /// Limits that are applied to all gaps at once. The first that reproduces the finding is kept.
 const CAPS_US: [i64; 5] = [1_000, 20_000, 300_000, 2_000_000, 20_000_000];
@@ -50,7 +50,7 @@ pub(super) fn shorten(search: &mut Search<'_>) {
 }
 
 /// The times at which something happens, beginning with 0.
-fn events(plan: &Plan, listed: &Listed) -> BTreeSet<i64> {
+fn events(plan: &Plan, listed: &StepList) -> BTreeSet<i64> {
     let faults = plan.faults.iter();
     let faults = faults.flat_map(|it| [it.at_us, it.at_us + it.lasts_us]);
     let steps = listed.steps.iter().map(|step| step.at_us);
@@ -58,7 +58,7 @@ fn events(plan: &Plan, listed: &Listed) -> BTreeSet<i64> {
 }
 
 /// The start and length of each gap between events.
-fn gaps(plan: &Plan, listed: &Listed) -> Vec<(i64, i64)> {
+fn gaps(plan: &Plan, listed: &StepList) -> Vec<(i64, i64)> {
     let events = events(plan, listed);
     let next = events.iter().skip(1);
     let pairs = events.iter().zip(next);

@@ -1,14 +1,14 @@
 //! Removes ever smaller chunks from the lists of steps and faults.
 
 use super::Search;
-use crate::plan::{Listed, Plan};
+use crate::plan::{Plan, StepList};
 
 /// Removes unnecessary steps.
 pub(super) fn steps(search: &mut Search<'_>) {
     let listed = search.listed();
     remove_chunks(listed.steps, |steps| {
         let listed = search.listed();
-        (!search.exhausted).then(|| search.try_steps(Listed { steps, ..listed }))
+        (!search.exhausted).then(|| search.try_steps(StepList { steps, ..listed }))
     });
 }
 

@@ -2,20 +2,20 @@ use lookback_traffic::DeedKind;
 
 use super::*;
 use crate::fault::{Fault, ScheduledFault};
-use crate::plan::{Doing, Lane, Profile, Step, TableDeed};
+use crate::plan::{Action, AdminStep, Lane, Profile, Step};
 
 /// Sixty steps of three clients on two tables, a second apart, and ten faults.
 fn plan() -> Plan {
     let steps = (0..60).map(|number: u32| Step {
         at_us: i64::from(number) * 1_000_000,
         by: Lane::Client(number % 3),
-        doing: Doing::Deed(TableDeed {
+        doing: Action::Deed(AdminStep {
             kind: DeedKind::Backup,
             table: format!("sim-{}", number % 2),
             draw: u64::from(number),
         }),
     });
-    let listed = Listed {
+    let listed = StepList {
         tables: vec!["sim-0".to_owned(), "sim-1".to_owned()],
         steps: steps.collect(),
         read_at_end: true,
@@ -38,8 +38,8 @@ fn draws(plan: &Plan) -> Vec<u64> {
         return Vec::new();
     };
     let deeds = listed.steps.iter().map(|step| match &step.doing {
-        Doing::Deed(deed) => deed.draw,
-        Doing::Call(_) => 0,
+        Action::Deed(deed) => deed.draw,
+        Action::Call(_) => 0,
     });
     deeds.collect()
 }
@@ -86,7 +86,7 @@ fn a_gap_that_is_needed_stays() {
         let at = |draw| {
             let steps = listed.steps.iter();
             let mut found =
-                steps.filter(|it| matches!(&it.doing, Doing::Deed(deed) if deed.draw == draw));
+                steps.filter(|it| matches!(&it.doing, Action::Deed(deed) if deed.draw == draw));
             found.next().map(|it| it.at_us)
         };
         matches!((at(10), at(22)), (Some(a), Some(b)) if b - a >= 5_000_000)

@@ -8,8 +8,8 @@ use lookback_traffic::DeedKind;
 use lookback_traffic::artefact::back_up;
 
 use super::Workload;
-use crate::Broken;
-use crate::plan::{Doing, Lane, TableDeed};
+use crate::BrokenPromise;
+use crate::plan::{Action, AdminStep, Lane};
 use crate::runtime;
 
 /// Polling interval while a table is locked.
@@ -37,7 +37,7 @@ impl From<String> for AdminError {
 
 /// Statistics of the admin operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct AdminStats {
     /// Operations started.
     pub begun: u32,
     /// Operations finished.
@@ -45,7 +45,7 @@ pub struct Tally {
     /// Counts of the errors that ended an operation early.
     pub oddities: BTreeMap<String, u32>,
     /// Counts of the violations that the workload detected.
-    pub broken: BTreeMap<Broken, u32>,
+    pub broken: BTreeMap<BrokenPromise, u32>,
     /// Descriptions of the running operations, by number.
     pub open: BTreeMap<u32, String>,
 }
@@ -59,7 +59,7 @@ impl Workload {
                 break;
             }
             self.begin(Lane::Deeds, &doing);
-            if let Doing::Deed(admin_step) = doing {
+            if let Action::Deed(admin_step) = doing {
                 let what = format!("{:?} of table {}", admin_step.kind, admin_step.table);
                 runtime::spawn(self.tracked(&what, move |it| async move {
                     it.run_admin(&admin_step).await
@@ -97,7 +97,7 @@ impl Workload {
     }
 
     /// Runs an admin operation with a new client.
-    pub(super) async fn run_admin(self: &Rc<Self>, admin_step: &TableDeed) {
+    pub(super) async fn run_admin(self: &Rc<Self>, admin_step: &AdminStep) {
         let name = &admin_step.table;
         self.lock_table(admin_step).await;
         let caller = self.caller();
@@ -131,7 +131,7 @@ impl Workload {
 
     /// Records a broken promise.
     pub(super) fn broken(&self, table: &str, promise: &'static str) {
-        let broken = Broken {
+        let broken = BrokenPromise {
             promise,
             subject: table.to_owned(),
         };
@@ -139,7 +139,7 @@ impl Workload {
     }
 
     /// Locks the table: exclusively for a deletion, shared otherwise.
-    async fn lock_table(&self, admin_step: &TableDeed) {
+    async fn lock_table(&self, admin_step: &AdminStep) {
         let exclusive = admin_step.kind == DeedKind::DeleteTable;
         loop {
             let deleting = self.deleting.borrow().contains(&admin_step.table);
@@ -162,7 +162,7 @@ impl Workload {
         }
     }
 
-    fn unlock_table(&self, admin_step: &TableDeed) {
+    fn unlock_table(&self, admin_step: &AdminStep) {
         if admin_step.kind == DeedKind::DeleteTable {
             self.deleting.borrow_mut().remove(&admin_step.table);
         } else if let Some(busy) = self.busy.borrow_mut().get_mut(&admin_step.table) {

@@ -21,9 +21,9 @@ use super::Caller;
 use super::admin::AdminError;
 use super::backoff::Backoff;
 use super::export::{has_duplicate_key, with_old_images};
-use crate::plan::TableDeed;
+use crate::plan::AdminStep;
 use crate::runtime;
-use crate::system::Answered;
+use crate::system::CallResult;
 
 const POLL_INTERVAL_US: i64 = 100_000;
 /// The maximum number of polls for a table's deletion.
@@ -103,7 +103,7 @@ impl Admin for Caller {
         let (kind, table, count) = (&artefact.kind, &artefact.table, artefact.items.len());
         self.log("artefact", format_args!("{kind} of {table}: {count} items"));
         let name = None;
-        let recorder = &self.workload.stage.recorder;
+        let recorder = &self.workload.context.recorder;
         recorder.artefact(Artefact { name, ..artefact });
     }
 
@@ -141,7 +141,7 @@ impl Caller {
     }
 
     /// Restores a table to a time in its recovery window, if PITR is enabled.
-    pub(super) async fn restore_to_time(&self, admin_step: &TableDeed) -> Result<(), AdminError> {
+    pub(super) async fn restore_to_time(&self, admin_step: &AdminStep) -> Result<(), AdminError> {
         let Some((earliest_us, latest_us)) = self.window_us(&admin_step.table).await? else {
             return Ok(());
         };
@@ -173,7 +173,7 @@ impl Caller {
             Some((earliest.0, recovery.latest_restorable_date_time?.0))
         });
         if let (Some((earliest_us, _)), Some(since_us)) = (window, since_us)
-            && earliest_us < since_us - self.workload.stage.plan.skew_us()
+            && earliest_us < since_us - self.workload.context.plan.skew_us()
         {
             self.workload.broken(
                 name,
@@ -188,7 +188,7 @@ impl Caller {
         let recoverable = self.window_us(name).await?.is_some();
         let table_name = name.to_owned();
         let request = DeleteTableInput { table_name }.into();
-        let recorder = &self.workload.stage.recorder;
+        let recorder = &self.workload.context.recorder;
         let call = recorder.call(self.number, &request);
         let ended = self.call_unrecorded(request).await;
         // No other client deletes this table, so its absence confirms the call.
@@ -244,7 +244,7 @@ impl Caller {
 }
 
 /// Converts an error response or a timeout into an error.
-fn require_success(operation: &'static str, ended: Answered) -> Result<Response, AdminError> {
+fn require_success(operation: &'static str, ended: CallResult) -> Result<Response, AdminError> {
     match ended {
         Some(Ok(response)) => Ok(response),
         Some(Err(error)) => Err(AdminError::Rejected(operation, error.code)),

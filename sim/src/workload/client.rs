@@ -6,9 +6,9 @@ use lookback_traffic::{Pause, next_page};
 
 use super::script::Delay;
 use super::{Caller, Workload};
-use crate::plan::{Call, Doing, Lane};
+use crate::plan::{Action, Call, Lane};
 use crate::runtime;
-use crate::system::Answered;
+use crate::system::CallResult;
 
 /// The most pages of one scan.
 const PAGES_MAX: usize = 20;
@@ -27,8 +27,8 @@ impl Caller {
             }
             workload.begin(lane, &doing);
             match doing {
-                Doing::Call(call) => self.pages(call).await,
-                Doing::Deed(admin_step) => workload.run_admin(&admin_step).await,
+                Action::Call(call) => self.pages(call).await,
+                Action::Deed(admin_step) => workload.run_admin(&admin_step).await,
             }
             // With a store that responds instantly, virtual time would otherwise never advance.
             runtime::sleep_us(1).await;
@@ -85,7 +85,7 @@ fn us_of(us: u64) -> i64 {
 }
 
 /// The request for the next page, if there is one.
-pub(super) fn next_page_request(request: &Request, ended: &Answered) -> Option<Request> {
+pub(super) fn next_page_request(request: &Request, ended: &CallResult) -> Option<Request> {
     let last = match ended {
         Some(Ok(Response::Scan(output))) => output.last_evaluated_key.as_ref()?,
         Some(Ok(Response::Query(output))) => output.last_evaluated_key.as_ref()?,

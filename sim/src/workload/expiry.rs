@@ -8,7 +8,7 @@ use lookback_traffic::{DeedKind, Pause, TableShape};
 use super::Caller;
 use super::script::Delay;
 use crate::draws::{Draws, Stream};
-use crate::plan::{Call, Doing, Lane, TableDeed};
+use crate::plan::{Action, AdminStep, Call, Lane};
 
 /// The table.
 pub(super) const TABLE: &str = "sim-expiring";
@@ -44,14 +44,14 @@ pub(super) fn expire(item: &mut WireItem, at_s: i64) {
 }
 
 /// Generates the steps. The first enables PITR, which the restores need.
-pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Delay, Doing)> {
+pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Delay, Action)> {
     let draws = Draws::new(seed, Stream::Expiring);
     let opening = (Delay::None, admin_step(DeedKind::RecoveryOn, 0));
     let steps = (1..).map(move |number: u64| {
         let us = u64::try_from(draws.between(1_000, PAUSE_US_MAX)).unwrap_or(0);
         let delay = Delay::Pause(Pause::For { us });
         if draws.between(1, ARTEFACT_EVERY) > 1 {
-            return (delay, Doing::Call(one_call(&draws, number)));
+            return (delay, Action::Call(one_call(&draws, number)));
         }
         let draw = u64::try_from(draws.between(0, i64::MAX - 1)).unwrap_or(0);
         let kind = if draws.chance(500) {
@@ -64,8 +64,8 @@ pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Delay, Doing)> {
     std::iter::once(opening).chain(steps)
 }
 
-fn admin_step(kind: DeedKind, draw: u64) -> Doing {
-    Doing::Deed(TableDeed {
+fn admin_step(kind: DeedKind, draw: u64) -> Action {
+    Action::Deed(AdminStep {
         kind,
         table: TABLE.to_owned(),
         draw,

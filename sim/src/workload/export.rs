@@ -12,13 +12,13 @@ use super::Caller;
 use super::admin::AdminError;
 use crate::archive::{self, Manifest};
 use crate::object_store::checksum;
-use crate::plan::TableDeed;
+use crate::plan::AdminStep;
 
 const MILLISECOND_US: i64 = 1_000;
 
 impl Caller {
     /// Runs a full export, of the present or a past time, sometimes followed by an incremental one.
-    pub(super) async fn export(&self, admin_step: &TableDeed) -> Result<(), AdminError> {
+    pub(super) async fn export(&self, admin_step: &AdminStep) -> Result<(), AdminError> {
         let Some((earliest_us, latest_us)) = self.window_us(&admin_step.table).await? else {
             return Ok(());
         };

@@ -3,7 +3,7 @@
 use lookback_traffic::{Pause, Step as Drawn};
 
 use super::{Workload, expiry};
-use crate::plan::{Call, Doing, Lane, Steps, TableDeed};
+use crate::plan::{Action, AdminStep, Call, Lane, Steps};
 
 /// The delay before a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,12 +17,12 @@ pub(super) enum Delay {
 }
 
 /// The steps of a lane.
-pub(super) type Script<'a> = Box<dyn Iterator<Item = (Delay, Doing)> + 'a>;
+pub(super) type Script<'a> = Box<dyn Iterator<Item = (Delay, Action)> + 'a>;
 
 impl Workload {
     /// The steps of a lane. Generated steps never end.
     pub(super) fn script(&self, lane: Lane) -> Script<'_> {
-        match &self.stage.plan.steps {
+        match &self.context.plan.steps {
             Steps::Listed(listed) => {
                 let steps = listed.steps.iter().filter(move |step| step.by == lane);
                 Box::new(steps.map(|step| (Delay::At(step.at_us), step.doing.clone())))
@@ -30,15 +30,15 @@ impl Workload {
             Steps::Drawn => match lane {
                 Lane::Client(number) => self.paced(self.traffic.client(number)),
                 Lane::Deeds => self.paced(self.traffic.deeds()),
-                Lane::Expiring => Box::new(expiry::drawn(self.stage.plan.seed)),
+                Lane::Expiring => Box::new(expiry::drawn(self.context.plan.seed)),
             },
         }
     }
 
     /// Whether there is a table whose items expire.
     pub(super) fn has_expiring(&self) -> bool {
-        match &self.stage.plan.steps {
-            Steps::Drawn => self.stage.plan.profile.expiry,
+        match &self.context.plan.steps {
+            Steps::Drawn => self.context.plan.profile.expiry,
             Steps::Listed(listed) => listed.tables.iter().any(|it| it == expiry::TABLE),
         }
     }
@@ -53,11 +53,11 @@ impl Workload {
                         delay = Delay::Pause(pause);
                         continue;
                     }
-                    Drawn::Call(call) => Doing::Call(Call {
+                    Drawn::Call(call) => Action::Call(Call {
                         request: call.request,
                         expires_in_s: None,
                     }),
-                    Drawn::Deed(admin_step) => Doing::Deed(TableDeed {
+                    Drawn::Deed(admin_step) => Action::Deed(AdminStep {
                         kind: admin_step.kind,
                         table: self.traffic.names().get(admin_step.table)?.clone(),
                         draw: admin_step.draw,

@@ -58,7 +58,7 @@ impl Caller {
         };
         let name = input.table_name.clone();
         // No other client creates this table, so its existence confirms the call.
-        let recorder = &self.workload.stage.recorder;
+        let recorder = &self.workload.context.recorder;
         let id = recorder.call(self.number, &request);
         loop {
             let ended = self.call_unrecorded(request.clone()).await;

@@ -1,7 +1,7 @@
 //! A plan gives the same run after it is saved, or after its steps are listed explicitly.
 
 use lookback_sim::{
-    Campaign, Level, Listed, Plan, Profile, Report, Specimen, Steps, Watch, run, run_on,
+    Campaign, Level, Plan, Profile, Report, RunOptions, Specimen, StepList, Steps, run, run_on,
 };
 
 fn plan(seed: u64) -> Plan {
@@ -12,12 +12,12 @@ fn plan(seed: u64) -> Plan {
 }
 
 fn listed(plan: &Plan) -> Report {
-    let watch = Watch {
+    let options = RunOptions {
         level: Level::Trace,
         list_steps: true,
-        ..Watch::default()
+        ..RunOptions::default()
     };
-    run_on(&Specimen, plan, watch).unwrap()
+    run_on(&Specimen, plan, options).unwrap()
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn the_steps_of_a_run_listed_one_by_one_are_the_same_run() {
 fn only_listed_steps_run() {
     let drawn = plan(1);
     let steps = listed(&drawn).steps.unwrap();
-    let few = Listed {
+    let few = StepList {
         steps: steps.steps.into_iter().take(5).collect(),
         read_at_end: false,
         ..steps

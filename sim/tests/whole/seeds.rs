@@ -1,6 +1,6 @@
 //! Runs without a planted bug have no findings.
 
-use lookback_sim::{Plan, Profile, Report, Specimen, Watch, run, run_on};
+use lookback_sim::{Plan, Profile, Report, RunOptions, Specimen, run, run_on};
 
 /// Asserts that the seeds pass, and returns their reports.
 fn assert_pass(
@@ -66,14 +66,14 @@ fn with_hybrid_time_the_cuts_are_consistent() {
 
 #[test]
 fn loads_with_legacy_parameters_pass() {
-    let watch = Watch {
+    let options = RunOptions {
         list_steps: true,
-        ..Watch::default()
+        ..RunOptions::default()
     };
     for seed in 1..=3 {
         let mut profile = Profile::quick(seed);
         profile.load.values.legacy_per_mille = 700;
-        let report = run_on(&Specimen, &Plan::new(seed, profile), watch).unwrap();
+        let report = run_on(&Specimen, &Plan::new(seed, profile), options).unwrap();
         assert!(report.is_good(), "seed {seed}: {:?}", report.verdict);
         let text = serde_json::to_string(&report.steps.unwrap()).unwrap();
         for member in ["AttributeUpdates", "Expected"] {

@@ -29,22 +29,24 @@ struct Backup<'a> {
 
 pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     let exclusive = contract.name == super::EXCLUSIVE;
-    let tolerance_us = if exclusive { SECOND_US } else { DRIFT_US_MAX };
-    let tolerance_us = tolerance_us.saturating_add(contract.skew_us);
+    let tolerance_us = SECOND_US.saturating_add(contract.skew_us);
     let mut violations = Vec::new();
     for backup in backups(&trace.control_calls, exclusive).into_values() {
         let created_us = backup.time_us("BackupCreationDateTime");
         match (text(backup.details, "BackupType"), created_us) {
             (Some("USER"), _) if exclusive => violations.extend(backup.lost()),
-            (Some("SYSTEM"), Some(created_us)) if trace.clock.knows(created_us) => {
+            (Some("SYSTEM"), Some(created_us)) if exclusive && trace.clock.knows(created_us) => {
                 let expires_us = created_us + RETENTION_US;
                 let (earliest_us, latest_us) = trace.clock.on_recorder_us(expires_us);
                 violations.extend(backup.overdue(latest_us.saturating_add(tolerance_us)));
-                if exclusive {
-                    violations.extend(backup.wrong_expiry(expires_us));
-                    violations
-                        .extend(backup.expired_early(earliest_us.saturating_sub(tolerance_us)));
-                }
+                violations.extend(backup.wrong_expiry(expires_us));
+                violations.extend(backup.expired_early(earliest_us.saturating_sub(tolerance_us)));
+            }
+            // Counting from its first description needs only the recorder's clock.
+            (Some("SYSTEM"), _) => {
+                let first_us = backup.first.returned_us;
+                violations
+                    .extend(backup.overdue(first_us.saturating_add(RETENTION_US + DRIFT_US_MAX)));
             }
             _ => {}
         }

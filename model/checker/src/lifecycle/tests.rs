@@ -66,9 +66,18 @@ fn other_clients_explain_everything_but_an_overdue_backup() {
     let calls = [listed(0, "USER"), not_found(1), throttled(2, "ListBackups")];
     assert!(violated(false, &calls).is_empty());
     assert_eq!(violated(true, &calls), ["SURVIVAL-001", "RATE-004"]);
-    assert!(violated(false, &[listed(EXPIRY_MS + 60_000, "SYSTEM")]).is_empty());
+    assert!(
+        violated(
+            false,
+            &[listed(0, "SYSTEM"), listed(EXPIRY_MS + 60_000, "SYSTEM")]
+        )
+        .is_empty()
+    );
     let next_day = listed(EXPIRY_MS + 86_400_000, "SYSTEM");
-    assert_eq!(violated(false, &[next_day]), ["SYSTEM-BACKUP-006"]);
+    assert_eq!(
+        violated(false, &[listed(0, "SYSTEM"), next_day]),
+        ["SYSTEM-BACKUP-006"]
+    );
 }
 
 #[test]

@@ -192,6 +192,7 @@ impl Builder {
                 {
                     let name = self.tables.name(&input.table_name);
                     let attribute = input.time_to_live_specification.attribute_name;
+                    self.ttl_since_us.insert((name, interval.0), interval.0);
                     self.tables.enable_ttl(name, &attribute);
                 }
             }
@@ -204,6 +205,7 @@ impl Builder {
                     && let Some(attribute) = described.attribute_name
                 {
                     let name = self.tables.name(&input.table_name);
+                    self.ttl_since_us.insert((name, interval.0), i64::MIN);
                     self.tables.enable_ttl(name, &attribute);
                 }
             }

@@ -67,6 +67,8 @@ pub struct Builder {
     pub(super) duplicate_items: Vec<DuplicateItem>,
     pub(super) restores: Restores,
     pub(super) control_calls: crate::lifecycle::ControlCalls,
+    /// By table name and time of a call that shows time to live: from when on items may have expired.
+    pub(super) ttl_since_us: BTreeMap<(u32, i64), i64>,
     pub(super) end_us: i64,
     last_us: i64,
     open: IndexMap<u64, Call, FxBuildHasher>,

@@ -38,7 +38,8 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     let mut resolver = Resolver::new(&mut builder);
     resolver.split_in_place(&in_place, &builder);
     for (name, at_us, key, value) in &builder.initial {
-        if let Some(table) = resolver.only_table(*name, *at_us, *at_us) {
+        // An earlier table of this name ends at the same instant.
+        if let Some(table) = resolver.overlapping_tables(*name, *at_us, *at_us).pop() {
             resolver.items.insert((table, *key), *value);
         }
     }

@@ -385,3 +385,17 @@ fn an_altered_item_is_reported_by_key_and_attribute() {
         "{summary}"
     );
 }
+
+#[test]
+fn time_to_live_excuses_a_missing_item_only_once_it_is_enabled() {
+    let ttl = json!({"TableName": "copy", "TimeToLiveSpecification": {"Enabled": true, "AttributeName": "v"}});
+    let partial = &[("a", 1)];
+    Log::restored()
+        .scan("copy", partial)
+        .call("UpdateTimeToLive", ttl.clone(), json!({}))
+        .is(Violation);
+    Log::restored()
+        .call("UpdateTimeToLive", ttl, json!({}))
+        .scan("copy", partial)
+        .is(Unknown);
+}

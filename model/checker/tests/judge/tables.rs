@@ -132,3 +132,13 @@ fn a_backup_requested_while_its_table_is_replaced_is_unknown() {
     assert!(verdict.violations.is_empty(), "{verdict:#?}");
     assert_eq!(verdict.unknowns.len(), 1, "{verdict:#?}");
 }
+
+#[test]
+fn a_table_line_for_a_reused_name_keeps_its_items() {
+    for (read, passes) in [(Some(7), true), (None, false)] {
+        let mut script = Script::new();
+        script.table("t", 1_000, &[crate::script::item("a", 7)]);
+        script.get(2_000, 2_010, "a", read);
+        assert_eq!(script.judge("dynamodb").is_pass(), passes);
+    }
+}

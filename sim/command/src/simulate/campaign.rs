@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use lookback_sim::campaign::Kind;
-use lookback_sim::{Campaign, Finding, Watch};
+use lookback_sim::{Campaign, Finding, RunOptions};
 
 use super::args::SimulateArgs;
 use super::failing::Failing;
@@ -24,7 +24,10 @@ pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
     let mut whole = Campaign::new(kind.clone());
     let work = |seed: &u64| {
         let mut one = Campaign::new(kind.clone());
-        one.add(*seed, &super::plan(&kind, *seed)?.run(Watch::default()));
+        one.add(
+            *seed,
+            &super::plan(&kind, *seed)?.run(RunOptions::default()),
+        );
         Ok::<_, NotMade>(one)
     };
     pool::in_order(jobs(args), &seeds, &interrupt, work, |bar, seed, one| {

@@ -1,8 +1,8 @@
 //! Shrinks, saves and reports a failing plan.
 
 use indicatif::ProgressBar;
-use lookback_sim::shrink::{Bound, Size};
-use lookback_sim::{Finding, Watch};
+use lookback_sim::shrink::{Budget, Size};
+use lookback_sim::{Finding, RunOptions};
 
 use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
@@ -36,11 +36,11 @@ impl Failing {
             bar.set_message(format!("{} steps, {} faults", size.steps, size.faults));
             !interrupt.is_requested()
         };
-        let bound = Budget {
+        let budget = Budget {
             runs_max,
             go_on: &mut go_on,
         };
-        self.plan.shrink(&self.finding, bound)
+        self.plan.shrink(&self.finding, budget)
     }
 
     /// Shrinks it, saves plan, history and verdict, and prints where.
@@ -59,7 +59,7 @@ impl Failing {
                 return Ok(());
             }
         };
-        let result = shrunk.plan.run(Watch::default());
+        let result = shrunk.plan.run(RunOptions::default());
         let name = format!("{}-{}", self.name, self.finding.slug());
         let files = saved::save(&args.save, &name, &shrunk.plan, &result)?;
         let (before, after) = (shrunk.before, shrunk.after);

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use lookback_sim::Watch;
+use lookback_sim::RunOptions;
 use lookback_sim::campaign::{Interrupted, Kind};
 
 use super::args::SimulateArgs;
@@ -42,7 +42,7 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
             Replay::Plan(_, plan) => plan.clone(),
         };
         let theirs = other_process(&program, replay, *seed)?;
-        let ours = match plan.run(Watch::traced()) {
+        let ours = match plan.run(RunOptions::traced()) {
             Ok(report) => report.logged.text,
             // A panic must be deterministic, too.
             Err(panic) => format!("{panic}\n"),

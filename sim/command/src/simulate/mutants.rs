@@ -6,7 +6,7 @@ use comfy_table::{CellAlignment, presets};
 use indicatif::ProgressBar;
 use lookback_sim::campaign::Interrupted;
 use lookback_sim::shrink::Size;
-use lookback_sim::{Finding, Watch};
+use lookback_sim::{Finding, RunOptions};
 use serde::Serialize;
 
 use super::args::SimulateArgs;
@@ -105,7 +105,7 @@ fn caught(
         }
         let seed = args.from.saturating_add(index);
         let plan = super::plan(&bug.kind(), seed)?;
-        let result = plan.run(Watch::default());
+        let result = plan.run(RunOptions::default());
         if let Ok(report) = &result {
             caught.virtual_s += report.stats.virtual_us as f64 / 1e6;
         }
@@ -120,7 +120,7 @@ fn caught(
         caught.description = Finding::describe(&result);
         caught.found = Some(finding.clone());
         let control = super::plan(&bug.control_kind(), seed)?;
-        caught.clean_flagged = Finding::describe(&control.run(Watch::default()));
+        caught.clean_flagged = Finding::describe(&control.run(RunOptions::default()));
         let failing = Failing {
             name: campaign::name(&bug.kind(), seed),
             plan,
@@ -147,7 +147,7 @@ fn shrink_and_save(
     if let Ok(shrunk) = failing.shrunk(args.shrink_runs, &ProgressBar::hidden(), interrupt) {
         caught.before = Some(shrunk.before);
         caught.after = Some(shrunk.after);
-        let result = shrunk.plan.run(Watch::default());
+        let result = shrunk.plan.run(RunOptions::default());
         let name = format!("{}-{}", failing.name, failing.finding.slug());
         saved::save(&args.save, &name, &shrunk.plan, &result)?;
     }

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use lookback_checker::picture::{self, Glyphs};
 
-use lookback_sim::{Finding, Level, Report, Watch};
+use lookback_sim::{Finding, Level, Report, RunOptions};
 
 use super::args::SimulateArgs;
 use super::failing::Failing;
@@ -21,17 +21,17 @@ const VIOLATIONS_SHOWN_MAX: usize = 3;
 
 /// Runs the plan and returns the exit status. With `--trace`, standard output has only the log.
 pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, NotMade> {
-    let watch = Watch {
+    let options = RunOptions {
         level: if args.trace {
             Level::Trace
         } else {
             Level::Events
         },
         keep_log: args.trace || args.html.is_some(),
-        ..Watch::default()
+        ..RunOptions::default()
     };
     let started = Instant::now();
-    let result = plan.run(watch);
+    let result = plan.run(options);
     let real_s = started.elapsed().as_secs_f64();
     let text = match &result {
         Ok(report) => text(report, real_s),

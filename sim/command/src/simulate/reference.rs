@@ -12,8 +12,8 @@ use lookback_checker::Contract;
 use lookback_protocol::wire::Request;
 use lookback_reference::{Buckets, Caller, Choices, Service, Settings, Throttling};
 use lookback_sim::recovery::{PROFILE, Scenario};
-use lookback_sim::system::{Answered, Pace};
-use lookback_sim::{Profile, Stage, Store, System, time};
+use lookback_sim::system::{CallResult, Pace};
+use lookback_sim::{Profile, RunContext, Store, System, time};
 use serde::{Deserialize, Serialize};
 
 use bucket::Bucket;
@@ -95,12 +95,12 @@ impl System for Reference {
         Pace::Exact
     }
 
-    fn start(&self, stage: &Stage) -> Rc<dyn Store> {
+    fn start(&self, context: &RunContext) -> Rc<dyn Store> {
         let settings = Settings {
             choices: match self.choices {
                 ChoiceMode::Exact => Choices::exact(),
                 ChoiceMode::Typical => Choices::typical(),
-                ChoiceMode::Adversarial => Choices::adversarial(stage.plan.seed),
+                ChoiceMode::Adversarial => Choices::adversarial(context.plan.seed),
             },
             throttling: match self.throttling {
                 RateLimits::Documented => Throttling::Documented,
@@ -109,7 +109,7 @@ impl System for Reference {
         };
         Rc::new(ReferenceStore {
             service: RefCell::new(Service::new(settings).with_buckets(Buckets::Served)),
-            bucket: RefCell::new(Bucket::new(stage, self.object_failures_per_mille)),
+            bucket: RefCell::new(Bucket::new(context, self.object_failures_per_mille)),
             front: self.bug.map(FaultyFront::new).map(RefCell::new),
         })
     }
@@ -126,7 +126,7 @@ fn caller() -> Caller {
 }
 
 impl Store for ReferenceStore {
-    fn call(self: Rc<Self>, _client: u32, request: Request) -> LocalBoxFuture<'static, Answered> {
+    fn call(self: Rc<Self>, _client: u32, request: Request) -> LocalBoxFuture<'static, CallResult> {
         Box::pin(async move {
             let service = &mut *self.service.borrow_mut();
             self.bucket.borrow_mut().run_due_transfers(service);

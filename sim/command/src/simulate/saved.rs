@@ -7,7 +7,7 @@ use lookback_sim::Report;
 
 use super::case;
 use super::systems::AnyPlan;
-use lookback_checker::judged::{Expected, Promise};
+use lookback_checker::judged::{ContractRef, ExpectedVerdict};
 use lookback_command::{NotMade, write};
 
 /// The paths that were written.
@@ -59,9 +59,9 @@ pub fn save(
     );
     rules.sort();
     rules.dedup();
-    let expected = Expected {
+    let expected = ExpectedVerdict {
         about: lookback_sim::Finding::describe(result).unwrap_or_default(),
-        contract: Promise::Whole(Box::new(plan.contract())),
+        contract: ContractRef::Whole(Box::new(plan.contract())),
         outcome: report.verdict.outcome().into(),
         rules,
     };

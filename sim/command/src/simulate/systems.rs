@@ -3,8 +3,8 @@
 use lookback_checker::Contract;
 use lookback_sim::campaign::Kind;
 use lookback_sim::recovery::{self, PROFILE};
-use lookback_sim::shrink::{self, Bound, Size};
-use lookback_sim::{Bug, Finding, Plan, Report, Specimen, System, Watch, run_on};
+use lookback_sim::shrink::{self, Budget, Size};
+use lookback_sim::{Bug, Finding, Plan, Report, RunOptions, Specimen, System, run_on};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -166,23 +166,23 @@ impl AnyPlan {
     }
 
     /// An `Err` is the message of a panic.
-    pub fn run(&self, watch: Watch) -> Result<Report, String> {
+    pub fn run(&self, options: RunOptions) -> Result<Report, String> {
         match self {
-            Self::Specimen(plan) => run_on(&Specimen, plan, watch),
-            Self::Reference(plan) => recovery::run(&plan.reference, &plan.scenario, watch),
+            Self::Specimen(plan) => run_on(&Specimen, plan, options),
+            Self::Reference(plan) => recovery::run(&plan.reference, &plan.scenario, options),
         }
     }
 
-    pub fn shrink(&self, finding: &Finding, bound: Bound<'_>) -> Result<ShrunkPlan, String> {
+    pub fn shrink(&self, finding: &Finding, budget: Budget<'_>) -> Result<ShrunkPlan, String> {
         Ok(match self {
             Self::Specimen(plan) => {
-                let shrink::Shrunk {
+                let shrink::ShrinkResult {
                     plan,
                     before,
                     after,
                     runs,
                     finished,
-                } = shrink::shrink(&Specimen, plan, finding, bound)?;
+                } = shrink::shrink(&Specimen, plan, finding, budget)?;
                 ShrunkPlan {
                     plan: Self::Specimen(Box::new(plan)),
                     before,
@@ -199,7 +199,7 @@ impl AnyPlan {
                     runs,
                     finished,
                     ..
-                } = recovery::shrink(&plan.reference, &plan.scenario, finding, bound);
+                } = recovery::shrink(&plan.reference, &plan.scenario, finding, budget);
                 let mut plan = plan.clone();
                 plan.scenario = scenario;
                 ShrunkPlan {

@@ -6,7 +6,7 @@
 use lookback_traffic::{DeedKind, Family, Mix};
 
 use super::{Named, Profile, Rates, SECOND_US};
-use crate::fault::{Fault, Planned};
+use crate::fault::{Fault, ScheduledFault};
 
 const STALLED: &str = "stalled";
 
@@ -84,7 +84,7 @@ pub(super) const ALL: &[Named] = &[
     },
     Named {
         name: STALLED,
-        about: "five minutes with two long outages of the object store: backups are built after the one-minute band",
+        about: "two minutes with a long outage of the object store: backups are built after the one-minute band",
         of: Profile::stalled,
     },
 ];
@@ -130,7 +130,7 @@ impl Profile {
             .into_iter()
             .collect());
         load.pace.pause_us = (100_000, 4_000_000);
-        load.deed_pause_us = (3_000_000, 20_000_000);
+        load.deed_pause_us = (3_000_000, 14_000_000);
         load.deeds = vec![
             (DeedKind::Backup, 8),
             (DeedKind::RecoveryOn, 3),
@@ -141,22 +141,19 @@ impl Profile {
             name: STALLED.to_owned(),
             clients: 2,
             expiry: false,
-            load_us: 300 * SECOND_US,
+            partitions: 1,
+            object_us: (20_000, 400_000),
+            load_us: 120 * SECOND_US,
             rates: Rates::default(),
             ..profile
         }
     }
 
-    /// Faults at fixed times, in addition to the short ones that [`Rates`] describes.
-    pub(crate) fn fixed_faults(&self) -> impl Iterator<Item = Planned> {
-        let starts_s: &[i64] = if self.name.starts_with(STALLED) {
-            &[40, 190]
-        } else {
-            &[]
-        };
-        starts_s.iter().map(|at_s| Planned {
-            at_us: at_s * SECOND_US,
-            lasts_us: 100 * SECOND_US,
+    /// The outage of `stalled`. The faults that [`Rates`] describes last only seconds.
+    pub(crate) fn long_outage(&self) -> Option<ScheduledFault> {
+        self.name.starts_with(STALLED).then_some(ScheduledFault {
+            at_us: 20 * SECOND_US,
+            lasts_us: 90 * SECOND_US,
             fault: Fault::Objects(1_000),
         })
     }

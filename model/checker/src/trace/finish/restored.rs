@@ -164,6 +164,14 @@ impl Resolver {
         let span = self.tables.get(table as usize);
         let expires = span.is_some_and(|span| !span.ttl_attributes.is_empty());
         let from_us = span.map_or(OPEN, |span| span.from_us);
+        let ttl_since_us = match builder
+            .ttl_since_us
+            .range((name, from_us)..=(name, OPEN))
+            .next()
+        {
+            _ if !expires => OPEN,
+            first => first.map_or(i64::MIN, |(_, since_us)| *since_us),
+        };
         // A write that the history does not describe may have changed any item.
         let opaque = builder.unjudged.values().flatten().map(|(at_us, _)| *at_us);
         let opaque_us = opaque
@@ -182,12 +190,14 @@ impl Resolver {
         for [source_key, key] in keys {
             let first = first_accesses.get(&key).copied().unwrap_or_default();
             let until_us = first.write_us.unwrap_or(OPEN).min(opaque_us);
-            let is_absent = |seen: &&RangeRead| seen.hi_us <= until_us && seen.lacks(builder, key);
+            let is_absent = |seen: &&RangeRead| {
+                seen.hi_us <= until_us.min(ttl_since_us) && seen.lacks(builder, key)
+            };
             let read = first.read.filter(|(at_us, _)| *at_us <= until_us);
             let value = read
+                .filter(|(at_us, value)| *value != ABSENT || *at_us <= ttl_since_us)
                 .map(|(_, value)| value)
                 .or_else(|| scans.iter().any(is_absent).then_some(ABSENT))
-                .filter(|value| !(expires && *value == ABSENT))
                 .or_else(|| line?.shows(source_key));
             match value {
                 Some(value) => {

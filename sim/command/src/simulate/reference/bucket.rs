@@ -9,23 +9,23 @@ use lookback_formats::{ExportPlan, Sink, write_export};
 use lookback_protocol::wire::import::ImportTableDescription;
 use lookback_reference::{Failure, Service};
 use lookback_sim::recovery::OBJECT_STORE_FAILURE;
-use lookback_sim::{Stage, time};
+use lookback_sim::{RunContext, time};
 use oorandom::Rand32;
 
 pub struct Bucket {
     objects: BTreeMap<String, Rc<[u8]>>,
     failures_per_mille: u32,
     random: Rand32,
-    stage: Stage,
+    context: RunContext,
 }
 
 impl Bucket {
-    pub fn new(stage: &Stage, failures_per_mille: u32) -> Self {
+    pub fn new(context: &RunContext, failures_per_mille: u32) -> Self {
         Self {
             objects: BTreeMap::new(),
             failures_per_mille,
-            random: Rand32::new(stage.plan.seed),
-            stage: stage.clone(),
+            random: Rand32::new(context.plan.seed),
+            context: context.clone(),
         }
     }
 
@@ -33,7 +33,7 @@ impl Bucket {
         if self.random.rand_range(0..1_000) >= self.failures_per_mille {
             return Ok(());
         }
-        self.stage.fault("objects", key);
+        self.context.fault("objects", key);
         Err(io::ErrorKind::ConnectionReset.into())
     }
 
