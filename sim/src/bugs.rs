@@ -41,11 +41,11 @@ bugs! {
     /// A backup holds nothing of the last second before its time.
     BackupWithoutTheLastSecond "backup-without-the-last-second" "swarm+hybrid";
     /// A backup holds everything up to when it is built.
-    BackupOfTheBuildTime "backup-of-the-build-time" "swarm+hybrid";
+    BackupOfTheBuildTime "backup-of-the-build-time" "stalled";
     /// A backup does not wait for the log up to its time.
-    BackupOfAnUnsealedLog "backup-of-an-unsealed-log" "swarm+hybrid";
+    BackupOfAnUnsealedLog "backup-of-an-unsealed-log" "stalled";
     /// A backup holds an earlier table of the same name.
-    BackupOfAnotherIncarnation "backup-of-another-incarnation" "busy+hybrid";
+    BackupOfAnotherIncarnation "backup-of-another-incarnation" "busy";
     /// A restore loses deletions: deleted items are back.
     DeletionsLostAtRestore "deletions-lost-at-restore" "swarm";
     /// A restore reads the last snapshot and no log.
@@ -59,7 +59,7 @@ bugs! {
     /// An old, shorter version of a segment replaces the longer one.
     SegmentReplaced "segment-replaced" "swarm";
     /// The SYSTEM backup is built from the archive as it is, without the last writes.
-    SystemBackupWithoutTheLastWrites "system-backup-without-the-last-writes" "busy+hybrid";
+    SystemBackupWithoutTheLastWrites "system-backup-without-the-last-writes" "busy";
     /// A transaction takes effect only at the partition that decides.
     TransactionHalfApplied "transaction-half-applied" "contended";
     /// The token of a transaction is ignored.
@@ -81,7 +81,7 @@ bugs! {
     /// A restore leaves out what a partition took over from its parent at a split.
     RestoreWithoutTheParent "restore-without-the-parent" "busy";
     /// A restore from a backup reads the table that the backup is of.
-    RestoreReadsTheSource "restore-reads-the-source" "busy+hybrid";
+    RestoreReadsTheSource "restore-reads-the-source" "stalled";
     /// A restored table is ACTIVE before its items are there.
     ActiveBeforeItsItems "active-before-its-items" "swarm";
     /// A restored table has the partitions of its source.
@@ -149,7 +149,7 @@ bugs! {
     /// A log that was torn by a crash is accepted as whole.
     TornRecordAccepted "torn-record-accepted" "swarm";
     /// An export of a time holds the items of the moment when it is written.
-    ExportOfTheBuildTime "export-of-the-build-time" "exporting+hybrid";
+    ExportOfTheBuildTime "export-of-the-build-time" "stalled";
     /// An export does not list the files of all partitions.
     ExportMissesFiles "export-misses-files" "exporting+hybrid";
     /// An incremental export begins a second after its start time.

@@ -155,6 +155,10 @@ impl ObjectStore {
 
     /// Waits for a call's latency, and returns whether the call fails.
     async fn wait(&self) -> bool {
+        // In a complete outage calls hang. Failing at once would cause a retry storm that dominates the run time.
+        while self.errors_per_mille.get() >= 1_000 {
+            runtime::sleep_us(self.draws.between(1_000_000, 8_000_000)).await;
+        }
         let (min, max) = self.latency_us.get();
         runtime::sleep_us(self.draws.between(min, max)).await;
         self.draws.chance(self.errors_per_mille.get())

@@ -12,7 +12,7 @@ fn main() -> ExitCode {
 
 #[cfg(not(madsim))]
 fn main() -> ExitCode {
-    lookback_command::refuse(&lookback_command::NotMade(
+    lookback_command::report_error(&lookback_command::CommandError(
         "this program was built without the simulation: build it with RUSTFLAGS='--cfg madsim', or let \
          `cargo run --release -- simulate` do so in a checkout"
             .to_owned(),

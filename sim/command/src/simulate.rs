@@ -26,7 +26,7 @@ use lookback_sim::recovery;
 
 use args::{EXAMPLES, MORE_EXAMPLES, ReportArgs, ReportCommand, SimulateArgs};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use lookback_command::{NotMade, misused, refuse, with_short_help};
+use lookback_command::{CommandError, report_error, report_usage_error, with_short_help};
 use systems::{AnyBug, AnyPlan, SystemName};
 
 /// The simulation of `lookback`.
@@ -52,7 +52,7 @@ pub fn main() -> ExitCode {
     let parsed = parsed.and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches));
     let cli = match parsed {
         Ok(cli) => cli,
-        Err(error) => return misused(&error),
+        Err(error) => return report_usage_error(&error),
     };
     // Tokio only handles signals here. Simulations run on madsim.
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -60,7 +60,7 @@ pub fn main() -> ExitCode {
         .enable_all()
         .build();
     let done = runtime
-        .map_err(|error| NotMade(format!("cannot start: {error}")))
+        .map_err(|error| CommandError(format!("cannot start: {error}")))
         .and_then(|runtime| {
             let _entered = runtime.enter();
             match &cli.command {
@@ -70,7 +70,7 @@ pub fn main() -> ExitCode {
         });
     match done {
         Ok(status) => ExitCode::from(status),
-        Err(error) => refuse(&error),
+        Err(error) => report_error(&error),
     }
 }
 
@@ -85,12 +85,12 @@ const MUTANT_SEEDS: u64 = 100;
 ///
 /// # Errors
 /// The options or files are invalid.
-fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
+fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     if args.mutants {
         return mutants::run(args);
     }
     if let Some(path) = &args.plan {
-        let wrong = |why: String| NotMade(format!("--plan {}: {why}", path.display()));
+        let wrong = |why: String| CommandError(format!("--plan {}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
         let plan = AnyPlan::from_json(&text).map_err(wrong)?;
         return if args.meta {
@@ -108,7 +108,7 @@ fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
         return one::run(args, plan(&kind, seed)?);
     }
     if args.trace || args.html.is_some() {
-        return Err(NotMade(
+        return Err(CommandError(
             "--trace and --html show one run: give --seed or --plan".to_owned(),
         ));
     }
@@ -119,24 +119,24 @@ fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
 ///
 /// # Errors
 /// The files cannot be joined.
-fn report(args: &ReportArgs) -> Result<u8, NotMade> {
+fn report(args: &ReportArgs) -> Result<u8, CommandError> {
     match &args.command {
         ReportCommand::Merge(args) => merge::run(args),
     }
 }
 
 /// The campaign configuration that the options select.
-fn kind(args: &SimulateArgs) -> Result<Kind, NotMade> {
+fn kind(args: &SimulateArgs) -> Result<Kind, CommandError> {
     let system = args.system.or(args.mutant.map(AnyBug::system));
     let is_reference = system == Some(SystemName::Reference);
     if is_reference && args.profile.is_some() {
-        return Err(NotMade(
+        return Err(CommandError(
             "--profile configures the specimen, not the reference model: leave it out".to_owned(),
         ));
     }
     let mut kind = match args.mutant {
         Some(bug) if system != Some(bug.system()) => {
-            return Err(NotMade(format!(
+            return Err(CommandError(format!(
                 "{} is a planted bug of the other system: leave out --system",
                 bug.name()
             )));
@@ -158,9 +158,9 @@ fn kind(args: &SimulateArgs) -> Result<Kind, NotMade> {
     Ok(kind)
 }
 
-fn plan(kind: &Kind, seed: u64) -> Result<AnyPlan, NotMade> {
+fn plan(kind: &Kind, seed: u64) -> Result<AnyPlan, CommandError> {
     let plan = AnyPlan::new(kind, seed);
-    plan.ok_or_else(|| NotMade(format!("there is no profile {}", kind.profile)))
+    plan.ok_or_else(|| CommandError(format!("there is no profile {}", kind.profile)))
 }
 
 /// The seeds that the options select.

@@ -1,7 +1,7 @@
 //! The inputs of a recovery run.
 
 use lookback_protocol::time::{DAY_US, SECOND_US};
-use lookback_traffic::recovery::{Program, Programs, Step};
+use lookback_traffic::recovery::{Burst, Program, Programs, Step};
 use serde::{Deserialize, Serialize};
 
 use crate::draws::{Draws, Stream};
@@ -26,6 +26,27 @@ pub struct Scenario {
     pub(super) steps: Vec<Step>,
 }
 
+/// The generator draws few bursts, which are slow on a real service. This appends one to a third of the programs.
+fn with_burst(program: &Program, draws: &Draws) -> Vec<Step> {
+    let steps = program.steps();
+    let bursts = [
+        Burst::CreateBackup,
+        Burst::ListBackups,
+        Burst::DescribeContinuousBackups,
+    ];
+    let Some(&burst) = draws.pick(&bursts).filter(|_| draws.chance(333)) else {
+        return steps.to_vec();
+    };
+    // `Program::new` drops the candidates whose id is no usable table; the first of the others stays.
+    let candidates = (0..)
+        .take(steps.len())
+        .map(|table| Step::Burst { table, burst });
+    Program::new(steps.iter().cloned().chain(candidates))
+        .ending_at(steps.len())
+        .steps()
+        .to_vec()
+}
+
 impl Scenario {
     /// The scenario of a seed. Each kind of fault is absent, rare or frequent.
     pub fn new(seed: u64) -> Self {
@@ -41,7 +62,7 @@ impl Scenario {
             duplicated_per_mille: pick(&[0, 0, 10, 40]),
             clock_skew_ms_max: pick(&[0, 500, 90_000]),
             final_restores: true,
-            steps: programs.draw(seed, 0).steps().to_vec(),
+            steps: with_burst(&programs.draw(seed, 0), &draws),
         }
     }
 

@@ -9,7 +9,7 @@ use super::args::SimulateArgs;
 use super::failing::Failing;
 use super::interrupt::Interrupt;
 use super::{FOUND, jobs, pool, seeds, summary};
-use lookback_command::{INTERRUPTED, NotMade, print, write};
+use lookback_command::{CommandError, INTERRUPTED, print, write};
 
 /// The maximum number of distinct findings that are shrunk.
 const SHRUNK_FINDINGS_MAX: usize = 3;
@@ -17,7 +17,7 @@ const SHRUNK_FINDINGS_MAX: usize = 3;
 const FLAT_MIN: usize = 100;
 
 /// Runs the campaign and returns the exit status.
-pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
+pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, CommandError> {
     let seeds = seeds(args);
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
@@ -28,7 +28,7 @@ pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
             *seed,
             &super::plan(&kind, *seed)?.run(RunOptions::default()),
         );
-        Ok::<_, NotMade>(one)
+        Ok::<_, CommandError>(one)
     };
     pool::in_order(jobs(args), &seeds, &interrupt, work, |bar, seed, one| {
         let one = one?;
@@ -37,7 +37,7 @@ pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, NotMade> {
             bar.suspend(|| print(&found));
         }
         let joined = whole.join(one);
-        joined.map_err(|why| NotMade(format!("seed {seed}: {why}")))?;
+        joined.map_err(|why| CommandError(format!("seed {seed}: {why}")))?;
         bar.set_message(summary::pace(&whole, started.elapsed()));
         let window = (whole.seeds.len() / 4).max(FLAT_MIN);
         Ok(!(args.until_flat && whole.is_flat(window)))
@@ -64,7 +64,7 @@ fn shrink_and_save(
     args: &SimulateArgs,
     whole: &Campaign,
     interrupt: &Interrupt,
-) -> Result<(), NotMade> {
+) -> Result<(), CommandError> {
     let mut known: Vec<&Finding> = Vec::new();
     for (seed, result) in whole.failing() {
         let Some(finding) = result.findings.first() else {

@@ -8,7 +8,7 @@ use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
 use super::systems::{AnyPlan, ShrunkPlan};
 use super::{command, saved};
-use lookback_command::{NotMade, print};
+use lookback_command::{CommandError, print};
 
 /// A plan with a finding.
 pub struct Failing {
@@ -48,7 +48,7 @@ impl Failing {
         &self,
         args: &SimulateArgs,
         interrupt: &Interrupt,
-    ) -> Result<(), NotMade> {
+    ) -> Result<(), CommandError> {
         let bar = super::pool::bar(args.shrink_runs as usize);
         let shrunk = self.shrunk(args.shrink_runs, &bar, interrupt);
         bar.finish_and_clear();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use lookback_command::{INTERRUPTED, NotMade, listen};
+use lookback_command::{CommandError, INTERRUPTED, listen};
 
 /// Whether the user wants the work to end early.
 #[derive(Clone, Debug, Default)]
@@ -14,7 +14,7 @@ impl Interrupt {
     ///
     /// # Errors
     /// The handler cannot be installed.
-    pub fn listen() -> Result<Self, NotMade> {
+    pub fn listen() -> Result<Self, CommandError> {
         let mut signals = listen()?;
         let interrupt = Self::default();
         let asked = Arc::clone(&interrupt.0);

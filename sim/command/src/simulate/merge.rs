@@ -4,13 +4,13 @@ use lookback_sim::Campaign;
 
 use super::args::MergeArgs;
 use super::{FOUND, summary};
-use lookback_command::{NotMade, print, write};
+use lookback_command::{CommandError, print, write};
 
 /// Merges the files and returns the exit status of the campaign.
-pub fn run(args: &MergeArgs) -> Result<u8, NotMade> {
+pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
     let mut whole: Option<Campaign> = None;
     for path in &args.files {
-        let wrong = |why: String| NotMade(format!("{}: {why}", path.display()));
+        let wrong = |why: String| CommandError(format!("{}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
         let part = Campaign::from_json(&text).map_err(wrong)?;
         match &mut whole {
@@ -19,7 +19,9 @@ pub fn run(args: &MergeArgs) -> Result<u8, NotMade> {
         }
     }
     let Some(whole) = whole else {
-        return Err(NotMade("there is nothing to join: give files".to_owned()));
+        return Err(CommandError(
+            "there is nothing to join: give files".to_owned(),
+        ));
     };
     print(&summary::failing(&whole));
     print(&summary::text(&whole, None));

@@ -11,7 +11,7 @@ use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
 use super::systems::AnyPlan;
 use super::{FOUND, jobs, pool};
-use lookback_command::{INTERRUPTED, NotMade, print};
+use lookback_command::{CommandError, INTERRUPTED, print};
 
 /// Where two logs differ.
 struct Difference {
@@ -30,10 +30,10 @@ pub enum Replay<'a> {
 }
 
 /// Compares the logs and returns the exit status.
-pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8, NotMade> {
+pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8, CommandError> {
     let interrupt = Interrupt::listen()?;
     let program = std::env::current_exe();
-    let program = program.map_err(|error| NotMade(format!("--meta: {error}")))?;
+    let program = program.map_err(|error| CommandError(format!("--meta: {error}")))?;
     let started = Instant::now();
     let (mut lines, mut bytes, mut compared, mut differ) = (0, 0, 0, 0);
     let work = |seed: &u64| {
@@ -48,7 +48,7 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
             Err(panic) => format!("{panic}\n"),
         };
         let differs = first_difference(&ours, &theirs);
-        Ok::<_, NotMade>((ours.lines().count(), ours.len(), differs))
+        Ok::<_, CommandError>((ours.lines().count(), ours.len(), differs))
     };
     pool::in_order(jobs(args), seeds, &interrupt, work, |bar, seed, done| {
         let (more_lines, more_bytes, differs) = done?;
@@ -86,7 +86,7 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
 }
 
 /// The log of the seed from another process.
-fn other_process(program: &Path, replay: Replay<'_>, seed: u64) -> Result<String, NotMade> {
+fn other_process(program: &Path, replay: Replay<'_>, seed: u64) -> Result<String, CommandError> {
     let mut command = Command::new(program);
     command.args(["simulate", "--trace", "--shrink-runs", "0"]);
     match replay {
@@ -101,10 +101,10 @@ fn other_process(program: &Path, replay: Replay<'_>, seed: u64) -> Result<String
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(&mut command, 0);
     let output = command.stderr(Stdio::null()).output();
-    let output = output.map_err(|error| NotMade(format!("--meta: {error}")))?;
+    let output = output.map_err(|error| CommandError(format!("--meta: {error}")))?;
     match output.status.code() {
         Some(0 | 1) => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        status => Err(NotMade(format!(
+        status => Err(CommandError(format!(
             "--meta: the other process ended with {status:?}"
         ))),
     }

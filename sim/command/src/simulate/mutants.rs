@@ -14,7 +14,7 @@ use super::failing::Failing;
 use super::interrupt::Interrupt;
 use super::systems::{AnyBug, SystemName};
 use super::{FOUND, MUTANT_SEEDS, campaign, command, jobs, pool, saved};
-use lookback_command::{INTERRUPTED, NotMade, print, write};
+use lookback_command::{CommandError, INTERRUPTED, print, write};
 
 /// The result for one planted bug.
 #[derive(Serialize)]
@@ -45,7 +45,7 @@ struct Table<'a> {
 }
 
 /// Runs all planted bugs and returns the exit status.
-pub fn run(args: &SimulateArgs) -> Result<u8, NotMade> {
+pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
     let system = args.system.unwrap_or(SystemName::Specimen);
@@ -85,7 +85,7 @@ fn caught(
     args: &SimulateArgs,
     bug: AnyBug,
     interrupt: &Interrupt,
-) -> Result<Option<BugResult>, NotMade> {
+) -> Result<Option<BugResult>, CommandError> {
     let started = Instant::now();
     let mut caught = BugResult {
         mutant: bug,
@@ -139,7 +139,7 @@ fn shrink_and_save(
     failing: &Failing,
     caught: &mut BugResult,
     interrupt: &Interrupt,
-) -> Result<(), NotMade> {
+) -> Result<(), CommandError> {
     let started = Instant::now();
     if args.shrink_runs == 0 {
         return Ok(());

@@ -12,7 +12,7 @@ use super::failing::Failing;
 use super::interrupt::Interrupt;
 use super::systems::AnyPlan;
 use super::{FOUND, campaign, command, page};
-use lookback_command::{NotMade, print, write};
+use lookback_command::{CommandError, print, write};
 
 /// How wide a picture is, in columns.
 const COLUMNS: usize = 110;
@@ -20,7 +20,7 @@ const COLUMNS: usize = 110;
 const VIOLATIONS_SHOWN_MAX: usize = 3;
 
 /// Runs the plan and returns the exit status. With `--trace`, standard output has only the log.
-pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, NotMade> {
+pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let options = RunOptions {
         level: if args.trace {
             Level::Trace

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 
 use super::interrupt::Interrupt;
 
@@ -20,8 +20,8 @@ pub fn in_order<W: Sync, T: Send>(
     all: &[W],
     interrupt: &Interrupt,
     work: impl Fn(&W) -> T + Sync,
-    mut take: impl FnMut(&ProgressBar, &W, T) -> Result<bool, NotMade>,
-) -> Result<(), NotMade> {
+    mut take: impl FnMut(&ProgressBar, &W, T) -> Result<bool, CommandError>,
+) -> Result<(), CommandError> {
     let bar = bar(all.len());
     let next = AtomicUsize::new(0);
     let over = AtomicBool::new(false);

@@ -8,7 +8,7 @@ use lookback_sim::Report;
 use super::case;
 use super::systems::AnyPlan;
 use lookback_checker::judged::{ContractRef, ExpectedVerdict};
-use lookback_command::{NotMade, write};
+use lookback_command::{CommandError, write};
 
 /// The paths that were written.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub fn save(
     name: &str,
     plan: &AnyPlan,
     result: &Result<Report, String>,
-) -> Result<Files, NotMade> {
+) -> Result<Files, CommandError> {
     let path = |ending: &str| folder.join(format!("{name}.{ending}"));
     let mut files = Files {
         plan: path("plan.json"),

@@ -130,20 +130,19 @@ impl Profile {
             .into_iter()
             .collect());
         load.pace.pause_us = (100_000, 4_000_000);
-        load.deed_pause_us = (3_000_000, 14_000_000);
+        load.deed_pause_us = (5_000_000, 16_000_000);
         load.deeds = vec![
             (DeedKind::Backup, 8),
             (DeedKind::RecoveryOn, 3),
             (DeedKind::RestoreToMillisecond, 4),
-            (DeedKind::DeleteTable, 1),
         ];
         Self {
             name: STALLED.to_owned(),
             clients: 2,
             expiry: false,
             partitions: 1,
-            object_us: (20_000, 400_000),
-            load_us: 120 * SECOND_US,
+
+            load_us: 125 * SECOND_US,
             rates: Rates::default(),
             ..profile
         }
@@ -153,7 +152,7 @@ impl Profile {
     pub(crate) fn long_outage(&self) -> Option<ScheduledFault> {
         self.name.starts_with(STALLED).then_some(ScheduledFault {
             at_us: 20 * SECOND_US,
-            lasts_us: 90 * SECOND_US,
+            lasts_us: 100 * SECOND_US,
             fault: Fault::Objects(1_000),
         })
     }
