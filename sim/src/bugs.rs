@@ -45,7 +45,7 @@ bugs! {
     /// A backup does not wait for the log up to its time.
     BackupOfAnUnsealedLog "backup-of-an-unsealed-log" "stalled";
     /// A backup holds an earlier table of the same name.
-    BackupOfAnotherIncarnation "backup-of-another-incarnation" "busy";
+    BackupOfAnotherIncarnation "backup-of-another-incarnation" "recreated";
     /// A restore loses deletions: deleted items are back.
     DeletionsLostAtRestore "deletions-lost-at-restore" "swarm";
     /// A restore reads the last snapshot and no log.
@@ -59,7 +59,7 @@ bugs! {
     /// An old, shorter version of a segment replaces the longer one.
     SegmentReplaced "segment-replaced" "swarm";
     /// The SYSTEM backup is built from the archive as it is, without the last writes.
-    SystemBackupWithoutTheLastWrites "system-backup-without-the-last-writes" "busy";
+    SystemBackupWithoutTheLastWrites "system-backup-without-the-last-writes" "recreated";
     /// A transaction takes effect only at the partition that decides.
     TransactionHalfApplied "transaction-half-applied" "contended";
     /// The token of a transaction is ignored.

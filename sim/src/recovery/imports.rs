@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use lookback_checker::history::{self, Entry};
+use lookback_protocol::error::ErrorCode;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::Operation;
@@ -92,8 +93,10 @@ impl Client {
             data.schema().definition(|index| !index.is_local),
         );
         let members = json!({ "ClientToken": format!("import-{}", target.id), "TableCreationParameters": definition });
+        // A retry after the import has ended conflicts with its table (IMPORT-037). The step is then abandoned.
+        let allowed = [ErrorCode::ResourceInUseException];
         let body = self
-            .call(Operation::ImportTable, &merged(source, members), &[])
+            .call(Operation::ImportTable, &merged(source, members), &allowed)
             .await?
             .body()?;
         let input = json!({ "ImportArn": text(&body, "/ImportTableDescription/ImportArn") });

@@ -137,6 +137,10 @@ impl Store for ReferenceStore {
         })
     }
 
+    fn violated_invariant(&self) -> Option<String> {
+        Some(self.service.borrow().check_invariants().err()?.to_string())
+    }
+
     fn put_object(&self, name: String, bytes: Vec<u8>) {
         self.bucket.borrow_mut().insert(name, bytes);
     }

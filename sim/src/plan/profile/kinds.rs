@@ -87,6 +87,11 @@ pub(super) const ALL: &[Named] = &[
         about: "two minutes with a long outage of the object store: backups are built after the one-minute band",
         of: Profile::stalled,
     },
+    Named {
+        name: "recreated",
+        about: "three minutes with accurate clocks, in which a table is deleted, created again and backed up",
+        of: Profile::recreated,
+    },
 ];
 
 impl Profile {
@@ -144,6 +149,25 @@ impl Profile {
 
             load_us: 125 * SECOND_US,
             rates: Rates::default(),
+            ..profile
+        }
+    }
+
+    /// Long enough for a re-created table to outlive the band, with too little skew to excuse a lost last write.
+    fn recreated(seed: u64) -> Self {
+        let mut profile = Self::stalled(seed);
+        let load = &mut profile.load;
+        load.pace.pause_us = (10_000, 1_000_000);
+        load.deed_pause_us = (1_000_000, 12_000_000);
+        load.deeds = vec![
+            (DeedKind::Backup, 5),
+            (DeedKind::RecoveryOn, 4),
+            (DeedKind::DeleteTable, 1),
+        ];
+        Self {
+            name: "recreated".to_owned(),
+            skew_us: 1_000,
+            load_us: 180 * SECOND_US,
             ..profile
         }
     }
