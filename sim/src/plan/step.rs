@@ -3,7 +3,7 @@
 use std::fmt;
 
 use lookback_protocol::wire::{Operation, Request};
-use lookback_traffic::DeedKind;
+use lookback_traffic::AdminOperationKind;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -119,7 +119,7 @@ pub struct Call {
 #[serde(deny_unknown_fields)]
 pub struct AdminStep {
     /// The operation.
-    pub kind: DeedKind,
+    pub kind: AdminOperationKind,
     /// The table.
     pub table: String,
     /// A random number for its parameters. For a restore, the position in the recovery window as a fraction of 2^64.

@@ -11,7 +11,7 @@ use lookback_protocol::export::ExportRecord;
 use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::{Operation, Response};
-use lookback_traffic::artefact::{changed, raw};
+use lookback_traffic::artefact::{apply_incremental_export, raw};
 use lookback_traffic::recovery::{Format, Id, Scope};
 use serde_json::{Value, json};
 
@@ -177,7 +177,7 @@ impl Client {
             &export,
             "export-at",
             Some(to_us - 1),
-            &changed(base.items(), changes.collect()),
+            &apply_incremental_export(base.items(), changes.collect()),
         )?;
         self.driver
             .count_if(!export.records.is_empty(), Situation::IncrementalApplied);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use lookback_protocol::error::ErrorCode;
-use lookback_traffic::DeedKind;
+use lookback_traffic::AdminOperationKind;
 use lookback_traffic::artefact::back_up;
 
 use super::Workload;
@@ -102,19 +102,19 @@ impl Workload {
         self.lock_table(admin_step).await;
         let caller = self.caller();
         let done = match admin_step.kind {
-            DeedKind::Backup => back_up(&caller, name, 1).await,
-            DeedKind::BackupTwice => back_up(&caller, name, 2).await,
-            DeedKind::RecoveryOn => caller.set_recovery(name, true).await,
-            DeedKind::RecoveryOff => caller.set_recovery(name, false).await,
-            DeedKind::RestoreToSecond | DeedKind::RestoreToMillisecond
+            AdminOperationKind::Backup => back_up(&caller, name, 1).await,
+            AdminOperationKind::BackupTwice => back_up(&caller, name, 2).await,
+            AdminOperationKind::RecoveryOn => caller.set_recovery(name, true).await,
+            AdminOperationKind::RecoveryOff => caller.set_recovery(name, false).await,
+            AdminOperationKind::RestoreToSecond | AdminOperationKind::RestoreToMillisecond
                 if admin_step.draw.is_multiple_of(EXPORT_EVERY) =>
             {
                 caller.export(admin_step).await
             }
-            DeedKind::RestoreToSecond
-            | DeedKind::RestoreToMillisecond
-            | DeedKind::RestoreToLatest => caller.restore_to_time(admin_step).await,
-            DeedKind::DeleteTable => caller.delete(name).await,
+            AdminOperationKind::RestoreToSecond
+            | AdminOperationKind::RestoreToMillisecond
+            | AdminOperationKind::RestoreToLatest => caller.restore_to_time(admin_step).await,
+            AdminOperationKind::DeleteTable => caller.delete(name).await,
         };
         drop(caller);
         self.unlock_table(admin_step);
@@ -140,7 +140,7 @@ impl Workload {
 
     /// Locks the table: exclusively for a deletion, shared otherwise.
     async fn lock_table(&self, admin_step: &AdminStep) {
-        let exclusive = admin_step.kind == DeedKind::DeleteTable;
+        let exclusive = admin_step.kind == AdminOperationKind::DeleteTable;
         loop {
             let deleting = self.deleting.borrow().contains(&admin_step.table);
             let busy = self
@@ -163,7 +163,7 @@ impl Workload {
     }
 
     fn unlock_table(&self, admin_step: &AdminStep) {
-        if admin_step.kind == DeedKind::DeleteTable {
+        if admin_step.kind == AdminOperationKind::DeleteTable {
             self.deleting.borrow_mut().remove(&admin_step.table);
         } else if let Some(busy) = self.busy.borrow_mut().get_mut(&admin_step.table) {
             *busy = busy.saturating_sub(1);

@@ -14,8 +14,8 @@ use lookback_protocol::wire::continuous_backups::{
 use lookback_protocol::wire::export::ExportDescription;
 use lookback_protocol::wire::table::{DeleteTableInput, DeleteTableOutput};
 use lookback_protocol::wire::{Request, Response};
-use lookback_traffic::DeedKind;
-use lookback_traffic::artefact::{self, Admin, Told, raw};
+use lookback_traffic::AdminOperationKind;
+use lookback_traffic::artefact::{self, Admin, AdminResponse, raw};
 
 use super::Caller;
 use super::admin::AdminError;
@@ -38,15 +38,19 @@ fn share_us(span_us: i64, draw: u64) -> i64 {
 impl Admin for Caller {
     type Stop = AdminError;
 
-    async fn done(&self, request: Request) -> Result<Told, AdminError> {
+    async fn done(&self, request: Request) -> Result<AdminResponse, AdminError> {
         let operation = request.operation().name();
         let (call, ended) = self.call(request).await;
         let summary = summarize(require_success(operation, ended)?);
         let call = Some(call);
-        Ok(Told { call, ..summary })
+        Ok(AdminResponse { call, ..summary })
     }
 
-    async fn until(&self, request: Request, wanted: fn(&Told) -> bool) -> Result<Told, AdminError> {
+    async fn until(
+        &self,
+        request: Request,
+        wanted: fn(&AdminResponse) -> bool,
+    ) -> Result<AdminResponse, AdminError> {
         let mut backoff = Backoff::new();
         loop {
             if let Some(Ok(response)) = self.call_unrecorded(request.clone()).await {
@@ -147,11 +151,11 @@ impl Caller {
         };
         let at_us = earliest_us + share_us(latest_us - earliest_us, admin_step.draw);
         let at_us = match admin_step.kind {
-            DeedKind::RestoreToLatest => None,
-            DeedKind::RestoreToSecond => Some(at_us / SECOND_US * SECOND_US),
+            AdminOperationKind::RestoreToLatest => None,
+            AdminOperationKind::RestoreToSecond => Some(at_us / SECOND_US * SECOND_US),
             _ => Some(at_us / 1_000 * 1_000),
         };
-        artefact::look_back(self, &admin_step.table, at_us).await
+        artefact::restore_to_point_in_time(self, &admin_step.table, at_us).await
     }
 
     /// The window that a table can be restored in.
@@ -233,11 +237,11 @@ impl Caller {
         let newest = newest.ok_or_else(|| "ListBackups: no SYSTEM backup".to_owned())?;
         let arn = newest.backup_arn.unwrap_or_default();
         artefact::until_available(self, &arn).await?;
-        let backup = Told {
+        let backup = AdminResponse {
             call: Some(call),
             arn: Some(arn),
             at_us: newest.backup_creation_date_time.map(|time| time.0),
-            ..Told::default()
+            ..AdminResponse::default()
         };
         artefact::restore(self, "system-backup", name, &backup).await
     }
@@ -252,19 +256,19 @@ fn require_success(operation: &'static str, ended: CallResult) -> Result<Respons
     }
 }
 
-fn summarize(response: Response) -> Told {
-    let of_backup = |details: BackupDetails| Told {
+fn summarize(response: Response) -> AdminResponse {
+    let of_backup = |details: BackupDetails| AdminResponse {
         arn: Some(details.backup_arn),
         status: Some(details.backup_status),
         at_us: Some(details.backup_creation_date_time.0),
-        ..Told::default()
+        ..AdminResponse::default()
     };
-    let of_export = |description: ExportDescription| Told {
+    let of_export = |description: ExportDescription| AdminResponse {
         arn: description.export_arn,
         status: description.export_status,
         at_us: description.export_time.map(|time| time.0),
         manifest: description.export_manifest,
-        ..Told::default()
+        ..AdminResponse::default()
     };
     let summary = match response {
         Response::CreateBackup(output) => output.backup_details.map(of_backup),
@@ -274,16 +278,16 @@ fn summarize(response: Response) -> Told {
         }
         Response::RestoreTableToPointInTime(output) => {
             let summary = output.table_description.and_then(|it| it.restore_summary);
-            summary.map(|summary| Told {
+            summary.map(|summary| AdminResponse {
                 at_us: Some(summary.restore_date_time.0),
-                ..Told::default()
+                ..AdminResponse::default()
             })
         }
         Response::ExportTableToPointInTime(output) => output.export_description.map(of_export),
         Response::DescribeExport(output) => output.export_description.map(of_export),
-        Response::DescribeTable(output) => output.table.map(|table| Told {
+        Response::DescribeTable(output) => output.table.map(|table| AdminResponse {
             status: table.table_status,
-            ..Told::default()
+            ..AdminResponse::default()
         }),
         _ => None,
     };

@@ -3,7 +3,7 @@
 use lookback_protocol::wire::item::{DeleteItemInput, GetItemInput, PutItemInput};
 use lookback_protocol::wire::ttl::{TimeToLiveSpecification, UpdateTimeToLiveInput};
 use lookback_protocol::wire::{Request, WireItem, WireValue};
-use lookback_traffic::{DeedKind, Pause, TableShape};
+use lookback_traffic::{AdminOperationKind, Pause, TableShape};
 
 use super::Caller;
 use super::script::Delay;
@@ -46,7 +46,7 @@ pub(super) fn expire(item: &mut WireItem, at_s: i64) {
 /// Generates the steps. The first enables PITR, which the restores need.
 pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Delay, Action)> {
     let draws = Draws::new(seed, Stream::Expiring);
-    let opening = (Delay::None, admin_step(DeedKind::RecoveryOn, 0));
+    let opening = (Delay::None, admin_step(AdminOperationKind::RecoveryOn, 0));
     let steps = (1..).map(move |number: u64| {
         let us = u64::try_from(draws.between(1_000, PAUSE_US_MAX)).unwrap_or(0);
         let delay = Delay::Pause(Pause::For { us });
@@ -55,16 +55,16 @@ pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Delay, Action)> {
         }
         let draw = u64::try_from(draws.between(0, i64::MAX - 1)).unwrap_or(0);
         let kind = if draws.chance(500) {
-            DeedKind::Backup
+            AdminOperationKind::Backup
         } else {
-            DeedKind::RestoreToMillisecond
+            AdminOperationKind::RestoreToMillisecond
         };
         (delay, admin_step(kind, draw.saturating_mul(2)))
     });
     std::iter::once(opening).chain(steps)
 }
 
-fn admin_step(kind: DeedKind, draw: u64) -> Action {
+fn admin_step(kind: AdminOperationKind, draw: u64) -> Action {
     Action::Deed(AdminStep {
         kind,
         table: TABLE.to_owned(),

@@ -29,7 +29,7 @@ impl Workload {
             }
             Steps::Drawn => match lane {
                 Lane::Client(number) => self.paced(self.traffic.client(number)),
-                Lane::Deeds => self.paced(self.traffic.deeds()),
+                Lane::Deeds => self.paced(self.traffic.admin_operations()),
                 Lane::Expiring => Box::new(expiry::drawn(self.context.plan.seed)),
             },
         }

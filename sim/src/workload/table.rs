@@ -8,7 +8,7 @@ use lookback_protocol::value::Item;
 use lookback_protocol::wire::query::ScanInput;
 use lookback_protocol::wire::table::{CreateTableOutput, DescribeTableInput};
 use lookback_protocol::wire::{Request, Response};
-use lookback_traffic::artefact::{Admin, Told};
+use lookback_traffic::artefact::{Admin, AdminResponse};
 
 use super::client::next_page_request;
 use super::{Caller, Workload};
@@ -84,7 +84,7 @@ impl Caller {
     }
 
     pub(super) async fn until_active(&self, name: &str) {
-        let is_active = |summary: &Told| summary.status.as_deref() == Some("ACTIVE");
+        let is_active = |summary: &AdminResponse| summary.status.as_deref() == Some("ACTIVE");
         // `until` has no timeout, so it cannot fail.
         let _active = self.until(description(name), is_active).await;
     }

@@ -118,7 +118,8 @@ impl AnyPlan {
     }
 
     pub fn from_json(text: &str) -> Result<Self, String> {
-        let file: Value = lookback_files::read(text, reference::VERSION).unwrap_or_default();
+        let file: Value =
+            lookback_files::read(text, reference::VERSION).map_err(|error| error.to_string())?;
         if file.get("reference").is_none() && file.get("scenario").is_none() {
             return Ok(Self::Specimen(Box::new(Plan::from_json(text)?)));
         }

@@ -3,7 +3,7 @@
 //! To add a profile, add a function and an entry in `ALL`. It may depend only on the seed, so that name and seed
 //! reproduce a run.
 
-use lookback_traffic::{DeedKind, Family, Mix};
+use lookback_traffic::{AdminOperationKind, Family, Mix};
 
 use super::{Named, Profile, Rates, SECOND_US};
 use crate::fault::{Fault, ScheduledFault};
@@ -107,14 +107,14 @@ impl Profile {
         load.pace.quiet_per_mille = 0;
         load.deed_pause_us = (100_000, 1_200_000);
         load.deeds = vec![
-            (DeedKind::Backup, 6),
-            (DeedKind::BackupTwice, 1),
-            (DeedKind::RecoveryOn, 6),
-            (DeedKind::RecoveryOff, 2),
-            (DeedKind::RestoreToSecond, 3),
-            (DeedKind::RestoreToMillisecond, 8),
-            (DeedKind::RestoreToLatest, 1),
-            (DeedKind::DeleteTable, 2),
+            (AdminOperationKind::Backup, 6),
+            (AdminOperationKind::BackupTwice, 1),
+            (AdminOperationKind::RecoveryOn, 6),
+            (AdminOperationKind::RecoveryOff, 2),
+            (AdminOperationKind::RestoreToSecond, 3),
+            (AdminOperationKind::RestoreToMillisecond, 8),
+            (AdminOperationKind::RestoreToLatest, 1),
+            (AdminOperationKind::DeleteTable, 2),
         ];
         Self {
             name: "busy".to_owned(),
@@ -137,9 +137,9 @@ impl Profile {
         load.pace.pause_us = (100_000, 4_000_000);
         load.deed_pause_us = (5_000_000, 16_000_000);
         load.deeds = vec![
-            (DeedKind::Backup, 8),
-            (DeedKind::RecoveryOn, 3),
-            (DeedKind::RestoreToMillisecond, 4),
+            (AdminOperationKind::Backup, 8),
+            (AdminOperationKind::RecoveryOn, 3),
+            (AdminOperationKind::RestoreToMillisecond, 4),
         ];
         Self {
             name: STALLED.to_owned(),
@@ -160,9 +160,9 @@ impl Profile {
         load.pace.pause_us = (10_000, 1_000_000);
         load.deed_pause_us = (1_000_000, 12_000_000);
         load.deeds = vec![
-            (DeedKind::Backup, 5),
-            (DeedKind::RecoveryOn, 4),
-            (DeedKind::DeleteTable, 1),
+            (AdminOperationKind::Backup, 5),
+            (AdminOperationKind::RecoveryOn, 4),
+            (AdminOperationKind::DeleteTable, 1),
         ];
         Self {
             name: "recreated".to_owned(),
@@ -218,8 +218,8 @@ impl Profile {
         let load = &mut profile.load;
         load.deed_pause_us = (20_000, 250_000);
         load.deeds = vec![
-            (DeedKind::RecoveryOn, 1),
-            (DeedKind::RestoreToMillisecond, 20),
+            (AdminOperationKind::RecoveryOn, 1),
+            (AdminOperationKind::RestoreToMillisecond, 20),
         ];
         Self {
             name: "crossing".to_owned(),
@@ -328,8 +328,8 @@ impl Profile {
         load.deed_pause_us = (50_000, 600_000);
         // One restore in three is an export.
         load.deeds = vec![
-            (DeedKind::RecoveryOn, 1),
-            (DeedKind::RestoreToMillisecond, 12),
+            (AdminOperationKind::RecoveryOn, 1),
+            (AdminOperationKind::RestoreToMillisecond, 12),
         ];
         Self {
             name: "exporting".to_owned(),
