@@ -1,8 +1,9 @@
 //! The model with one table, and a clock that moves a little with every call.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::{Request, Response};
-use lookback_reference::{Answer, Caller, SECOND_US, Service, Settings};
+use lookback_reference::{Answer, Caller, Service, Settings};
 
 use crate::request::{
     TABLE, create_backup, create_table, delete_backup, delete_table, get_item, put_item, recovery,

@@ -13,7 +13,7 @@ use lookback_conformance::case::lint::{self, Finding};
 use lookback_conformance::case::load;
 use lookback_conformance::corpus::{Corpus, Source, Strength};
 use lookback_conformance::expectations::Expectations;
-use lookback_conformance::explore::known::{Class, Known, Matchers};
+use lookback_conformance::explore::known::{Class, KnownCauses, Matchers};
 use lookback_conformance::explore::table;
 use lookback_conformance::report::compare::{Column, MARKS, markdown, replace_section};
 use lookback_conformance::report::paths::{self, Row};
@@ -303,7 +303,7 @@ fn the_faults_of_the_track_record_are_still_expected() {
 
 #[test]
 fn the_exploration_table_is_current() {
-    let known = Known::all(&source()).unwrap();
+    let known = KnownCauses::all(&source()).unwrap();
     let page = page("docs/results.md");
     let current =
         replace_section(&page, table::MARKS, &table::markdown(&known)).expect("marks for it");
@@ -316,7 +316,7 @@ fn the_exploration_table_is_current() {
 #[test]
 fn known_exploration_differences_are_exact_and_cite_evidence() {
     let corpus = corpus();
-    for known in Known::all(&source()).unwrap() {
+    for known in KnownCauses::all(&source()).unwrap() {
         Matchers::new(&known).unwrap();
         for judged in &known.causes {
             let about = format!("{}: {}", known.target, judged.about);

@@ -7,7 +7,7 @@ use std::error::Error;
 
 use lookback_benches::request::{delete_table, put_small};
 use lookback_benches::{Figures, Model, cpu_ns, milliseconds};
-use lookback_reference::SECOND_US;
+use lookback_protocol::time::SECOND_US;
 
 const DAYS: u32 = 35;
 const MINUTES_OF_A_DAY: u32 = 1_440;

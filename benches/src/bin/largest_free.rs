@@ -11,8 +11,8 @@ use lookback_benches::request::{
     put_small, recovery, remove_index, time_to_live,
 };
 use lookback_benches::{Figures, Model, TABLE, backup_arn, cpu_ns, microseconds};
+use lookback_protocol::time::DAY_US;
 use lookback_protocol::wire::Request;
-use lookback_reference::DAY_US;
 use serde_json::{Value, json};
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 

@@ -118,7 +118,7 @@ fn measure(scenario: &Scenario) -> Result<Row, Box<dyn Error>> {
         model.advance(scenario.interval_us);
         model.apply(delete_item(gone))?;
     }
-    let day_us = lookback_reference::DAY_US;
+    let day_us = lookback_protocol::time::DAY_US;
     let margin_us = day_us / 20;
     begin_us = begin_us.max(model.now_us() - i64::from(scenario.period_days) * day_us + margin_us);
     let length_us = model.now_us() - begin_us;

@@ -8,7 +8,7 @@ use std::error::Error;
 
 use lookback_benches::request::{Shuffled, get_item, put_small};
 use lookback_benches::{Figures, Model, cpu_ns, median, milliseconds};
-use lookback_reference::DAY_US;
+use lookback_protocol::time::DAY_US;
 
 const ITEMS: u32 = 100_000;
 const VERSIONS: u32 = 10_000_000;

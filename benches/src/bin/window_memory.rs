@@ -11,7 +11,7 @@ use std::error::Error;
 
 use lookback_benches::request::{Shuffled, create_table, delete_table, list_tables, put_small};
 use lookback_benches::{Figures, Model, TABLE};
-use lookback_reference::DAY_US;
+use lookback_protocol::time::DAY_US;
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 
 #[global_allocator]

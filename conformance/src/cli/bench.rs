@@ -17,7 +17,7 @@ use lookback_bench::{table, usage};
 use lookback_command::{INTERRUPTED, read, write};
 
 use super::{NotMade, listen, print};
-use crate::report::compare::placed;
+use crate::report::compare::replace_section;
 use args::BenchArgs;
 
 /// The markers between which `--into` writes all tables.
@@ -150,8 +150,8 @@ fn command() -> String {
 fn update_tables(path: &Path, report: &Report) -> Result<(), NotMade> {
     let wrong = |reason: String| NotMade(format!("{}: {reason}", path.display()));
     let text = read(path).map_err(|error| wrong(error.to_string()))?;
-    let whole = placed(&text, FULL_MARKERS, &table::markdown(report));
-    let short = placed(
+    let whole = replace_section(&text, FULL_MARKERS, &table::markdown(report));
+    let short = replace_section(
         whole.as_deref().unwrap_or(&text),
         HEADLINE_MARKERS,
         &table::headline(report),

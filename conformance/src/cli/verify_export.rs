@@ -161,7 +161,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, NotMade> {
     Ok(match (report.sound, report.is_damaged()) {
         (true, _) => 0,
         (false, true) => NOT_SOUND,
-        (false, false) => super::NOT_MADE,
+        (false, false) => super::EXIT_ERROR,
     })
 }
 

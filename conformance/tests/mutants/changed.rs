@@ -9,11 +9,11 @@ use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use futures::future::BoxFuture;
-use lookback_conformance::target::buckets::{Buckets, Fetched, Listed, Trouble};
+use lookback_conformance::target::buckets::{Buckets, FetchedObject, ListedObject, Trouble};
 use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// Objects by key.
-pub type Objects = BTreeMap<String, Fetched>;
+pub type Objects = BTreeMap<String, FetchedObject>;
 /// Modifies the objects of a bucket as they are read.
 pub type EditObjects = Arc<dyn Fn(&mut Objects) + Send + Sync>;
 /// Modifies an HTTP response.
@@ -109,7 +109,11 @@ impl Buckets for ModifiedTarget {
         self.real().put(bucket, key, bytes)
     }
 
-    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<Fetched, Trouble>> {
+    fn get<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+    ) -> BoxFuture<'a, Result<FetchedObject, Trouble>> {
         Box::pin(async move {
             let missing = || Trouble::Missing(format!("object {key}"));
             self.seen(bucket).await?.remove(key).ok_or_else(missing)
@@ -124,11 +128,11 @@ impl Buckets for ModifiedTarget {
         &'a self,
         bucket: &'a str,
         prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<Listed>, Trouble>> {
+    ) -> BoxFuture<'a, Result<Vec<ListedObject>, Trouble>> {
         Box::pin(async move {
             let seen = self.seen(bucket).await?.into_iter();
             let listed = seen.filter(|(key, _)| key.starts_with(prefix));
-            let listed = listed.map(|(key, object)| Listed {
+            let listed = listed.map(|(key, object)| ListedObject {
                 key,
                 size: object.bytes.len() as u64,
                 etag: object.etag,

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use lookback_traffic::program::tree::ValueTree;
-use lookback_traffic::program::{Body, Program, Programs, Sapling, program};
+use lookback_traffic::program::{Body, Program, ProgramValueTree, Programs, program};
 use serde_json::{Value, json};
 
 fn drawn(seed: u64, number: u64) -> Program {
@@ -18,7 +18,7 @@ fn drawn(seed: u64, number: u64) -> Program {
 }
 
 /// Simplifies as long as the program shows something.
-fn shrunk(mut sapling: Sapling, shows: impl Fn(&Program) -> bool) -> Program {
+fn shrunk(mut sapling: ProgramValueTree, shows: impl Fn(&Program) -> bool) -> Program {
     assert!(shows(&sapling.current()));
     let mut best = sapling.current();
     let mut moved = sapling.simplify();
@@ -139,7 +139,8 @@ fn a_shrunk_expression_keeps_what_shows_and_its_placeholders() {
 fn a_program_that_shows_only_as_a_whole_stays_as_it_is() {
     let whole = drawn(2, 2);
     assert_eq!(
-        shrunk(Sapling::new(whole.clone()), |tried| *tried == whole),
+        shrunk(ProgramValueTree::new(whole.clone()), |tried| *tried
+            == whole),
         whole
     );
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_runner::case::{Case, load};
-use lookback_runner::run::{CaseRun, Expecting, Lost, Options, Verdict, run_case, run_many};
+use lookback_runner::run::{CaseRun, Lost, Options, RerunPolicy, Verdict, run_case, run_many};
 use lookback_runner::target::model::Model;
 use lookback_runner::tier::Tier;
 use lookback_traffic::recovery::{Program, Script};
@@ -50,7 +50,7 @@ impl Explorer {
             wait_s_max: wait_s_max as f64,
             shared: Arc::clone(&self.settings.shared),
             // Shrinking repeats a failure anyway.
-            expecting: Some(Expecting {
+            expecting: Some(RerunPolicy {
                 expects: Arc::new(|_| true),
                 proofs: 0,
             }),
@@ -113,7 +113,7 @@ pub(super) async fn model_failure(case: &Case) -> Option<String> {
 pub(super) fn explanation(run: &CaseRun) -> String {
     run.failure
         .as_ref()
-        .map(|failure| failure.told())
+        .map(|failure| failure.summary())
         .or(run.reason.clone())
         .unwrap_or_default()
 }

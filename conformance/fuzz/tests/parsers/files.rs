@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use lookback_explore::known::{Known, Matchers};
+use lookback_explore::known::{KnownCauses, Matchers};
 use lookback_explore::report as explored;
 use lookback_runner::expectations::Expectations;
 use lookback_runner::report::Report;
@@ -20,7 +20,7 @@ pub fn check(input: &[u8]) {
     round_trip::<Report>(&text, 1);
     round_trip::<explored::Report>(&text, explored::VERSION);
     round_trip::<Profile>(&text, 1);
-    if let Some(known) = round_trip::<Known>(&text, 1) {
+    if let Some(known) = round_trip::<KnownCauses>(&text, 1) {
         let _ = Matchers::new(&known);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use lookback_reference::{DueExport, Failure, Gathered, GatheredExport, Service};
+use lookback_reference::{DueExport, Failure, Gathered, PartialExport, Service};
 use tokio::runtime::Handle;
 
 use super::store::Store;
@@ -64,7 +64,7 @@ pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Hand
 }
 
 /// Collects the records of an export in batches, releasing the model between them.
-fn collect_records(model: &impl ModelHandle, mut begun: GatheredExport) -> Option<DueExport> {
+fn collect_records(model: &impl ModelHandle, mut begun: PartialExport) -> Option<DueExport> {
     loop {
         match model.enter(|service, _| service.gather_export(begun, KEYS_PER_BATCH))? {
             Gathered::Part(part) => begun = part,

@@ -11,7 +11,7 @@ use crate::corpus::Source;
 use crate::explore::known::{KnownCauses, Matchers, Measurement};
 use crate::explore::report::Report;
 use crate::explore::{agreement, table};
-use crate::report::compare::placed;
+use crate::report::compare::replace_section;
 
 /// The causes of `--target`, and their compiled patterns.
 pub fn load(source: &Source, args: &ExploreArgs) -> Result<(KnownCauses, Matchers), NotMade> {
@@ -66,7 +66,7 @@ pub fn print_known(source: &Source, args: &ExploreArgs) -> Result<(), NotMade> {
     };
     let wrong = |reason: String| NotMade(format!("{}: {reason}", path.display()));
     let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
-    let text = placed(&text, table::MARKS, &section).ok_or_else(|| {
+    let text = replace_section(&text, table::MARKS, &section).ok_or_else(|| {
         wrong("has no place for it; put <!-- exploration:begin --> and <!-- exploration:end --> on lines of their own".to_owned())
     })?;
     lookback_command::write(path, &text)

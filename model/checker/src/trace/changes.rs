@@ -320,7 +320,7 @@ impl<'t> ItemChanges<'t> {
             ItemAction::Update(key) => {
                 let update = parsed.update.as_ref().ok()?;
                 match self.item(value) {
-                    None if update.only_takes_away() => ABSENT,
+                    None if update.only_removes() => ABSENT,
                     existing => {
                         let before = existing.or_else(|| self.item(key))?;
                         let after = update.apply(before.as_ref().clone()).ok()?.item;

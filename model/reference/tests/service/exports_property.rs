@@ -1,7 +1,7 @@
 //! Property tests that compare exports with each other and with restores (EXPORT-INCR-024).
 
 use lookback_formats::laws::{
-    Changes, ImageChange, composed, composed_effect, later_full, quiet_backup, restored,
+    Changes, ImageChange, check_replay, composed, composed_effect, quiet_backup, restored,
 };
 use lookback_formats::manifest::View;
 use lookback_reference::Choices;
@@ -100,7 +100,7 @@ fn full_and_incremental_are_the_later_full(written: Written) {
     ] {
         let exported = aws.exported(TABLE, members);
         let changes = changes(&exported, view);
-        assert_eq!(later_full(&earlier, &[changes], &later), []);
+        assert_eq!(check_replay(&earlier, &[changes], &later), []);
         for (pk, change) in &exported.changes() {
             let us = change["us"].as_i64().unwrap();
             assert!((a..b).contains(&us), "{pk}: {us}");
