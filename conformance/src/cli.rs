@@ -35,7 +35,7 @@ use tracing::Level;
 
 use crate::aws::environment::Environment;
 use crate::corpus::{Corpus, Source};
-use crate::s3::Place;
+use crate::s3::Location;
 use crate::{case, report, serve};
 use args::{AwsArgs, Cli, Command, SchemaOf};
 use at::At;
@@ -80,7 +80,7 @@ async fn dispatch(mut cli: Cli) -> ExitCode {
         Some(Command::Soak(args)) => args.at.settle(false, None).await,
         Some(Command::Health(args)) => trust_for([&args.endpoint]).await,
         Some(Command::Serve(args)) => {
-            let speaks_tls = matches!(&args.s3, Place::Endpoint(url) if url.scheme() == "https");
+            let speaks_tls = matches!(&args.s3, Location::Endpoint(url) if url.scheme() == "https");
             at::trust(None, speaks_tls, &Environment::read().await)
         }
         _ => Ok(()),

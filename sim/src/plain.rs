@@ -21,7 +21,7 @@ use lookback_protocol::wire::table::{
     CreateTableOutput, DeleteTableOutput, DescribeTableOutput, KeySchemaElement, TableDescription,
 };
 use lookback_protocol::wire::{AnswerItem, Request, Response, Timestamp, WireItem, item_from_wire};
-use lookback_traffic::{DeedKind, Family, Mix, TableShape};
+use lookback_traffic::{AdminOperationKind, Family, Mix, TableShape};
 
 use crate::partition::key_attributes;
 use crate::plan::{Profile, Rates};
@@ -258,7 +258,7 @@ pub fn profile(seed: u64) -> Profile {
     ];
     profile.load.tables = vec![TableShape::hash_only(8)];
     profile.load.mix = Mix(mix.into_iter().collect());
-    profile.load.deeds = vec![(DeedKind::Backup, 1)];
+    profile.load.deeds = vec![(AdminOperationKind::Backup, 1)];
     Profile {
         name: "plain".to_owned(),
         rates: Rates::default(),

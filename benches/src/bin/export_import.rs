@@ -22,7 +22,7 @@ use lookback_benches::{
     Figures, exported_item, median, peak_resident_bytes, process_cpu_ns, request, reset_peak,
     resident_bytes,
 };
-use lookback_conformance::s3::{Office, Place, Store, export, import};
+use lookback_conformance::s3::{Location, ModelHandle, Store, export, import};
 use lookback_formats::{DATA_FILES, ExportPlan, Format};
 use lookback_protocol::export::ExportRecords;
 use lookback_protocol::wire::Request;
@@ -44,7 +44,7 @@ struct SharedModel {
     caller: Caller,
 }
 
-impl Office for SharedModel {
+impl ModelHandle for SharedModel {
     fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R> {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
         let (service, now_us) = &mut *inner;
@@ -206,7 +206,7 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
     let runtime = tokio::runtime::Runtime::new()?;
     let runtime = runtime.handle();
     let threads = thread::available_parallelism().map_or(1, NonZero::get);
-    let store = Store::open(&Place::Folder(folder.to_owned()))?;
+    let store = Store::open(&Location::Folder(folder.to_owned()))?;
     store.create_bucket(BUCKET, None)?;
     let model = SharedModel::new();
     model.fill(items)?;

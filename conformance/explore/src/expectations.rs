@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 use lookback_runner::tier::Tier;
 use serde::{Deserialize, Serialize};
 
@@ -28,9 +28,9 @@ impl Expectations {
     ///
     /// # Errors
     /// It is missing or has another format.
-    pub fn read(path: &Path) -> Result<Self, NotMade> {
+    pub fn read(path: &Path) -> Result<Self, CommandError> {
         let invalid = |reason: String| {
-            NotMade(format!(
+            CommandError(format!(
                 "{}: {reason}; `lookback explore --update-expectations` writes such a file, which is not that of `check`",
                 path.display()
             ))

@@ -142,12 +142,7 @@ impl Args {
     }
 
     fn settings(&self) -> Settings {
-        let mut choices = match self.choices {
-            ChoiceMode::Exact => Choices::exact(),
-            ChoiceMode::Typical => Choices::typical(),
-            ChoiceMode::Adversarial => Choices::adversarial(self.seed),
-        };
-        choices.seed = self.seed;
+        let mut choices = self.choices.choices(self.seed);
         choices.exact_backup_us = i64::from(self.backup_ms) * 1_000;
         if let Some(restore_ms) = self.restore_ms {
             choices.exact_restore_us = i64::from(restore_ms) * 1_000;

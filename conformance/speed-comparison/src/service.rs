@@ -3,7 +3,7 @@
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs as _};
 use std::time::{Duration, Instant};
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 use serde_json::json;
 
 use crate::call::{Caller, Failure};
@@ -33,8 +33,8 @@ impl Service {
     ///
     /// # Errors
     /// The URL is not plain HTTP, or the service does not respond.
-    pub async fn at(url: &str) -> Result<Self, NotMade> {
-        let wrong = |why: &str| NotMade(format!("--endpoint {url}: {why}"));
+    pub async fn at(url: &str) -> Result<Self, CommandError> {
+        let wrong = |why: &str| CommandError(format!("--endpoint {url}: {why}"));
         let rest = url
             .strip_prefix("http://")
             .ok_or_else(|| wrong("give an address of plain HTTP, such as http://127.0.0.1:8000"))?;
@@ -69,8 +69,8 @@ impl Service {
     ///
     /// # Errors
     /// It does not start, or does not answer.
-    pub async fn start(recipe: &LaunchSpec, times: usize) -> Result<Self, NotMade> {
-        let wrong = |why: String| NotMade(format!("{}: {why}", recipe.name));
+    pub async fn start(recipe: &LaunchSpec, times: usize) -> Result<Self, CommandError> {
+        let wrong = |why: String| CommandError(format!("{}: {why}", recipe.name));
         let mut took_ms = Vec::new();
         let mut started = None;
         for _ in 0..times.max(1) {

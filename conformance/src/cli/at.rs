@@ -7,7 +7,7 @@ use lookback_client::endpoint::Endpoint;
 use lookback_client::environment::Environment;
 use lookback_client::{ConnectOptions, Identities};
 
-use super::NotMade;
+use super::CommandError;
 use super::args::url;
 
 /// The default access key. Emulators read a 12-digit key as the account id.
@@ -81,7 +81,11 @@ impl At {
     ///
     /// # Errors
     /// The certificate authorities cannot be read.
-    pub async fn settle(&mut self, is_aws: bool, profile: Option<&str>) -> Result<(), NotMade> {
+    pub async fn settle(
+        &mut self,
+        is_aws: bool,
+        profile: Option<&str>,
+    ) -> Result<(), CommandError> {
         if self.endpoint.is_some() || is_aws {
             let environment = Environment::of(profile).await;
             let named = environment.endpoint();
@@ -118,7 +122,7 @@ impl At {
         }
     }
 
-    fn trust(&self, environment: &Environment) -> Result<(), NotMade> {
+    fn trust(&self, environment: &Environment) -> Result<(), CommandError> {
         let urls = [&self.endpoint, &self.s3_endpoint, &self.clock_url];
         let mut urls = urls.into_iter().flatten();
         let uses_tls = self.endpoint.is_none() || urls.any(|url| url.starts_with("https:"));
@@ -147,7 +151,7 @@ impl At {
     ///
     /// # Errors
     /// No DynamoDB answers there, or an option is invalid.
-    pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, NotMade> {
+    pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, CommandError> {
         Ok(self.connect_options().connect(url, name).await?)
     }
 }
@@ -160,14 +164,14 @@ pub fn trust(
     named: Option<&Path>,
     uses_tls: bool,
     environment: &Environment,
-) -> Result<(), NotMade> {
+) -> Result<(), CommandError> {
     let of_environment = || environment.ca_bundle().filter(|_| uses_tls);
     let named = named.map(Path::to_owned);
     let Some(path) = named.or_else(|| of_environment().map(PathBuf::from)) else {
         return Ok(());
     };
     lookback_client::trust::trust(&path).map_err(|error| {
-        NotMade(format!(
+        CommandError(format!(
             "cannot trust the certificate authorities in {}: {error}; give a PEM file by --ca-bundle or AWS_CA_BUNDLE",
             path.display()
         ))

@@ -7,7 +7,7 @@ use lookback_command::print_diagnostic;
 
 use super::args::{AwsArgs, CheckArgs};
 use super::progress::Progress;
-use super::{INTERRUPTED, NotMade};
+use super::{CommandError, INTERRUPTED};
 use crate::aws::clean::CleanupReport;
 use crate::aws::consent::ResourceEstimate;
 use crate::aws::guard::{self, RunEnd};
@@ -60,7 +60,7 @@ impl Completion {
 ///
 /// # Errors
 /// `--i-accept-costs` is missing.
-pub fn agreed(args: &CheckArgs, cases: &[&Case]) -> Result<(), NotMade> {
+pub fn agreed(args: &CheckArgs, cases: &[&Case]) -> Result<(), CommandError> {
     if !args.aws.aws || args.aws.i_accept_costs {
         return Ok(());
     }
@@ -70,7 +70,7 @@ pub fn agreed(args: &CheckArgs, cases: &[&Case]) -> Result<(), NotMade> {
         can && (args.resume.is_some() || case.waits_s() <= args.wait_s_max())
     };
     let estimate = ResourceEstimate::of(cases.iter().filter(runs).copied());
-    Err(NotMade(estimate.consent_message(&args.at.region)))
+    Err(CommandError(estimate.consent_message(&args.at.region)))
 }
 
 /// The command that deletes whatever a run has left.
@@ -101,7 +101,7 @@ pub async fn run_all(
     options: &Options,
     sweep: &str,
     signals: &mut Signals,
-) -> Result<(Vec<CaseRun>, Completion), NotMade> {
+) -> Result<(Vec<CaseRun>, Completion), CommandError> {
     eprintln!(
         "every name of this run starts with {}; if it is killed, clean up with: {sweep}",
         options.prefix
@@ -125,7 +125,7 @@ pub async fn run_all(
         runs.iter_mut().for_each(|run| run.leftovers.clear());
     }
     match ended {
-        RunEnd::Lost(why) => Err(NotMade(format!(
+        RunEnd::Lost(why) => Err(CommandError(format!(
             "{why}; check whether the service can be reached"
         ))),
         _ => {

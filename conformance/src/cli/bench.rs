@@ -16,7 +16,7 @@ use lookback_bench::run::{Measurements, Plan, compare};
 use lookback_bench::{table, usage};
 use lookback_command::{INTERRUPTED, read, write};
 
-use super::{NotMade, listen, print};
+use super::{CommandError, listen, print};
 use crate::report::compare::replace_section;
 use args::BenchArgs;
 
@@ -29,7 +29,7 @@ const HEADLINE_MARKERS: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:en
 ///
 /// # Errors
 /// There is nothing to compare, a service does not answer, or a file cannot be read or written.
-pub async fn run(args: &BenchArgs) -> Result<u8, NotMade> {
+pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
     let report = match &args.report {
         Some(path) => read_report(path)?,
         None => match measured(args).await? {
@@ -50,9 +50,9 @@ pub async fn run(args: &BenchArgs) -> Result<u8, NotMade> {
     Ok(0)
 }
 
-fn read_report(path: &Path) -> Result<Report, NotMade> {
+fn read_report(path: &Path) -> Result<Report, CommandError> {
     let wrong = |reason: String| {
-        NotMade(format!(
+        CommandError(format!(
             "{}: {reason}; give what --json wrote",
             path.display()
         ))
@@ -62,7 +62,7 @@ fn read_report(path: &Path) -> Result<Report, NotMade> {
 }
 
 /// Runs the comparison. `None` if it is interrupted.
-async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
+async fn measured(args: &BenchArgs) -> Result<Option<Report>, CommandError> {
     let mut signals = listen()?;
     let plan = Plan {
         limit: Duration::from_secs_f64(args.minutes * 60.0),
@@ -77,7 +77,7 @@ async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build();
-        let runtime = runtime.map_err(|error| NotMade(format!("cannot start: {error}")))?;
+        let runtime = runtime.map_err(|error| CommandError(format!("cannot start: {error}")))?;
         runtime.block_on(async {
             tokio::select! {
                 found = compare_with_progress(&args, &plan) => found.map(Some),
@@ -94,7 +94,8 @@ async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
             work.await
         }
     };
-    let found = found.map_err(|error| NotMade(format!("the measurement broke off: {error}")))??;
+    let found =
+        found.map_err(|error| CommandError(format!("the measurement broke off: {error}")))??;
     Ok(found.map(|found| Report {
         version: VERSION,
         tool: format!("lookback {}", env!("CARGO_PKG_VERSION")),
@@ -110,7 +111,10 @@ async fn measured(args: &BenchArgs) -> Result<Option<Report>, NotMade> {
     }))
 }
 
-async fn compare_with_progress(args: &BenchArgs, plan: &Plan) -> Result<Measurements, NotMade> {
+async fn compare_with_progress(
+    args: &BenchArgs,
+    plan: &Plan,
+) -> Result<Measurements, CommandError> {
     let shown = std::io::stderr().is_terminal();
     let bar = if shown {
         ProgressBar::new_spinner()
@@ -147,8 +151,8 @@ fn command() -> String {
 }
 
 /// Replaces the tables between a file's markers.
-fn update_tables(path: &Path, report: &Report) -> Result<(), NotMade> {
-    let wrong = |reason: String| NotMade(format!("{}: {reason}", path.display()));
+fn update_tables(path: &Path, report: &Report) -> Result<(), CommandError> {
+    let wrong = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = read(path).map_err(|error| wrong(error.to_string()))?;
     let whole = replace_section(&text, FULL_MARKERS, &table::markdown(report));
     let short = replace_section(

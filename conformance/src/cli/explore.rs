@@ -14,7 +14,7 @@ use std::time::Instant;
 use lookback_traffic::program::Programs;
 
 use super::at::At;
-use super::{INTERRUPTED, NotMade, listen, print};
+use super::{CommandError, INTERRUPTED, listen, print};
 use crate::aws::names::now_ms;
 use crate::corpus::Source;
 use crate::explore::campaign::{CampaignControl, CampaignResult, Pair, Plan, explore_shard};
@@ -34,7 +34,7 @@ use services::Service;
 ///
 /// # Errors
 /// An option, a file or a service is unusable.
-pub async fn run(args: &ExploreArgs) -> Result<u8, NotMade> {
+pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
     let source = Source::find(args.corpus.as_deref())?;
     if args.known {
         return corpus::print_known(&source, args).map(|()| 0);
@@ -77,7 +77,7 @@ struct Session<'a> {
 }
 
 impl Session<'_> {
-    async fn explore(&mut self, matchers: Matchers) -> Result<u8, NotMade> {
+    async fn explore(&mut self, matchers: Matchers) -> Result<u8, CommandError> {
         let (args, focus) = (self.args, self.args.focus()?);
         super::setup::located(args.target.as_deref(), args.at.endpoint.is_some())?;
         let saved = args
@@ -108,7 +108,7 @@ impl Session<'_> {
             Some(target.factory.clone())
         };
         let factory = factory.ok_or_else(|| {
-            NotMade("this build has no AWS SDK; build it with `--features sdk`".to_owned())
+            CommandError("this build has no AWS SDK; build it with `--features sdk`".to_owned())
         })?;
         let explorer = Explorer::new(factory, settings.clone());
         let control = Arc::new(CampaignControl::default());
@@ -188,7 +188,7 @@ impl Session<'_> {
         reference: &Service,
         matchers: Matchers,
         seed: u64,
-    ) -> Result<(Pair, Plan), NotMade> {
+    ) -> Result<(Pair, Plan), CommandError> {
         let shares_movable_clock = [target, reference]
             .iter()
             .any(|it| it.has_movable_clock && !it.is_in_process);
@@ -217,7 +217,7 @@ impl Session<'_> {
     }
 
     /// Prints the report, writes the files that the options name, and returns the exit status.
-    fn report(&mut self, run: &mut Exploration) -> Result<u8, NotMade> {
+    fn report(&mut self, run: &mut Exploration) -> Result<u8, CommandError> {
         let args = self.args;
         let is_complete =
             !run.items.interrupted && run.items.lost.is_none() && run.recovery.lost.is_none();
@@ -260,9 +260,9 @@ impl Session<'_> {
     }
 }
 
-fn read_report(path: &Path) -> Result<Exploration, NotMade> {
+fn read_report(path: &Path) -> Result<Exploration, CommandError> {
     let wrong = |reason: String| {
-        NotMade(format!(
+        CommandError(format!(
             "{}: {reason}; give what --json wrote",
             path.display()
         ))

@@ -11,14 +11,14 @@ pub mod verdict;
 
 use lookback_checker::conclusion;
 
-use super::NotMade;
+use super::CommandError;
 use args::{HistoryArgs, HistoryCommand};
 
 /// Runs the subcommand and returns the exit status. For `check`, 1 is a violation and 3 is an unknown verdict.
 ///
 /// # Errors
 /// The history or the contract cannot be read.
-pub fn run(args: &HistoryArgs) -> Result<u8, NotMade> {
+pub fn run(args: &HistoryArgs) -> Result<u8, CommandError> {
     match &args.command {
         HistoryCommand::Check(args) => check::run(args),
         HistoryCommand::Show(args) => show::run(args).map(|()| 0),

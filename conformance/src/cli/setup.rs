@@ -5,9 +5,9 @@ use std::sync::Arc;
 use lookback_client::account::describe_account;
 use lookback_client::connect::connect_aws;
 use lookback_client::credentials::credentials;
-use lookback_reference::{Choices, Settings};
+use lookback_reference::Settings;
 
-use super::NotMade;
+use super::CommandError;
 use super::args::{AwsArgs, CheckArgs};
 use crate::case::Need;
 use crate::run::Options;
@@ -42,13 +42,13 @@ impl Setup {
     ///
     /// # Errors
     /// The clock cannot be advanced, or time stands still for some caller.
-    pub async fn one_clock(&self) -> Result<(), NotMade> {
+    pub async fn one_clock(&self) -> Result<(), CommandError> {
         if self.is_own || !self.description.movable_clock {
             return Ok(());
         }
         let prefix = format!("{}-0", Options::new().prefix);
         let checked = one_clock::check(self.target().as_ref(), &prefix).await;
-        checked.map_err(|error| NotMade(error.to_string()))
+        checked.map_err(|error| CommandError(error.to_string()))
     }
 
     fn shared(target: Endpoint, is_own: bool, running: Option<Running>) -> Self {
@@ -68,9 +68,9 @@ impl Setup {
 ///
 /// # Errors
 /// `--target` names a service, and no option says where to run.
-pub(super) fn located(target: Option<&str>, has_address: bool) -> Result<(), NotMade> {
+pub(super) fn located(target: Option<&str>, has_address: bool) -> Result<(), CommandError> {
     match target {
-        Some(name) if !has_address && name != "reference" => Err(NotMade(format!(
+        Some(name) if !has_address && name != "reference" => Err(CommandError(format!(
             "--target {name} names a service, but not its address; add --endpoint URL"
         ))),
         _ => Ok(()),
@@ -84,7 +84,7 @@ pub(super) fn located(target: Option<&str>, has_address: bool) -> Result<(), Not
 pub async fn target(
     args: &CheckArgs,
     lacks: impl IntoIterator<Item = Need>,
-) -> Result<Setup, NotMade> {
+) -> Result<Setup, CommandError> {
     let settings = args.model_settings();
     if args.aws.aws {
         let target = aws(
@@ -124,7 +124,7 @@ pub async fn target(
         None => {
             let identities = args.at.identities();
             let started = reference::start(settings, identities).await;
-            let started = started.map_err(|error| NotMade(error.to_string()))?;
+            let started = started.map_err(|error| CommandError(error.to_string()))?;
             Ok(Setup::shared(started.endpoint, true, Some(started.running)))
         }
     }
@@ -139,9 +139,9 @@ pub async fn aws(
     url: Option<&str>,
     region: &str,
     lacks: impl IntoIterator<Item = Need>,
-) -> Result<Arc<RateLimitedTarget>, NotMade> {
+) -> Result<Arc<RateLimitedTarget>, CommandError> {
     let credentials = credentials(region, args.profile_name.as_deref()).await;
-    let credentials = credentials.map_err(|error| NotMade(error.to_string()))?;
+    let credentials = credentials.map_err(|error| CommandError(error.to_string()))?;
     let suffix = url.map_or_else(String::new, |url| format!(" at {url}"));
     let account = describe_account(&credentials, region, url).await;
     lookback_command::print_diagnostic(&format!("{account}, {region}{suffix}"));
@@ -152,13 +152,8 @@ pub async fn aws(
 
 /// The settings of an embedded model for `--choices` and `--seed`.
 pub(super) fn model_settings(mode: ChoiceMode, seed: u64) -> Settings {
-    let choices = match mode {
-        ChoiceMode::Exact => Choices::exact(),
-        ChoiceMode::Typical => Choices::typical(),
-        ChoiceMode::Adversarial => Choices::adversarial(seed),
-    };
     Settings {
-        choices: Choices { seed, ..choices },
+        choices: mode.choices(seed),
         ..Settings::default()
     }
 }

@@ -20,7 +20,7 @@ use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
 use super::history::check::contract;
-use super::{NotMade, listen, print};
+use super::{CommandError, listen, print};
 use crate::aws::clean::clean;
 use crate::aws::names::{ResourceFilter, now_ms};
 use crate::serve::ChoiceMode;
@@ -39,7 +39,7 @@ const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(600);
 ///
 /// # Errors
 /// An option is invalid, or the run cannot start.
-pub async fn run(args: &SoakArgs) -> Result<u8, NotMade> {
+pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
     if let Some(profile) = &args.sql {
         return sql::run(args, profile).await;
     }
@@ -113,14 +113,14 @@ struct Load {
 }
 
 /// Resolves `--profile`: a built-in name, a profile's file, or a saved regression.
-fn profile(name: &str, seed: u64) -> Result<Profile, NotMade> {
+fn profile(name: &str, seed: u64) -> Result<Profile, CommandError> {
     match name {
         "drawn" => return Ok(Profile::drawn(seed)),
         "steady" => return Ok(Profile::steady()),
         _ => {}
     }
     let wrong = |why: String| {
-        NotMade(format!(
+        CommandError(format!(
             "--profile {name}: {why}; give drawn, steady or a file"
         ))
     };
@@ -156,10 +156,10 @@ impl Load {
         args: &SoakArgs,
         contract: &Contract,
         regression_file: Option<&Path>,
-    ) -> Result<RunOutcome, NotMade> {
+    ) -> Result<RunOutcome, CommandError> {
         let mut options = Options::default();
         options.lacks = MissingCapabilities::declare(&args.lacks)
-            .map_err(|error| NotMade(format!("--lacks: {error}")))?;
+            .map_err(|error| CommandError(format!("--lacks: {error}")))?;
         options.contract = Some(contract.clone());
         let mut signals = listen()?;
         let loaded = Loaded::start(args, self).await?;
@@ -243,7 +243,7 @@ impl Load {
 }
 
 /// Prints the report, writes `--json` and `--html`, and returns the exit status.
-fn write_reports(args: &SoakArgs, report: &Report, profile: &Value) -> Result<u8, NotMade> {
+fn write_reports(args: &SoakArgs, report: &Report, profile: &Value) -> Result<u8, CommandError> {
     print(&report::text(report));
     if let Some(path) = &args.json {
         lookback_command::write(path, &report::json(report, profile))?;
@@ -263,7 +263,7 @@ async fn run_plan(
     options: &Options,
     loaded: &Loaded,
     signals: &mut Signals,
-) -> Result<Recorded, NotMade> {
+) -> Result<Recorded, CommandError> {
     let progress = Progress::default();
     let faulty = loaded
         .faulty
@@ -292,7 +292,7 @@ async fn with_progress_bar<E: std::fmt::Display>(
     seconds: f64,
     progress: &Progress,
     done: impl Future<Output = Result<Recorded, E>>,
-) -> Result<Recorded, NotMade> {
+) -> Result<Recorded, CommandError> {
     let bar = ProgressBar::with_draw_target(Some(seconds as u64), ProgressDrawTarget::stderr());
     if let Ok(style) = ProgressStyle::with_template("{bar:30} {pos}/{len} s, {elapsed}, {msg}") {
         bar.set_style(style);
@@ -308,10 +308,10 @@ async fn with_progress_bar<E: std::fmt::Display>(
     };
     let done = tokio::select! {
         done = done => done,
-        () = showing => return Err(NotMade("the progress bar ended".to_owned())),
+        () = showing => return Err(CommandError("the progress bar ended".to_owned())),
     };
     bar.finish_and_clear();
-    done.map_err(|error| NotMade(error.to_string()))
+    done.map_err(|error| CommandError(error.to_string()))
 }
 
 /// Deletes everything that the run created.

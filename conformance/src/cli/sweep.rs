@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::args::SweepArgs;
-use super::{NotMade, print, setup};
+use super::{CommandError, print, setup};
 use crate::aws::clean::{CleanupReport, clean, dry_run};
 use crate::aws::names::{ResourceFilter, now_ms};
 use crate::target::Target;
@@ -18,9 +18,9 @@ const EXIT_LEFTOVERS: u8 = 1;
 ///
 /// # Errors
 /// The service could not be searched, or `--i-accept-costs` is missing.
-pub async fn run(args: &SweepArgs) -> Result<u8, NotMade> {
+pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     if args.aws.aws && !args.aws.i_accept_costs && !args.dry_run {
-        return Err(NotMade(format!(
+        return Err(CommandError(format!(
             "sweep --aws deletes tables and backups in {}; add --i-accept-costs to go on, or --dry-run to look first",
             args.at.region
         )));
@@ -42,7 +42,9 @@ pub async fn run(args: &SweepArgs) -> Result<u8, NotMade> {
         held,
     };
     let (mut text, report) = if args.dry_run {
-        let (resources, report) = dry_run(target.as_ref(), &filter).await.map_err(NotMade)?;
+        let (resources, report) = dry_run(target.as_ref(), &filter)
+            .await
+            .map_err(CommandError)?;
         let lines = resources
             .iter()
             .map(|resource| format!("would delete {resource}\n"));
@@ -51,7 +53,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, NotMade> {
         let limit = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
         let on_progress = |line: &str| print(&format!("{line}\n"));
         let report = clean(target.as_ref(), &filter, limit, on_progress).await;
-        (String::new(), report.map_err(NotMade)?)
+        (String::new(), report.map_err(CommandError)?)
     };
     text.push_str(&summary(args, &report));
     print(&text);
@@ -95,7 +97,7 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
     text
 }
 
-async fn target(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, NotMade> {
+async fn target(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandError> {
     let url = args.at.endpoint.as_deref();
     if args.aws.aws {
         return setup::aws(&args.aws, url, &args.at.region, []).await;

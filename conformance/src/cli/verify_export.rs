@@ -15,7 +15,7 @@ use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
 
 use super::at::trust;
-use super::{NotMade, print};
+use super::{CommandError, print};
 use crate::verify_export::place::S3;
 use crate::verify_export::text::text;
 use crate::verify_export::{Options, verify_as};
@@ -116,7 +116,7 @@ fn key(text: &str) -> Result<KeyNames, String> {
 ///
 /// # Errors
 /// There is no export, or it cannot be read.
-pub async fn run(args: &VerifyExportArgs) -> Result<u8, NotMade> {
+pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let in_s3 = args.is_in_s3();
     let environment = Environment::of(args.profile_name.as_deref()).await;
     let endpoint = args.s3_endpoint.clone();
@@ -152,7 +152,8 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, NotMade> {
     });
     let verified = verified.await;
     bar.finish_and_clear();
-    let report = verified.map_err(|error| NotMade(format!("verifying ended early: {error}")))??;
+    let report =
+        verified.map_err(|error| CommandError(format!("verifying ended early: {error}")))??;
     print(&if args.json {
         report.json()
     } else {
@@ -176,11 +177,11 @@ fn threads(named: Option<u16>) -> NonZero<usize> {
 async fn s3_credentials(
     args: &VerifyExportArgs,
     is_custom_endpoint: bool,
-) -> Result<Option<AwsCredentialProvider>, NotMade> {
+) -> Result<Option<AwsCredentialProvider>, CommandError> {
     match credentials(&args.region, args.profile_name.as_deref()).await {
         Ok(provider) => Ok(Some(Arc::new(CredentialCache::new(provider)))),
         Err(_) if is_custom_endpoint => Ok(None),
-        Err(error) => Err(NotMade(error.to_string())),
+        Err(error) => Err(CommandError(error.to_string())),
     }
 }
 

@@ -9,7 +9,7 @@ use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use futures::future::BoxFuture;
-use lookback_conformance::target::buckets::{Buckets, FetchedObject, ListedObject, Trouble};
+use lookback_conformance::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// Objects by key.
@@ -46,7 +46,7 @@ impl ModifiedTarget {
         self.inner.buckets().unwrap()
     }
 
-    async fn seen(&self, bucket: &str) -> Result<Objects, Trouble> {
+    async fn seen(&self, bucket: &str) -> Result<Objects, S3Error> {
         let mut objects = Objects::new();
         for listed in self.real().list(bucket, "").await? {
             let object = self.real().get(bucket, &listed.key).await?;
@@ -84,15 +84,15 @@ impl Target for ModifiedTarget {
 }
 
 impl Buckets for ModifiedTarget {
-    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), Trouble>> {
+    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         self.real().create(bucket)
     }
 
-    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, Trouble>> {
+    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
         self.real().names()
     }
 
-    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), Trouble>> {
+    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         self.real().remove(bucket)
     }
 
@@ -101,7 +101,7 @@ impl Buckets for ModifiedTarget {
         bucket: &'a str,
         key: &'a str,
         bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), Trouble>> {
+    ) -> BoxFuture<'a, Result<(), S3Error>> {
         let bytes = match String::from_utf8(bytes) {
             Ok(text) => (self.edit_upload)(text).into_bytes(),
             Err(compressed) => compressed.into_bytes(),
@@ -113,14 +113,14 @@ impl Buckets for ModifiedTarget {
         &'a self,
         bucket: &'a str,
         key: &'a str,
-    ) -> BoxFuture<'a, Result<FetchedObject, Trouble>> {
+    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
         Box::pin(async move {
-            let missing = || Trouble::Missing(format!("object {key}"));
+            let missing = || S3Error::Missing(format!("object {key}"));
             self.seen(bucket).await?.remove(key).ok_or_else(missing)
         })
     }
 
-    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), Trouble>> {
+    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         self.real().delete(bucket, key)
     }
 
@@ -128,7 +128,7 @@ impl Buckets for ModifiedTarget {
         &'a self,
         bucket: &'a str,
         prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<ListedObject>, Trouble>> {
+    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
         Box::pin(async move {
             let seen = self.seen(bucket).await?.into_iter();
             let listed = seen.filter(|(key, _)| key.starts_with(prefix));

@@ -3,11 +3,11 @@
 use lookback_bench::report::Report;
 
 use crate::nowhere;
-use crate::program::{Ended, lookback};
+use crate::program::{CommandOutput, lookback};
 
 const LOOKBACK: &str = env!("CARGO_BIN_EXE_lookback");
 
-fn bench(words: &[&str]) -> Ended {
+fn bench(words: &[&str]) -> CommandOutput {
     lookback(&[&["bench"], words].concat())
 }
 

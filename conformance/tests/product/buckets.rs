@@ -3,10 +3,10 @@
 use std::ops::Deref;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_conformance::s3::Place;
+use lookback_conformance::s3::Location;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Running, Server};
-use lookback_conformance::target::buckets::{Buckets, Trouble};
+use lookback_conformance::target::buckets::{Buckets, S3Error};
 use lookback_conformance::target::endpoint::Endpoint;
 use lookback_conformance::target::{Identities, Target};
 use lookback_formats::Md5;
@@ -32,7 +32,7 @@ impl Deref for World {
 }
 
 impl World {
-    async fn new(s3: Place, clock: ClockKind) -> Self {
+    async fn new(s3: Location, clock: ClockKind) -> Self {
         Self::with(Config {
             clock,
             s3,
@@ -53,13 +53,13 @@ impl World {
 
     /// One that keeps its objects in a folder.
     async fn within(folder: &TempDir) -> Self {
-        let place = Place::Folder(folder.path().to_owned());
+        let place = Location::Folder(folder.path().to_owned());
         Self::new(place, ClockKind::Manual).await
     }
 
     /// One that keeps its objects at another one.
     async fn beside(there: &Self) -> Self {
-        let place = Place::Endpoint(there.url().parse().unwrap());
+        let place = Location::Endpoint(there.url().parse().unwrap());
         Self::new(place, ClockKind::Manual).await
     }
 
@@ -110,12 +110,12 @@ async fn whole_round(world: &World) {
 
 #[tokio::test]
 async fn memory_is_exported_to_and_imported_from() {
-    whole_round(&World::new(Place::Memory, ClockKind::Manual).await).await;
+    whole_round(&World::new(Location::Memory, ClockKind::Manual).await).await;
 }
 
 #[tokio::test]
 async fn a_clock_that_runs_by_itself_finds_what_is_due() {
-    whole_round(&World::new(Place::Memory, ClockKind::Real).await).await;
+    whole_round(&World::new(Location::Memory, ClockKind::Real).await).await;
 }
 
 #[tokio::test]
@@ -126,7 +126,7 @@ async fn a_folder_is_exported_to_and_imported_from() {
 
 #[tokio::test]
 async fn an_endpoint_is_exported_to_and_imported_from() {
-    let there = World::new(Place::Memory, ClockKind::Manual).await;
+    let there = World::new(Location::Memory, ClockKind::Manual).await;
     let mut here = World::beside(&there).await;
     here.orders.target = here.orders.target.with_s3(&there.url()).unwrap();
     whole_round(&here).await;
@@ -135,7 +135,7 @@ async fn an_endpoint_is_exported_to_and_imported_from() {
 /// EXPORT-FORMAT-001: a leading slash is kept, and what is below it is imported.
 #[tokio::test]
 async fn keys_with_slashes_anywhere_are_kept_at_an_endpoint() {
-    let there = World::new(Place::Memory, ClockKind::Manual).await;
+    let there = World::new(Location::Memory, ClockKind::Manual).await;
     there.buckets().create("files").await.unwrap();
     for prefix in ["/foo", "/f/", "//foo", "a//b c"] {
         let here = World::beside(&there).await;
@@ -152,7 +152,7 @@ async fn keys_with_slashes_anywhere_are_kept_at_an_endpoint() {
 /// What consoles make as folders holds no items.
 #[tokio::test]
 async fn a_whole_bucket_is_imported_from_an_endpoint() {
-    let there = World::new(Place::Memory, ClockKind::Manual).await;
+    let there = World::new(Location::Memory, ClockKind::Manual).await;
     let buckets = there.buckets();
     buckets.create("files").await.unwrap();
     let line = |key: &str| format!("{{\"Item\":{{\"pk\":{{\"S\":\"{key}\"}}}}}}\n").into_bytes();
@@ -199,7 +199,7 @@ async fn objects_and_their_etags_outlive_the_server() {
 #[tokio::test]
 async fn a_missing_bucket_fails_the_export_and_not_the_request() {
     for clock in [ClockKind::Manual, ClockKind::Real] {
-        let world = World::new(Place::Memory, clock).await;
+        let world = World::new(Location::Memory, clock).await;
         let export = world.export(json!({ "S3Bucket": "nowhere" })).await;
         assert_eq!(export["ExportStatus"], "FAILED");
         assert_eq!(export["FailureCode"], "S3NoSuchBucket");
@@ -209,7 +209,7 @@ async fn a_missing_bucket_fails_the_export_and_not_the_request() {
 
 #[tokio::test]
 async fn a_missing_bucket_at_an_endpoint_is_told_as_such() {
-    let there = World::new(Place::Memory, ClockKind::Manual).await;
+    let there = World::new(Location::Memory, ClockKind::Manual).await;
     let here = World::beside(&there).await;
     let export = here.export(json!({ "S3Bucket": "nowhere" })).await;
     assert_eq!(export["FailureCode"], "S3NoSuchBucket", "{export}");
@@ -219,7 +219,7 @@ async fn a_missing_bucket_at_an_endpoint_is_told_as_such() {
 
 #[tokio::test]
 async fn a_bucket_of_somebody_else_is_denied() {
-    let world = World::new(Place::Memory, ClockKind::Manual).await;
+    let world = World::new(Location::Memory, ClockKind::Manual).await;
     world.buckets().create("files").await.unwrap();
     let export = world
         .export(json!({ "S3Bucket": "files", "S3BucketOwner": "444455556666" }))
@@ -255,11 +255,11 @@ async fn a_second_run_from_the_same_instant_overwrites_no_export() {
             .export(json!({ "S3Bucket": "files" }))
             .await
     };
-    let first = export(Place::Folder(folder.path().to_owned())).await;
-    let second = export(Place::Folder(folder.path().to_owned())).await;
+    let first = export(Location::Folder(folder.path().to_owned())).await;
+    let second = export(Location::Folder(folder.path().to_owned())).await;
     assert_eq!(second["ExportStatus"], "COMPLETED");
     assert_ne!(second["ExportManifest"], first["ExportManifest"]);
-    let third = export(Place::Endpoint(there.url().parse().unwrap())).await;
+    let third = export(Location::Endpoint(there.url().parse().unwrap())).await;
     assert!(
         third["FailureMessage"].to_string().contains("earlier run"),
         "{third}"
@@ -304,10 +304,14 @@ async fn breaks_after(url: &str, requests: usize) -> String {
 
 #[tokio::test]
 async fn a_connection_that_breaks_fails_the_export_and_leaves_no_manifest() {
-    let there = World::new(Place::Memory, ClockKind::Manual).await;
+    let there = World::new(Location::Memory, ClockKind::Manual).await;
     there.buckets().create("files").await.unwrap();
     let broken = breaks_after(&there.url(), 4).await;
-    let here = World::new(Place::Endpoint(broken.parse().unwrap()), ClockKind::Manual).await;
+    let here = World::new(
+        Location::Endpoint(broken.parse().unwrap()),
+        ClockKind::Manual,
+    )
+    .await;
     let export = here.export(json!({ "S3Bucket": "files" })).await;
     assert_eq!(export["ExportStatus"], "FAILED", "{export}");
     assert_eq!(export["FailureCode"], "UNKNOWN");
@@ -321,9 +325,9 @@ async fn a_connection_that_breaks_fails_the_export_and_leaves_no_manifest() {
 
 #[tokio::test]
 async fn what_is_not_there_is_told_in_words_of_s3() {
-    let world = World::new(Place::Memory, ClockKind::Manual).await;
+    let world = World::new(Location::Memory, ClockKind::Manual).await;
     let missing = world.buckets().get("nowhere", "x").await;
-    assert_eq!(missing, Err(Trouble::Missing("object x".to_owned())));
+    assert_eq!(missing, Err(S3Error::Missing("object x".to_owned())));
     world.buckets().create("files").await.unwrap();
     // One's own bucket may be made again in us-east-1, as on the live service.
     world.buckets().create("files").await.unwrap();

@@ -5,14 +5,14 @@ use std::process::{Command, Output};
 use crate::nowhere;
 
 /// The exit status and the output of a process.
-pub struct Ended {
+pub struct CommandOutput {
     pub status: Option<i32>,
     pub out: String,
     pub err: String,
 }
 
 /// Runs `lookback` with these arguments.
-pub fn lookback(words: &[&str]) -> Ended {
+pub fn lookback(words: &[&str]) -> CommandOutput {
     ended(program().args(words))
 }
 
@@ -30,11 +30,11 @@ pub fn program() -> Command {
 }
 
 /// Runs a command.
-pub fn ended(command: &mut Command) -> Ended {
-    Ended::from(command.output().unwrap())
+pub fn ended(command: &mut Command) -> CommandOutput {
+    CommandOutput::from(command.output().unwrap())
 }
 
-impl From<Output> for Ended {
+impl From<Output> for CommandOutput {
     fn from(output: Output) -> Self {
         let text = |bytes| String::from_utf8(bytes).unwrap();
         Self {

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::program::{Ended, ended, program};
+use crate::program::{CommandOutput, ended, program};
 
 /// A folder with the cases `good`, `open`, and `one` and `two`, which fail for the same cause.
 struct Folder(tempfile::TempDir);
@@ -36,7 +36,7 @@ impl Folder {
         fs::read_to_string(self.0.path().join(name)).unwrap()
     }
 
-    fn run(&self, words: &str, input: &str) -> Ended {
+    fn run(&self, words: &str, input: &str) -> CommandOutput {
         self.write("input", input);
         let input = fs::File::open(self.0.path().join("input")).unwrap();
         ended(
@@ -47,7 +47,7 @@ impl Folder {
         )
     }
 
-    fn check(&self, words: &str) -> Ended {
+    fn check(&self, words: &str) -> CommandOutput {
         self.run(&format!("check --in-process --corpus corpus {words}"), "")
     }
 }

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::program::{Ended, ended};
+use crate::program::{CommandOutput, ended};
 
 /// Copies `lookback` into an empty folder.
 fn alone(name: &str) -> PathBuf {
@@ -16,7 +16,7 @@ fn alone(name: &str) -> PathBuf {
     folder
 }
 
-fn run(folder: &Path, words: &[&str]) -> Ended {
+fn run(folder: &Path, words: &[&str]) -> CommandOutput {
     let mut command = Command::new(folder.join("lookback"));
     ended(command.args(words).env("PATH", folder))
 }

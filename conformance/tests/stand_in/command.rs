@@ -63,7 +63,7 @@ pub fn plain(args: &[&str]) -> Lookback {
 }
 
 /// The output and the exit status of a command.
-pub struct Ended {
+pub struct CommandOutput {
     /// The exit status; -1 where a signal ended it.
     pub status: i32,
     /// Standard error, then standard output.
@@ -72,7 +72,7 @@ pub struct Ended {
     pub report: Value,
 }
 
-impl Ended {
+impl CommandOutput {
     /// Asserts the exit status, and that the output contains each text.
     #[track_caller]
     pub fn is(&self, status: i32, printed: &[&str]) {
@@ -106,7 +106,7 @@ impl Lookback {
         self
     }
 
-    /// Also writes its report as JSON, for [`Ended::report`].
+    /// Also writes its report as JSON, for [`CommandOutput::report`].
     pub fn reporting(mut self, name: &str) -> Self {
         let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.json"));
         self.command.arg("--json").arg(&path);
@@ -125,7 +125,7 @@ impl Lookback {
         }
     }
 
-    pub async fn end(self) -> Ended {
+    pub async fn end(self) -> CommandOutput {
         self.start().end().await
     }
 }
@@ -171,7 +171,7 @@ impl Running {
             .unwrap();
     }
 
-    pub async fn end(mut self) -> Ended {
+    pub async fn end(mut self) -> CommandOutput {
         let mut out = self.child.stdout.take().unwrap();
         let mut output = String::new();
         let ending = async {
@@ -189,7 +189,7 @@ impl Running {
         let text = format!("{}{output}", self.printed);
         let status = status.unwrap_or_else(|_| panic!("it does not end: {text}"));
         let report = self.report.and_then(|path| std::fs::read(path).ok());
-        Ended {
+        CommandOutput {
             status: status.code().unwrap_or(-1),
             text,
             report: report.map_or(Value::Null, |bytes| serde_json::from_slice(&bytes).unwrap()),

@@ -15,7 +15,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Caller, Choices, Service, Settings, Throttling};
 use serde_json::{Value, json};
 
-use crate::command::{Ended, Running};
+use crate::command::{CommandOutput, Running};
 
 /// The factor of the accelerated clock: a restore of 200 s takes half a second.
 const SPEEDUP: i64 = 400;
@@ -199,7 +199,7 @@ impl StandIn {
     }
 
     /// Asserts that a command has left no resources behind.
-    pub async fn assert_no_leftovers(&self, ended: &Ended) {
+    pub async fn assert_no_leftovers(&self, ended: &CommandOutput) {
         assert_eq!(self.left().await, Vec::<String>::new(), "{}", ended.text);
     }
 

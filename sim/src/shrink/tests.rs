@@ -1,4 +1,4 @@
-use lookback_traffic::DeedKind;
+use lookback_traffic::AdminOperationKind;
 
 use super::*;
 use crate::fault::{Fault, ScheduledFault};
@@ -10,7 +10,7 @@ fn plan() -> Plan {
         at_us: i64::from(number) * 1_000_000,
         by: Lane::Client(number % 3),
         doing: Action::Deed(AdminStep {
-            kind: DeedKind::Backup,
+            kind: AdminOperationKind::Backup,
             table: format!("sim-{}", number % 2),
             draw: u64::from(number),
         }),

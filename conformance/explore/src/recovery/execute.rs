@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_runner::case::{Case, load};
-use lookback_runner::run::{CaseRun, Lost, Options, RerunPolicy, Verdict, run_case, run_many};
+use lookback_runner::run::{
+    CaseRun, Options, RerunPolicy, TargetLost, Verdict, run_case, run_many,
+};
 use lookback_runner::target::model::Model;
 use lookback_runner::tier::Tier;
 use lookback_traffic::recovery::{Program, Script};
@@ -15,7 +17,7 @@ use super::{Explorer, Finding};
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Abort {
     #[error(transparent)]
-    Lost(#[from] Lost),
+    Lost(#[from] TargetLost),
     #[error("a generated case is invalid, which is a defect of Lookback: {0}")]
     InvalidCase(String),
 }
@@ -39,7 +41,7 @@ impl Explorer {
         cases: &[Case],
         wait_s_max: u64,
         done: impl FnMut(&CaseRun),
-    ) -> Result<Vec<CaseRun>, Lost> {
+    ) -> Result<Vec<CaseRun>, TargetLost> {
         let defaults = Options::new();
         let options = Options {
             prefix: format!(

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use lookback_command::NotMade;
+use lookback_command::CommandError;
 use lookback_runner::case::{Case, load};
 use lookback_runner::run::Verdict;
 use lookback_runner::tier::Tier;
@@ -15,9 +15,9 @@ use super::{Explorer, Finding, Summary};
 ///
 /// # Errors
 /// A file cannot be read or is not a valid case.
-pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, NotMade> {
+pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
     let unreadable = |path: &Path, error| {
-        NotMade(format!(
+        CommandError(format!(
             "{}: {error}; --regressions takes a folder of case files",
             path.display()
         ))
@@ -33,7 +33,7 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, NotMade> {
             let text = lookback_command::read(&path).map_err(|error| unreadable(&path, error))?;
             let name = path.display().to_string();
             cases.extend(load::parse_all(&name, &name, &text).map_err(|error| {
-                NotMade(format!(
+                CommandError(format!(
                     "{error}; fix the case or move it out of the folder"
                 ))
             })?);

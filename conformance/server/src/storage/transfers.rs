@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use lookback_reference::{DueExport, Failure, Gathered, PartialExport, Service};
+use lookback_reference::{DueExport, ExportProgress, Failure, PartialExport, Service};
 use tokio::runtime::Handle;
 
 use super::store::Store;
@@ -67,9 +67,9 @@ pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Hand
 fn collect_records(model: &impl ModelHandle, mut begun: PartialExport) -> Option<DueExport> {
     loop {
         match model.enter(|service, _| service.gather_export(begun, KEYS_PER_BATCH))? {
-            Gathered::Part(part) => begun = part,
-            Gathered::Whole(due) => return Some(*due),
-            Gathered::Gone => return None,
+            ExportProgress::Part(part) => begun = part,
+            ExportProgress::Whole(due) => return Some(*due),
+            ExportProgress::Gone => return None,
         }
     }
 }

@@ -8,7 +8,7 @@ use lookback_bench::process::LaunchSpec;
 use lookback_bench::service::Service;
 
 use super::args::BenchArgs;
-use crate::cli::NotMade;
+use crate::cli::CommandError;
 
 /// The script that installs emulators and prints their launch commands.
 const PEER: &str = "conformance/peers/peer";
@@ -32,7 +32,7 @@ const REFERENCE: [&str; 7] = [
 pub async fn services(
     args: &BenchArgs,
     progress: &mut dyn FnMut(&str),
-) -> Result<Vec<Service>, NotMade> {
+) -> Result<Vec<Service>, CommandError> {
     let mut recipes = Vec::new();
     if args.peers {
         recipes.push(reference()?);
@@ -49,7 +49,7 @@ pub async fn services(
     }
     number_duplicates(&mut services);
     match services.is_empty() {
-        true => Err(NotMade(
+        true => Err(CommandError(
             "nothing to compare: give --endpoint URL twice, or --peers (see `lookback bench --help`)".to_owned(),
         )),
         false => Ok(services),
@@ -68,9 +68,10 @@ fn number_duplicates(services: &mut [Service]) {
     }
 }
 
-fn reference() -> Result<LaunchSpec, NotMade> {
+fn reference() -> Result<LaunchSpec, CommandError> {
     let program = std::env::current_exe();
-    let program = program.map_err(|error| NotMade(format!("cannot find this program: {error}")))?;
+    let program =
+        program.map_err(|error| CommandError(format!("cannot find this program: {error}")))?;
     let words = [program.display().to_string()].into_iter();
     Ok(LaunchSpec {
         name: "Lookback".to_owned(),
@@ -80,14 +81,14 @@ fn reference() -> Result<LaunchSpec, NotMade> {
     })
 }
 
-fn peers(names: &[String]) -> Result<Vec<LaunchSpec>, NotMade> {
+fn peers(names: &[String]) -> Result<Vec<LaunchSpec>, CommandError> {
     let here = std::env::current_dir().unwrap_or_default();
     let script = here
         .ancestors()
         .map(|above| above.join(PEER))
         .find(|script| script.is_file());
     let script: PathBuf = script.ok_or_else(|| {
-        NotMade(format!(
+        CommandError(format!(
             "--peers needs {PEER}: run it within a checkout of Lookback"
         ))
     })?;
@@ -96,15 +97,15 @@ fn peers(names: &[String]) -> Result<Vec<LaunchSpec>, NotMade> {
         .args(names)
         .stderr(Stdio::inherit())
         .output();
-    let output =
-        output.map_err(|error| NotMade(format!("cannot run {}: {error}", script.display())))?;
+    let output = output
+        .map_err(|error| CommandError(format!("cannot run {}: {error}", script.display())))?;
     if !output.status.success() {
-        return Err(NotMade(
+        return Err(CommandError(
             "an emulator cannot be started: see above".to_owned(),
         ));
     }
     serde_json::from_slice(&output.stdout)
-        .map_err(|error| NotMade(format!("{} recipe: {error}", script.display())))
+        .map_err(|error| CommandError(format!("{} recipe: {error}", script.display())))
 }
 
 /// Runs a `--start-cmd` through the shell.

@@ -7,7 +7,7 @@ use clap::builder::Resettable;
 use clap::{Args, ValueEnum};
 use lookback_reference::Settings;
 
-use crate::cli::NotMade;
+use crate::cli::CommandError;
 use crate::cli::at::At;
 use crate::explain::quote;
 use crate::explore::recovery;
@@ -173,7 +173,7 @@ pub struct ExploreArgs {
 
 impl ExploreArgs {
     /// The programs to run, unless the options contradict each other.
-    pub(super) fn focus(&self) -> Result<Focus, NotMade> {
+    pub(super) fn focus(&self) -> Result<Focus, CommandError> {
         let focus = self.focus.unwrap_or(if self.against != MODEL {
             Focus::Items
         } else if self.choices.is_some() {
@@ -190,7 +190,7 @@ impl ExploreArgs {
         } else {
             return Ok(focus);
         };
-        Err(NotMade(problem.to_owned()))
+        Err(CommandError(problem.to_owned()))
     }
 
     fn url(&self) -> Option<&str> {
@@ -227,9 +227,9 @@ impl ExploreArgs {
         &self,
         seed: u64,
         has_movable_clock: bool,
-    ) -> Result<recovery::Settings, NotMade> {
+    ) -> Result<recovery::Settings, CommandError> {
         let lacks = Lacks::declare(&self.lacks, &[])
-            .map_err(|error| NotMade(format!("--lacks: {error}")))?;
+            .map_err(|error| CommandError(format!("--lacks: {error}")))?;
         let is_tenth = self.focus()? == Focus::All || (self.steps.is_none() && !has_movable_clock);
         let mut settings = recovery::Settings::default();
         settings.seed = seed;

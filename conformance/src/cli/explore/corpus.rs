@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::args::ExploreArgs;
 use super::read_report;
-use crate::cli::{NotMade, print};
+use crate::cli::{CommandError, print};
 use crate::corpus::Source;
 use crate::explore::known::{KnownCauses, Matchers, Measurement};
 use crate::explore::report::Report;
@@ -14,7 +14,7 @@ use crate::explore::{agreement, table};
 use crate::report::compare::replace_section;
 
 /// The causes of `--target`, and their compiled patterns.
-pub fn load(source: &Source, args: &ExploreArgs) -> Result<(KnownCauses, Matchers), NotMade> {
+pub fn load(source: &Source, args: &ExploreArgs) -> Result<(KnownCauses, Matchers), CommandError> {
     let name = args.target.clone().unwrap_or_default();
     let known = match &args.target {
         Some(name) => KnownCauses::load(source, name)?,
@@ -25,7 +25,7 @@ pub fn load(source: &Source, args: &ExploreArgs) -> Result<(KnownCauses, Matcher
         ..KnownCauses::default()
     });
     let matchers = Matchers::new(&known).map_err(|error| {
-        NotMade(format!(
+        CommandError(format!(
             "{}: {error}; fix the expression",
             KnownCauses::path(&name)
         ))
@@ -38,9 +38,9 @@ pub fn update(
     source: &Source,
     known: &mut KnownCauses,
     report: &Report,
-) -> Result<(), NotMade> {
+) -> Result<(), CommandError> {
     let Source::Folder(root) = source else {
-        return Err(NotMade(
+        return Err(CommandError(
             "there is no corpus/ folder to write to; give one by --corpus".to_owned(),
         ));
     };
@@ -58,13 +58,13 @@ pub fn update(
     lookback_command::write(&root.join(KnownCauses::path(&known.target)), &known.text())
 }
 
-pub fn print_known(source: &Source, args: &ExploreArgs) -> Result<(), NotMade> {
+pub fn print_known(source: &Source, args: &ExploreArgs) -> Result<(), CommandError> {
     let section = table::markdown(&KnownCauses::all(source)?);
     let Some(path) = &args.into else {
         print(&section);
         return Ok(());
     };
-    let wrong = |reason: String| NotMade(format!("{}: {reason}", path.display()));
+    let wrong = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = lookback_command::read(path).map_err(|error| wrong(error.to_string()))?;
     let text = replace_section(&text, table::MARKS, &section).ok_or_else(|| {
         wrong("has no place for it; put <!-- exploration:begin --> and <!-- exploration:end --> on lines of their own".to_owned())
@@ -72,7 +72,7 @@ pub fn print_known(source: &Source, args: &ExploreArgs) -> Result<(), NotMade> {
     lookback_command::write(path, &text)
 }
 
-pub fn print_agreement(source: &Source, args: &ExploreArgs) -> Result<(), NotMade> {
+pub fn print_agreement(source: &Source, args: &ExploreArgs) -> Result<(), CommandError> {
     let reports: Vec<Report> = args
         .agree
         .iter()
@@ -81,14 +81,14 @@ pub fn print_agreement(source: &Source, args: &ExploreArgs) -> Result<(), NotMad
     let targets: BTreeSet<&str> = reports.iter().map(|report| &*report.target).collect();
     let count = targets.len();
     if count < 2 {
-        return Err(NotMade(
+        return Err(CommandError(
             "--agree compares several targets; give the file of each, with another --agree"
                 .to_owned(),
         ));
     }
     let sides = count.min(agreement::SIDES);
     let found =
-        agreement::agreements(reports, &KnownCauses::all(source)?, sides).map_err(NotMade)?;
+        agreement::agreements(reports, &KnownCauses::all(source)?, sides).map_err(CommandError)?;
     print(&agreement::text(&found, sides, count));
     Ok(())
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use futures::StreamExt as _;
 
 use super::args::ExploreArgs;
-use crate::cli::{NotMade, print};
+use crate::cli::{CommandError, print};
 use crate::corpus::Source;
 use crate::explore::assertion::asserting_case;
 use crate::explore::campaign::{Pair, Plan};
@@ -70,7 +70,7 @@ impl<'a> Saver<'a> {
         pair: &Pair,
         plan: &Plan,
         stop: &std::sync::atomic::AtomicBool,
-    ) -> Result<(), NotMade> {
+    ) -> Result<(), CommandError> {
         let (command, tries_max) = (&self.run.items.command, self.args.shrink_tries);
         let shrinks = self.recovery.iter().map(|finding| async move {
             (finding, explorer.shrink(finding, tries_max, command).await)
@@ -117,7 +117,7 @@ impl<'a> Saver<'a> {
         Ok(())
     }
 
-    fn write(&self, cause: &str, name: &str, text: &str, steps: usize) -> Result<(), NotMade> {
+    fn write(&self, cause: &str, name: &str, text: &str, steps: usize) -> Result<(), CommandError> {
         // A saved case that passes by now still guards its fix.
         let mut path = self.folder.join(format!("{name}.json"));
         for number in 2.. {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use lookback_reference::Settings;
 
 use super::args::MODEL;
-use crate::cli::NotMade;
+use crate::cli::CommandError;
 use crate::cli::at::At;
 use crate::explore::campaign::TargetFactory;
 use crate::server::Running;
@@ -25,7 +25,7 @@ pub struct Service {
 
 impl Service {
     /// The service at `at.endpoint`: a URL, the model, or by default a new reference server.
-    pub async fn connect(mut at: At, settings: Settings) -> Result<Self, NotMade> {
+    pub async fn connect(mut at: At, settings: Settings) -> Result<Self, CommandError> {
         at.settle(false, None).await?;
         let (endpoint, running) = match at.endpoint.as_deref() {
             Some(MODEL) => {
@@ -43,7 +43,7 @@ impl Service {
             None => {
                 let started = reference::start(settings, at.identities())
                     .await
-                    .map_err(|error| NotMade(error.to_string()))?;
+                    .map_err(|error| CommandError(error.to_string()))?;
                 (started.endpoint, Some(started.running))
             }
         };

@@ -13,13 +13,13 @@ use lookback_checker::{Contract, Verdict};
 use super::args::CheckHistoryArgs;
 use super::conclusion::Conclusion;
 use super::{file, verdict};
-use crate::cli::{NotMade, print};
+use crate::cli::{CommandError, print};
 
 /// Checks the history and returns the exit status: 0 for a pass, 1 for a violation, 3 for unknown.
 ///
 /// # Errors
 /// The history or the contract cannot be read, or the HTML page cannot be written.
-pub fn run(args: &CheckHistoryArgs) -> Result<u8, NotMade> {
+pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
     let (judged, conclusion) = judge(args)?;
     if let (Some(path), Some(violation)) = (&args.html, judged.verdict.violations.first()) {
         let meta = Meta {
@@ -54,8 +54,8 @@ pub struct Judged {
     pub truncated: Option<Truncation>,
 }
 
-fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
-    let mut started: Option<Result<(Contract, Builder), NotMade>> = None;
+fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), CommandError> {
+    let mut started: Option<Result<(Contract, Builder), CommandError>> = None;
     let truncated = file::for_each_entry(&args.file, |entry| match (&mut started, entry) {
         // The header comes first, and may name the contract.
         (started @ None, Entry::History(header)) => {
@@ -69,7 +69,10 @@ fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
         _ => {}
     })?;
     let Some(started) = started else {
-        return Err(NotMade(format!("{} has no header", file::name(&args.file))));
+        return Err(CommandError(format!(
+            "{} has no header",
+            file::name(&args.file)
+        )));
     };
     let (contract, builder) = started?;
     let trace = builder.finish();
@@ -99,12 +102,12 @@ fn judge(args: &CheckHistoryArgs) -> Result<(Judged, Conclusion), NotMade> {
 ///
 /// # Errors
 /// It is neither built in nor a file that can be read.
-pub fn contract(named: Option<&str>, header: &Header) -> Result<Contract, NotMade> {
+pub fn contract(named: Option<&str>, header: &Header) -> Result<Contract, CommandError> {
     let builtin = Contract::BUILTIN.join(", ");
     let Some(named) = named else {
         let name = header.contract.as_deref().unwrap_or("dynamodb");
         return Contract::builtin(name).ok_or_else(|| {
-            NotMade(format!(
+            CommandError(format!(
                 "the history names the contract {name:?}, which is not built in; give its file by --contract, or one of {builtin}"
             ))
         });
@@ -113,11 +116,11 @@ pub fn contract(named: Option<&str>, header: &Header) -> Result<Contract, NotMad
         return Ok(contract);
     }
     let text = lookback_command::read(Path::new(named)).map_err(|error| {
-        NotMade(format!(
+        CommandError(format!(
             "--contract {named}: {error}; give a file, or one of {builtin}"
         ))
     })?;
-    Contract::from_json(&text).map_err(|error| NotMade(format!("--contract {named}: {error}")))
+    Contract::from_json(&text).map_err(|error| CommandError(format!("--contract {named}: {error}")))
 }
 
 #[cfg(test)]

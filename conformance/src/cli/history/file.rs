@@ -7,7 +7,7 @@ use std::path::Path;
 use lookback_checker::History;
 use lookback_checker::history::{Entry, Reader, Truncation};
 
-use crate::cli::NotMade;
+use crate::cli::CommandError;
 
 /// How much is read at a time, in bytes.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -19,8 +19,8 @@ const CHUNK_BYTES: usize = 1 << 20;
 pub fn for_each_entry(
     path: &Path,
     mut emit: impl FnMut(Entry),
-) -> Result<Option<Truncation>, NotMade> {
-    let input_error = |reason: String| NotMade(format!("{}: {reason}", name(path)));
+) -> Result<Option<Truncation>, CommandError> {
+    let input_error = |reason: String| CommandError(format!("{}: {reason}", name(path)));
     let mut input: Box<dyn Read> = if path == Path::new("-") {
         Box::new(io::stdin().lock())
     } else {
@@ -49,7 +49,7 @@ pub fn for_each_entry(
 ///
 /// # Errors
 /// As [`for_each_entry`].
-pub fn read(path: &Path) -> Result<History, NotMade> {
+pub fn read(path: &Path) -> Result<History, CommandError> {
     let mut history = History::default();
     history.truncated = for_each_entry(path, |entry| history.push(entry))?;
     Ok(history)

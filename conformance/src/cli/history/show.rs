@@ -8,7 +8,7 @@ use lookback_checker::history::{Artefact, Call, Entry, Filter, Return};
 
 use super::args::ShowHistoryArgs;
 use super::{answer, file};
-use crate::cli::NotMade;
+use crate::cli::CommandError;
 
 /// Requests and responses are truncated to this length, unless `--wide` is given.
 const COLUMN_CHARS: usize = 72;
@@ -17,7 +17,7 @@ const COLUMN_CHARS: usize = 72;
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn run(args: &ShowHistoryArgs) -> Result<(), NotMade> {
+pub fn run(args: &ShowHistoryArgs) -> Result<(), CommandError> {
     let history = file::read(&args.file)?;
     let mut out = io::BufWriter::new(io::stdout().lock());
     // A closed pipe is not an error.

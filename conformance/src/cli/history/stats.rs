@@ -8,19 +8,19 @@ use lookback_checker::history::{OperationStats, Stats, Tally};
 
 use super::args::StatsHistoryArgs;
 use super::file;
-use crate::cli::{NotMade, print};
+use crate::cli::{CommandError, print};
 
 /// Prints a table, or JSON.
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn run(args: &StatsHistoryArgs) -> Result<(), NotMade> {
+pub fn run(args: &StatsHistoryArgs) -> Result<(), CommandError> {
     let mut tally = Tally::default();
     let truncated = file::for_each_entry(&args.file, |entry| tally.add(&entry))?;
     let stats = tally.finish(truncated);
     print(&if args.json {
         let json = serde_json::to_string_pretty(&stats);
-        json.map_err(|error| NotMade(error.to_string()))? + "\n"
+        json.map_err(|error| CommandError(error.to_string()))? + "\n"
     } else {
         text(&stats)
     });

@@ -7,7 +7,7 @@ use lookback_checker::Violation;
 use lookback_traffic::Profile;
 use serde::{Deserialize, Serialize};
 
-use crate::cli::NotMade;
+use crate::cli::CommandError;
 use crate::serve::ChoiceMode;
 
 /// The settings of a run that found a violation.
@@ -39,9 +39,9 @@ pub struct SavedRun {
 ///
 /// # Errors
 /// The folder or one of its JSON files cannot be read.
-pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, NotMade> {
+pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
     let wrong =
-        |path: &Path, why: String| NotMade(format!("--regressions {}: {why}", path.display()));
+        |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
     let listed = match fs::read_dir(folder) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(wrong(folder, error.to_string())),
@@ -67,11 +67,11 @@ pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, NotMade> {
 ///
 /// # Errors
 /// It cannot be written.
-pub fn save(folder: &Path, run: &SavedRun, violation: &Violation) -> Result<PathBuf, NotMade> {
+pub fn save(folder: &Path, run: &SavedRun, violation: &Violation) -> Result<PathBuf, CommandError> {
     let name = format!("{}-{}.json", run.seed, violation.rule.name());
     let path = folder.join(name);
     let text = serde_json::to_string_pretty(run)
-        .map_err(|error| NotMade(format!("--regressions {}: {error}", path.display())))?;
+        .map_err(|error| CommandError(format!("--regressions {}: {error}", path.display())))?;
     lookback_command::write(&path, &format!("{text}\n"))?;
     Ok(path)
 }

@@ -9,7 +9,7 @@ use super::args::SoakArgs;
 use super::{until_interrupted, with_progress_bar, write_reports};
 use crate::aws::names::now_ms;
 use crate::cli::history::check::contract;
-use crate::cli::{NotMade, listen, print};
+use crate::cli::{CommandError, listen, print};
 use crate::explain::quote;
 use crate::soak::Report;
 use crate::soak::run::Progress;
@@ -21,14 +21,14 @@ use crate::sql::{Plan, Profile, soak};
 ///
 /// # Errors
 /// The profile is invalid, or the run cannot start.
-pub async fn run(args: &SoakArgs, name: &str) -> Result<u8, NotMade> {
-    let profile = Profile::load(name).map_err(|error| NotMade(format!("--sql {error}")))?;
+pub async fn run(args: &SoakArgs, name: &str) -> Result<u8, CommandError> {
+    let profile = Profile::load(name).map_err(|error| CommandError(format!("--sql {error}")))?;
     if args.dry_run {
         let shown = dry_run(&profile);
         print(&shown.text);
         return match shown.wrong.is_empty() {
             true => Ok(0),
-            false => Err(NotMade(shown.wrong.join("\n"))),
+            false => Err(CommandError(shown.wrong.join("\n"))),
         };
     }
     let promised = args.contract.clone().unwrap_or_else(|| profile.contract());
@@ -74,7 +74,7 @@ async fn run_plan(
     name: &str,
     plan: &Plan,
     stop: impl Future<Output = ()>,
-) -> Result<u8, NotMade> {
+) -> Result<u8, CommandError> {
     let progress = Progress::default();
     let started = Instant::now();
     let done = soak(plan, &progress, stop);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Load;
 use super::args::SoakArgs;
-use crate::cli::{NotMade, setup};
+use crate::cli::{CommandError, setup};
 use crate::serve::ChoiceMode;
 use crate::server::clock::ClockKind;
 use crate::server::{Config, Running, Server};
@@ -32,7 +32,7 @@ impl Loaded {
     ///
     /// # Errors
     /// It does not answer, or cannot be reached through a proxy.
-    pub async fn start(args: &SoakArgs, load: &Load) -> Result<Self, NotMade> {
+    pub async fn start(args: &SoakArgs, load: &Load) -> Result<Self, CommandError> {
         let (url, running, name) = match &args.at.endpoint {
             Some(url) => (url.clone(), None, url.clone()),
             None => {
@@ -46,12 +46,12 @@ impl Loaded {
         let endpoint = options.connect(&url, &name).await?;
         let faulty = if load.faults {
             if !url.starts_with("http://") {
-                return Err(NotMade(format!(
+                return Err(CommandError(format!(
                     "--faults needs an http:// endpoint, but the endpoint is {url}"
                 )));
             }
             let proxy = Proxy::start(&url, load.seed).await;
-            let proxy = proxy.map_err(|error| NotMade(format!("--faults: {error}")))?;
+            let proxy = proxy.map_err(|error| CommandError(format!("--faults: {error}")))?;
             // Clock requests bypass the proxy, because their outcome must be certain.
             if endpoint.describe().movable_clock {
                 options
@@ -76,14 +76,14 @@ impl Loaded {
 }
 
 /// Starts a reference server whose clock also advances in real time.
-async fn embedded(load: &Load) -> Result<Running, NotMade> {
+async fn embedded(load: &Load) -> Result<Running, CommandError> {
     let config = Config {
         clock: ClockKind::Real,
         settings: setup::model_settings(load.choices, load.seed),
         ..Config::default()
     };
     let running = Server::start(config).await;
-    running.map_err(|error| NotMade(error.to_string()))
+    running.map_err(|error| CommandError(error.to_string()))
 }
 
 fn mode_name(choices: ChoiceMode) -> &'static str {

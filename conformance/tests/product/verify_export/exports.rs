@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use indicatif::ProgressBar;
-use lookback_conformance::cli::NotMade;
+use lookback_conformance::cli::CommandError;
 use lookback_conformance::verify_export::place::S3;
 use lookback_conformance::verify_export::{Options, Report, verify};
 use lookback_formats::{ExportPlan, Format, Sink, write_export};
@@ -165,7 +165,7 @@ pub fn options(export: &Path) -> Options {
 }
 
 /// Verifies on a runtime of its own.
-pub fn verified(options: &Options) -> Result<Report, NotMade> {
+pub fn verified(options: &Options) -> Result<Report, CommandError> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()

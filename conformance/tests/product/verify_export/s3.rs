@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use indicatif::ProgressBar;
-use lookback_conformance::cli::NotMade;
+use lookback_conformance::cli::CommandError;
 use lookback_conformance::server::{Config, Running, Server};
 use lookback_conformance::target::Identities;
 use lookback_conformance::target::buckets::{Buckets, S3Client};
@@ -43,7 +43,7 @@ impl Fixture {
         Self { running, s3 }
     }
 
-    async fn verified(&self, place: &str) -> Result<Report, NotMade> {
+    async fn verified(&self, place: &str) -> Result<Report, CommandError> {
         let options = Options {
             export: place.to_owned(),
             s3: S3 {
