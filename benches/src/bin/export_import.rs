@@ -25,9 +25,10 @@ use lookback_benches::{
 use lookback_conformance::s3::{Location, ModelHandle, Store, export, import};
 use lookback_formats::{DATA_FILES, ExportPlan, Format};
 use lookback_protocol::export::ExportRecords;
+use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::item::PutItemInput;
-use lookback_reference::{Buckets, Caller, DueExport, SECOND_US, Service, Settings};
+use lookback_reference::{Buckets, Caller, DueExport, Service, Settings};
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
 
