@@ -2,8 +2,7 @@
 
 /// The former name of [`TargetFactory`](crate::campaign::TargetFactory).
 #[deprecated(note = "use `TargetFactory`")]
-pub type Make =
-    std::sync::Arc<dyn Fn() -> std::sync::Arc<dyn lookback_runner::target::Target> + Send + Sync>;
+pub type Make = crate::campaign::TargetFactory;
 
 /// The former name of [`CampaignResult`](crate::campaign::CampaignResult).
 #[deprecated(note = "use `CampaignResult`")]

@@ -29,7 +29,7 @@ impl Exploration {
     pub fn classify(&mut self, matchers: &Matchers) {
         self.items.judge(matchers);
         for finding in &mut self.recovery.findings {
-            finding.is_new = matchers.gate.fails(finding.tier, &finding.cause);
+            finding.is_new = matchers.0.gate.fails(finding.tier, &finding.cause);
         }
     }
 

@@ -159,7 +159,10 @@ impl KnownCauses {
 
 /// The causes of one target, ready to be looked up.
 #[derive(Debug, Default)]
-pub struct Matchers {
+pub struct Matchers(pub(crate) Rules);
+
+#[derive(Debug, Default)]
+pub(crate) struct Rules {
     patterns: Vec<Matcher>,
     pub(crate) gate: Gate,
 }
@@ -200,16 +203,16 @@ impl Matchers {
                 request: read(&judged.request)?,
             });
         }
-        Ok(Self {
+        Ok(Self(Rules {
             patterns: matchers,
             gate: Gate::default(),
-        })
+        }))
     }
 
     /// Also matches the causes that the gate lets pass. Their index is the one after the last pattern.
     #[must_use]
     pub fn with_gate(self, gate: Gate) -> Self {
-        Self { gate, ..self }
+        Self(Rules { gate, ..self.0 })
     }
 
     /// The index of the first classification that matches.
@@ -219,7 +222,8 @@ impl Matchers {
                 .as_ref()
                 .is_none_or(|pattern| pattern.is_match(text))
         };
-        self.patterns
+        self.0
+            .patterns
             .iter()
             .position(|matcher| {
                 (matcher.kinds.is_empty() || matcher.kinds.contains(&cause.kind))
@@ -230,7 +234,8 @@ impl Matchers {
                     && holds(&matcher.request, request)
             })
             .or_else(|| {
-                (!self.gate.fails(cause.tier(), &cause.to_string())).then_some(self.patterns.len())
+                (!self.0.gate.fails(cause.tier(), &cause.to_string()))
+                    .then_some(self.0.patterns.len())
             })
     }
 }

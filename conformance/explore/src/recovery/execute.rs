@@ -177,7 +177,7 @@ impl Execution {
         }
     }
 
-    /// The subjects of the comparisons that are known to have shown the right items.
+    /// The subjects of the comparisons that are known to have shown the right items. An empty result proves nothing.
     pub fn verified(&self) -> impl Iterator<Item = &str> {
         let end = match &self.run.failure {
             Some(failure) => failure
@@ -190,7 +190,7 @@ impl Execution {
         };
         let origins = self.script.origins().iter().take(end);
         origins
-            .filter(|it| it.compares_items)
+            .filter(|it| it.compares_items && !it.may_be_empty)
             .map(|it| it.subject.as_str())
     }
 }

@@ -32,6 +32,8 @@ pub struct Origin {
     pub returns_items: bool,
     /// Whether the step compares items that came back.
     pub compares_items: bool,
+    /// Whether a result without any item may be right.
+    pub may_be_empty: bool,
 }
 
 impl Script {

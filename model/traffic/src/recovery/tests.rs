@@ -92,6 +92,19 @@ fn only_writes_inside_the_band_are_optional() {
 }
 
 #[test]
+fn the_copy_of_an_empty_table_proves_nothing() {
+    let proves = |feature: Feature| {
+        feature
+            .probe()
+            .script()
+            .origins()
+            .iter()
+            .any(|it| it.compares_items && !it.may_be_empty)
+    };
+    assert!(!proves(Feature::Backups) && !proves(Feature::Exports) && proves(Feature::Imports));
+}
+
+#[test]
 fn steps_data_tables_and_time_shrink() {
     let result = TestRunner::deterministic().run(&Programs::default(), |program| {
         let script = program.script();

@@ -79,6 +79,11 @@ impl Writer<'_> {
 
     pub(super) fn read_export(&mut self, id: Id) -> Option<()> {
         let export = self.state.exports.get(&id)?;
+        self.origin.may_be_empty = match export.scope {
+            Scope::Full { .. } => export.span.oldest.is_empty,
+            Scope::Filtered => true,
+            Scope::Incremental { .. } => export.span.is_exact(),
+        };
         let contents = match export.scope {
             Scope::Full { .. } if export.span.oldest.is_empty => {
                 json!({ "are": [expected(export.span)] })
@@ -88,7 +93,7 @@ impl Writer<'_> {
                 let name = if export.format == Format::Ion {
                     "[.]ion[.]gz$"
                 } else {
-                    "[.]json[.]gz$"
+                    "[.]gz$"
                 };
                 json!({
                     "are": [expected(export.span)],
