@@ -84,7 +84,7 @@ pub struct ExploreArgs {
     /// The seed of the programs [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// The least number of steps; with both kinds of programs, recovery adds a tenth [default: 10000; 1000 for recovery on a real clock]
+    /// The number of steps to draw; with both kinds of programs, recovery adds a tenth [default: 10000; 1000 for recovery on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
     /// Continue after a new difference, and group differences by cause
@@ -99,7 +99,7 @@ pub struct ExploreArgs {
     /// Write the report as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// Run part K of N of the programs, with K from 0
+    /// Run part K of N of the programs, with K from 0; needs --seed
     #[arg(
         long,
         value_name = "K/N",
@@ -149,7 +149,7 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "TEXT", requires = "update", hide = true)]
     pub target_version: Vec<String>,
     /// Classify again what --json wrote of an earlier run, and run nothing
-    #[arg(long, value_name = "FILE", requires = "target", help_heading = KNOWN)]
+    #[arg(long, value_name = "FILE", help_heading = KNOWN)]
     pub report: Option<PathBuf>,
     /// Print what at least three targets (both of two) answer alike and the model does not, and run nothing; give what --json
     /// wrote of each, with an --agree for each file

@@ -37,11 +37,8 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             Items(|items, _| {
                 let mut seen = BTreeSet::new();
                 items.retain(|it| {
-                    seen.insert(
-                        [&it["pk"]["S"], &it["sk"]["S"]]
-                            .map(|it| it.as_str().unwrap())
-                            .join("#"),
-                    )
+                    let key = it["pk"]["S"].as_str().zip(it["sk"]["S"].as_str());
+                    key.is_none_or(|(hash, range)| seen.insert(format!("{hash}#{range}")))
                 });
             }),
         ),
