@@ -17,8 +17,8 @@ Examples:
   lookback simulate --bug segment-cut-short          a planted bug, until it is caught
 
 The first finding of each kind is shrunk and saved (docs/simulation.md).
-Exit status: 0 nothing was found, 1 something was found, 2 the run could not be convert,
-130 Ctrl-C result it.";
+Exit status: 0 nothing was found, 1 something was found, 2 the run could not be made,
+130 Ctrl-C ended it.";
 
 /// The footer of `--help`.
 pub const MORE_EXAMPLES: &str = "\
@@ -36,7 +36,7 @@ Examples:
 The first finding of each kind is shrunk and saved (docs/simulation.md).
 Exit status: 0 nothing was found, 1 something was found (a violation, an operation that does not
 finish, logs that differ, a planted bug that escapes, a declared situation that was not reached),
-2 the run could not be convert, 130 Ctrl-C result it.
+2 the run could not be made, 130 Ctrl-C ended it.
 
 After the first Ctrl-C, runs under way finish, and the results are printed and written to the file of
 --json. The second one ends the process at once.";
