@@ -12,6 +12,7 @@ mod log;
 mod output;
 mod replace;
 mod sanitise;
+mod shard;
 mod shell;
 mod signals;
 
@@ -22,5 +23,6 @@ pub use log::log;
 pub use output::{print, print_verbatim, read, write};
 pub use replace::replace;
 pub use sanitise::{print_diagnostic, sanitised};
+pub use shard::Shard;
 pub use shell::{program, quote, relative};
 pub use signals::{Signals, listen};

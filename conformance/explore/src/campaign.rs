@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use lookback_command::Shard;
 use lookback_traffic::program::tree::ValueTree as _;
 use lookback_traffic::program::{Program, Programs, program};
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,6 @@ use super::message::EquivalentMessages;
 use super::side::Side;
 #[allow(deprecated)]
 pub use crate::compat::{Found, Make, Seen, Watch};
-use crate::shard::Shard;
 use lookback_runner::target::{Request, Target};
 
 /// The number of reconnection attempts, and the pause between them.

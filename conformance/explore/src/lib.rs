@@ -22,7 +22,6 @@ pub mod normalise;
 pub mod recovery;
 pub mod report;
 pub mod sdk;
-pub mod shard;
 pub mod shrink;
 pub mod side;
 pub mod table;

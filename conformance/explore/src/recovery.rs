@@ -12,12 +12,12 @@ mod summary;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use lookback_command::Shard;
 use lookback_runner::run::Shared;
 use lookback_traffic::recovery::Programs;
 
 use crate::campaign::TargetFactory;
 use crate::expectations::Gate;
-use crate::shard::Shard;
 pub use regressions::load_regressions;
 pub use shrink::Reproduction;
 pub use summary::{Finding, Summary};

@@ -171,7 +171,7 @@ fn seeds(args: &SimulateArgs) -> Vec<u64> {
         SEEDS
     };
     let indexes = 0..args.seeds.unwrap_or(default);
-    let in_shard = indexes.filter(|index| args.shard.is_none_or(|shard| shard.has(*index)));
+    let in_shard = indexes.filter(|index| args.shard.is_none_or(|shard| shard.contains(*index)));
     in_shard
         .map(|index| args.from.saturating_add(index))
         .collect()

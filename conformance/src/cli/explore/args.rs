@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use clap::builder::Resettable;
 use clap::{Args, ValueEnum};
+use lookback_command::Shard;
 use lookback_reference::Settings;
 
 use crate::cli::CommandError;
 use crate::cli::at::At;
 use crate::explain::quote;
 use crate::explore::recovery;
-use crate::explore::shard::Shard;
 use crate::run::{Lacks, Shared};
 use crate::serve::ChoiceMode;
 use crate::tier::Tier;

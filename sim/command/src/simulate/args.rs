@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use lookback_command::Shard;
 use lookback_sim::Profile;
 
 use super::systems::{AnyBug, SystemName};
@@ -82,7 +83,7 @@ pub struct SimulateArgs {
     #[arg(long, value_name = "S", default_value = "1", help_heading = CAMPAIGNS)]
     pub from: u64,
     /// Part K of N of the seeds, K from 0
-    #[arg(long, value_name = "K/N", value_parser = shard, help_heading = CAMPAIGNS)]
+    #[arg(long, value_name = "K/N", help_heading = CAMPAIGNS)]
     pub shard: Option<Shard>,
     /// Seeds at once, each on a thread of its own [default: the cores of this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), help_heading = CAMPAIGNS)]
@@ -100,31 +101,6 @@ pub struct SimulateArgs {
     /// The most runs for shrinking one finding; 0 shrinks nothing
     #[arg(long, value_name = "N", default_value = "400", help_heading = FINDINGS)]
     pub shrink_runs: u32,
-}
-
-/// A part of a campaign.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Shard {
-    /// The index of the shard, from 0.
-    pub part: u64,
-    /// The number of shards.
-    pub parts: u64,
-}
-
-impl Shard {
-    /// Whether the seed at this index of the campaign belongs to the shard.
-    pub fn has(self, index: u64) -> bool {
-        index % self.parts == self.part
-    }
-}
-
-fn shard(text: &str) -> Result<Shard, String> {
-    let numbers = text.split_once('/');
-    let numbers = numbers.and_then(|(part, parts)| Some((part.parse().ok()?, parts.parse().ok()?)));
-    match numbers {
-        Some((part, parts)) if part < parts => Ok(Shard { part, parts }),
-        _ => Err("give K/N with K from 0 to N-1, as in 0/4".to_owned()),
-    }
 }
 
 fn profile_help() -> String {
@@ -185,24 +161,4 @@ pub struct MergeArgs {
     /// Write the joined results as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shards_partition_the_seeds() {
-        let parts: Vec<Shard> = (0..3).map(|k| shard(&format!("{k}/3")).unwrap()).collect();
-        for index in 0..30 {
-            assert_eq!(parts.iter().filter(|part| part.has(index)).count(), 1);
-        }
-    }
-
-    #[test]
-    fn a_part_that_does_not_exist_is_rejected() {
-        for text in ["3/3", "1", "a/b", "0/0", "-1/2"] {
-            assert!(shard(text).is_err(), "{text}");
-        }
-    }
 }

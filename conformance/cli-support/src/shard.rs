@@ -1,9 +1,9 @@
-//! Divides the programs of a run among several jobs.
+//! Divides a run among several jobs (`--shard`).
 
 use std::fmt;
 use std::str::FromStr;
 
-/// Part K of N: every Nth program, from number K on.
+/// Part K of N: every Nth unit of work, from number K on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
     part: u64,
@@ -11,7 +11,8 @@ pub struct Shard {
 }
 
 impl Shard {
-    pub(crate) fn contains(self, number: u64) -> bool {
+    /// Whether the unit with this number belongs to the part.
+    pub fn contains(self, number: u64) -> bool {
         number % self.parts == self.part
     }
 
@@ -31,7 +32,7 @@ impl FromStr for Shard {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let number = |text: &str| text.parse::<u16>().ok().map(u64::from);
+        let number = |text: &str| text.parse::<u64>().ok();
         let shard = text.split_once('/').and_then(|(part, parts)| {
             Some(Self {
                 part: number(part)?,
@@ -40,12 +41,32 @@ impl FromStr for Shard {
         });
         shard
             .filter(|it| it.part < it.parts)
-            .ok_or("give K/N with K from 0 to N-1 and N up to 65535, as in 0/4")
+            .ok_or("give K/N with K from 0 to N-1, as in 0/4")
     }
 }
 
 impl fmt::Display for Shard {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}/{}", self.part, self.parts)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_number_is_in_one_part() {
+        let parts: [Shard; 3] = ["0/3", "1/3", "2/3"].map(|text| text.parse().unwrap());
+        for number in 0..30 {
+            assert_eq!(parts.iter().filter(|part| part.contains(number)).count(), 1);
+        }
+    }
+
+    #[test]
+    fn a_part_that_does_not_exist_is_rejected() {
+        for text in ["3/3", "1", "a/b", "0/0", "-1/2"] {
+            assert!(text.parse::<Shard>().is_err(), "{text}");
+        }
     }
 }
