@@ -19,6 +19,8 @@ pub mod http;
 pub mod limits;
 pub mod pace;
 pub mod pagination;
+pub mod partition;
+pub mod prices;
 mod rate_limited;
 pub mod retry;
 pub mod s3;
