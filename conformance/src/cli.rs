@@ -43,16 +43,22 @@ use at::At;
 /// Runs the command.
 pub fn main() -> ExitCode {
     let parsed = Cli::parser().try_get_matches();
-    let parsed = parsed.and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches));
-    let cli = match parsed {
-        Ok(cli) => cli,
+    let parsed = parsed.and_then(|mut matches| {
+        let serve = matches
+            .subcommand_matches("serve")
+            .map(serve::MoreArgs::from_arg_matches);
+        let serve = serve.transpose()?.unwrap_or_default();
+        Ok((Cli::from_arg_matches_mut(&mut matches)?, serve))
+    });
+    let (cli, serve_args) = match parsed {
+        Ok(parsed) => parsed,
         Err(error) => return report_usage_error(&error),
     };
     match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
     {
-        Ok(runtime) => runtime.block_on(dispatch(cli)),
+        Ok(runtime) => runtime.block_on(dispatch(cli, serve_args)),
         Err(error) => report_error(&CommandError(format!("cannot start: {error}"))),
     }
 }
@@ -67,7 +73,7 @@ async fn trust_for(urls: impl IntoIterator<Item = &String>) -> Result<(), Comman
     at::trust(None, speaks_tls, &Environment::read().await)
 }
 
-async fn dispatch(mut cli: Cli) -> ExitCode {
+async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
     // Only `serve` logs why an import failed: cases send broken imports on purpose.
     log(match cli.command {
         Some(Command::Serve(_)) => Level::INFO,
@@ -119,7 +125,7 @@ async fn dispatch(mut cli: Cli) -> ExitCode {
         }
         Some(Command::Man) => packaged::man().map(|()| 0),
         Some(Command::Health(args)) => packaged::health(&args).await.map(|()| 0),
-        Some(Command::Serve(args)) => return serve::run(&args).await,
+        Some(Command::Serve(args)) => return serve::run_with(&args, &serve_args).await,
     };
     match done {
         Ok(status) => ExitCode::from(status),

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::resources;
 use crate::server::clock::ClockKind;
 use crate::server::threads::Threads;
-use crate::server::{Config, Running, Server, new_service};
+use crate::server::{Accounts, Config, Running, Server, new_service};
 use crate::storage::Location;
 use lookback_command::{CommandError, Signals, report_error};
 
@@ -114,6 +114,23 @@ pub struct Args {
     pub until_eof: bool,
 }
 
+/// Further options of `lookback serve`. [`Args`] is released with public fields only, so it cannot get new ones.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[non_exhaustive]
+pub struct MoreArgs {
+    /// Which access keys share an account.
+    #[command(flatten)]
+    pub accounts: Accounts,
+}
+
+impl MoreArgs {
+    /// The definitions of these options, for a command that also parses [`Args`].
+    pub fn arguments() -> Vec<clap::Arg> {
+        let command = <Self as clap::Args>::augment_args(clap::Command::new("serve"));
+        command.get_arguments().cloned().collect()
+    }
+}
+
 fn listen_address(text: &str) -> Result<SocketAddr, String> {
     text.parse()
         .map_err(|_| "give an IP address and a port, such as 0.0.0.0:8000 or [::]:8000".to_owned())
@@ -130,6 +147,7 @@ impl Args {
             settings: self.settings(),
             start_us: self.start.map(|start_s| i64::from(start_s) * SECOND_US),
             s3: self.s3.clone(),
+            ..Config::default()
         }
     }
 
@@ -162,6 +180,11 @@ impl Args {
 
 /// Serves until Ctrl-C or SIGTERM. Exits with 0 after a graceful stop, or with 2 if the server could not start.
 pub async fn run(args: &Args) -> ExitCode {
+    run_with(args, &MoreArgs::default()).await
+}
+
+/// Like [`run`], with all options.
+pub async fn run_with(args: &Args, more: &MoreArgs) -> ExitCode {
     // Install the handlers first: a program that reads the URL may stop the server immediately.
     let mut signals = match Signals::new() {
         Ok(signals) => signals,
@@ -172,7 +195,11 @@ pub async fn run(args: &Args) -> ExitCode {
         Ok(threads) => threads,
         Err(error) => return fail(&format!("cannot start threads: {error}")),
     };
-    let started = Server::start_on(Some(threads), args.config(), Box::new(args.service()));
+    let config = Config {
+        accounts: more.accounts.clone(),
+        ..args.config()
+    };
+    let started = Server::start_on(Some(threads), config, Box::new(args.service()));
     let server = match started.await {
         Ok(server) => server,
         Err(error) => return fail(&error.to_string()),

@@ -14,6 +14,7 @@
 //! waits only for the work that it could observe (`dependencies`). `lookback serve` pins each connection to one of its
 //! `threads`; an embedded server uses its host program's runtime.
 
+mod accounts;
 pub mod backend;
 mod body;
 pub mod clock;
@@ -46,6 +47,7 @@ use tokio::task::JoinHandle;
 pub use crate::compat::server_s3 as s3;
 use crate::storage::folder::FolderStore;
 use crate::storage::{Location, OpenError, Store};
+pub use accounts::Accounts;
 use backend::Backend;
 use clock::{Clock, ClockKind};
 use threads::Threads;
@@ -66,6 +68,8 @@ pub struct Config {
     pub start_us: Option<i64>,
     /// Where exports are written and imports are read. Default: in memory.
     pub s3: Location,
+    /// Which access keys share an account. Default: none.
+    pub accounts: Accounts,
 }
 
 impl Default for Config {
@@ -76,6 +80,7 @@ impl Default for Config {
             settings: Settings::default(),
             start_us: None,
             s3: Location::default(),
+            accounts: Accounts::default(),
         }
     }
 }
@@ -157,11 +162,14 @@ impl Server {
         let addr = listener
             .local_addr()
             .map_err(|error| Error::listen(config.listen, error))?;
-        let state = Arc::new(http::State::new(
-            Clock::new(config.clock, config.start_us),
-            backend,
-            Arc::new(Store::open(&config.s3)?),
-        ));
+        let state = Arc::new(
+            http::State::new(
+                Clock::new(config.clock, config.start_us),
+                backend,
+                Arc::new(Store::open(&config.s3)?),
+            )
+            .with_accounts(config.accounts),
+        );
         tokio::spawn(scheduler::run_background_work(Arc::downgrade(
             &state.scheduler,
         )));

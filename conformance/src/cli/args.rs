@@ -67,6 +67,7 @@ pub enum Command {
     #[command(after_help = CHECK_EXAMPLES, after_long_help = MORE_CHECK_EXAMPLES)]
     Check(Box<CheckArgs>),
     /// Run the reference server until Ctrl-C
+    #[command(args = serve::MoreArgs::arguments())]
     Serve(serve::Args),
     /// Put a service under load, restore backups, and judge them
     #[command(after_help = SOAK_EXAMPLES)]

@@ -2,6 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use lookback_reference::END_US;
 
 /// How the clock runs.
@@ -24,6 +25,8 @@ pub struct Clock {
     latest_us: i64,
     /// The offset from the system time. Only a real clock uses it.
     offset_us: i64,
+    /// When the model last executed a call; initially just before the start.
+    last_call_us: i64,
     machine_us: fn() -> i64,
 }
 
@@ -54,6 +57,7 @@ impl Clock {
             kind,
             latest_us,
             offset_us: latest_us - machine_now_us,
+            last_call_us: latest_us - 1,
             machine_us,
         }
     }
@@ -85,6 +89,33 @@ impl Clock {
     pub fn set(&mut self, to_us: i64) -> Result<i64, ClockError> {
         let now_us = self.now_us();
         self.move_to(now_us, to_us)
+    }
+
+    /// Records that the model executes a call at `now_us`.
+    pub(super) fn record_call(&mut self, now_us: i64) {
+        self.last_call_us = self.last_call_us.max(now_us);
+    }
+
+    /// Returns a whole second that is after all earlier calls and before all later ones. Some SDKs send no fractions.
+    pub(super) fn mark_second(&mut self) -> Result<i64, ClockError> {
+        let now_us = self.now_us();
+        self.mark(now_us, now_us, SECOND_US)
+    }
+
+    /// Like [`Self::mark_second`], with a whole millisecond, the resolution of restores.
+    pub(super) fn mark_millisecond(&mut self) -> Result<i64, ClockError> {
+        let now_us = self.now_us();
+        // A mark leaves the clock a millisecond ahead. Repeating it must not move the clock again.
+        self.mark(now_us, now_us - MILLISECOND_US, MILLISECOND_US)
+    }
+
+    fn mark(&mut self, now_us: i64, wanted_us: i64, unit_us: i64) -> Result<i64, ClockError> {
+        let mark_us = wanted_us
+            .max(self.last_call_us + unit_us)
+            .div_euclid(unit_us)
+            * unit_us;
+        self.move_to(now_us, now_us.max(mark_us + MILLISECOND_US))?;
+        Ok(mark_us)
     }
 
     /// Takes `now_us` as an argument, because a second reading of a real clock could already be past `to_us`.
@@ -208,6 +239,30 @@ mod tests {
         assert_eq!(clock.advance(u64::MAX), Err(ClockError::End));
         assert_eq!(clock.now_us(), 2_500_000);
         assert_eq!(clock.set(END_US), Ok(END_US));
+    }
+
+    #[test]
+    fn a_mark_lies_strictly_between_calls_and_repeats() {
+        type Mark = fn(&mut Clock) -> Result<i64, ClockError>;
+        let marks: [(Mark, i64); 2] = [
+            (Clock::mark_second, SECOND_US),
+            (Clock::mark_millisecond, MILLISECOND_US),
+        ];
+        let spans_us = [0, 1, 499, 500, 1_000, 999_999, 1_000_000, 3_600_000_000];
+        for (mark, unit_us) in marks {
+            for (call_us, idle_us) in spans_us
+                .into_iter()
+                .flat_map(|call_us| spans_us.map(|idle_us| (call_us, idle_us)))
+            {
+                let mut clock = clock(ClockKind::Auto, 0);
+                clock.record_call(call_us);
+                clock.set(call_us + idle_us).unwrap();
+                let mark_us = mark(&mut clock).unwrap();
+                assert!(call_us < mark_us && mark_us + MILLISECOND_US <= clock.now_us());
+                assert!((mark_us - call_us - idle_us).abs() <= unit_us + MILLISECOND_US);
+                assert_eq!((mark_us % unit_us, mark(&mut clock)), (0, Ok(mark_us)));
+            }
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@
 //! | `GET /_lookback/clock` | `{"now": 1763640000.25}`: epoch seconds |
 //! | `POST /_lookback/clock` with `{"advance_s": 3456000}` | the same shape, after that time has passed |
 //! | `POST /_lookback/clock` with `{"set": 1767096000}` | the same shape; not backwards |
+//! | `POST /_lookback/clock` with `{"mark": "second"}` or `"millisecond"` | an instant between earlier and later calls; only the fixtures need it |
 //! | anything else | HTTP 400 with `{"error": "what to send"}` |
 //!
 //! Requests carry no signature. Numbers may have fractions down to a microsecond; finer ones are rounded.
@@ -30,6 +31,8 @@ const USAGE: &str =
 enum Move {
     AdvanceUs(u64),
     SetUs(i64),
+    MarkSecond,
+    MarkMillisecond,
 }
 
 /// Answers `GET`: `{"now": ...}`.
@@ -42,6 +45,8 @@ pub fn apply(clock: &mut Clock, body: &[u8]) -> Result<String, String> {
     let moved = match parse(body)? {
         Move::AdvanceUs(by_us) => clock.advance(by_us),
         Move::SetUs(to_us) => clock.set(to_us),
+        Move::MarkSecond => clock.mark_second(),
+        Move::MarkMillisecond => clock.mark_millisecond(),
     };
     moved
         .map(time_body)
@@ -75,6 +80,11 @@ fn parse(body: &[u8]) -> Result<Move, String> {
         "set" => i64::try_from(micros(name, value)?)
             .map(Move::SetUs)
             .map_err(|_| format!("\"set\" is after the end of the clock: {USAGE}")),
+        "mark" => match value.as_str() {
+            Some("second") => Ok(Move::MarkSecond),
+            Some("millisecond") => Ok(Move::MarkMillisecond),
+            _ => Err(r#"send {"mark": "second"} or {"mark": "millisecond"}"#.to_owned()),
+        },
         other => Err(format!("unknown member {}: {USAGE}", Value::from(other))),
     }
 }

@@ -15,6 +15,7 @@ use lookback_faults::{Fault, Plan};
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, CONTENT_TYPE, Caller, answer_headers, request_id};
 
+use super::accounts::Accounts;
 use super::backend::Backend;
 use super::body::{ReadError, read};
 use super::clock::{Clock, ClockKind, machine_us};
@@ -22,7 +23,7 @@ use super::compressed::{self, DecompressError};
 use super::connections::ConnectionDropped;
 use super::operation::{self, OperationRequest};
 use super::s3_api::S3Api;
-use super::s3_api::request::{credential, is_s3};
+use super::s3_api::request::{Signer, credential, is_s3};
 use super::scheduler::Scheduler;
 use super::{control, endpoints, faults, health, origin, sts};
 use crate::storage::Store;
@@ -49,6 +50,7 @@ pub struct State {
     /// The seed of request ids, chosen to differ between servers.
     ids_seed: u64,
     requests: AtomicU64,
+    accounts: Accounts,
     /// The S3 API, unless the buckets are at an external endpoint.
     s3: Option<S3Api>,
     clock_kind: ClockKind,
@@ -63,6 +65,7 @@ impl State {
         Self {
             ids_seed: started_ns ^ u64::from(std::process::id()).rotate_left(32),
             requests: AtomicU64::new(0),
+            accounts: Accounts::default(),
             s3: store.is_local().then(|| S3Api::new(Arc::clone(&store))),
             clock_kind: clock.kind(),
             scheduler: Scheduler::new(clock, backend, store),
@@ -114,7 +117,8 @@ pub(super) async fn respond(
         let body = control::error_body(text);
         return Ok(state.finish(json(StatusCode::FORBIDDEN, body, state.now_us().await)));
     }
-    let (parts, body) = request.into_parts();
+    let (mut parts, body) = request.into_parts();
+    state.accounts.assign(&mut parts);
     if let Some(s3) = state.s3.as_ref().filter(|_| is_s3(&parts)) {
         if state.clock_kind != ClockKind::Real {
             let bucket = parts.uri.path().split('/').nth(1).unwrap_or_default();
@@ -218,7 +222,8 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
     let target = text(&parts.headers, &TARGET);
     // DynamoDB names the operation in a header, STS in the body.
     if let Some(account) = target.is_none().then(|| sts::account(parts)).flatten() {
-        let (status, body) = sts::answer(&account, &body);
+        let assumed = sts::role::assume(&body, &state.accounts, state.now_us().await);
+        let (status, body) = assumed.unwrap_or_else(|| sts::answer(&account, &body));
         return Reply {
             status,
             content_type: sts::CONTENT_TYPE,
@@ -287,7 +292,11 @@ fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
         let credential = credential(parts)?;
         Some(format!("AWS4-HMAC-SHA256 Credential={credential}").into())
     };
-    Caller::of_authorization(header.or_else(presigned).as_deref())
+    let mut caller = Caller::of_authorization(header.or_else(presigned).as_deref())?;
+    if let Some(Signer(account)) = parts.extensions.get() {
+        caller.account.clone_from(account);
+    }
+    Ok(caller)
 }
 
 /// A header's text. Invalid UTF-8 is replaced, and later validation rejects it.
@@ -322,6 +331,10 @@ fn json(status: StatusCode, body: String, now_us: i64) -> Reply {
 }
 
 impl State {
+    pub(super) fn with_accounts(self, accounts: Accounts) -> Self {
+        Self { accounts, ..self }
+    }
+
     async fn now_us(&self) -> i64 {
         self.scheduler.lock().await.clock.now_us()
     }

@@ -1,21 +1,19 @@
-//! STS GetCallerIdentity, the only STS operation served. Programs call it to build ARNs, and Terraform calls it on start-up.
+//! STS GetCallerIdentity, which programs call to build ARNs and Terraform calls on start-up, and AssumeRole.
+
+pub mod role;
 
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use lookback_reference::Caller;
 
-use super::s3_api::request::credential;
+use super::s3_api::request::{credential, signing_account};
 
 /// The media type of STS responses.
 pub const CONTENT_TYPE: &str = "text/xml";
 
 /// The calling account, or `None` if the request is not signed for STS.
 pub fn account(parts: &Parts) -> Option<String> {
-    let credential = credential(parts)?;
-    let scope = credential.strip_suffix("/sts/aws4_request")?;
-    // <access key>/<date>/<region>: the key may hold slashes.
-    let key = scope.rsplitn(3, '/').nth(2)?;
-    Some(Caller::account_of(key))
+    let is_sts = credential(parts)?.ends_with("/sts/aws4_request");
+    signing_account(parts).filter(|_| is_sts)
 }
 
 /// The answer to a form `Action=NAME&...`.
@@ -25,7 +23,7 @@ pub fn answer(account: &str, form: &[u8]) -> (StatusCode, String) {
         .any(|pair| pair == b"Action=GetCallerIdentity");
     if !is_get_caller_identity {
         let error = "<ErrorResponse xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\"><Error><Type>Sender</Type>\
-                     <Code>InvalidAction</Code><Message>Only GetCallerIdentity is served here</Message></Error>\
+                     <Code>InvalidAction</Code><Message>Only GetCallerIdentity and AssumeRole are served here</Message></Error>\
                      </ErrorResponse>";
         return (StatusCode::BAD_REQUEST, error.to_owned());
     }

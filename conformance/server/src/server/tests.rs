@@ -1,5 +1,6 @@
 //! Server tests. Most use loopback sockets and a test double for the model.
 
+mod accounts;
 mod auto_clock;
 mod client;
 mod clock_protocol;

@@ -66,6 +66,20 @@ pub fn credential(parts: &Parts) -> Option<String> {
         .map(|text| text.replace("%2F", "/").replace("%2f", "/"))
 }
 
+/// The access key of a signed request.
+pub(crate) fn access_key(parts: &Parts) -> Option<String> {
+    let key = credential(parts).and_then(|text| Some(text.rsplitn(5, '/').nth(4)?.to_owned()));
+    key.or_else(|| sigv2_access_key(parts))
+}
+
+/// The account that the server has assigned to a request, or else that of its access key.
+pub(crate) fn signing_account(parts: &Parts) -> Option<String> {
+    match parts.extensions.get() {
+        Some(Signer(account)) => Some(account.clone()),
+        None => access_key(parts).map(|key| Caller::account_of(&key)),
+    }
+}
+
 /// Removes the signature, without verifying it, and decodes an `aws-chunked` body.
 ///
 /// # Errors
@@ -81,9 +95,8 @@ pub fn strip_signature(request: Request) -> Result<axum::http::Request<Body>, St
     if let Some(region) = fields.get(2) {
         parts.extensions.insert(SignedRegion((*region).to_owned()));
     }
-    let key = fields.get(4).map(|key| (*key).to_owned());
-    if let Some(key) = key.or_else(|| sigv2_access_key(&parts)) {
-        parts.extensions.insert(Signer(Caller::account_of(&key)));
+    if let Some(account) = signing_account(&parts) {
+        parts.extensions.insert(Signer(account));
     }
     parts.headers.remove(header::AUTHORIZATION);
     parts.headers.remove("x-amz-security-token");

@@ -76,7 +76,7 @@ async fn the_caller_learns_its_account() {
             "<Account>123456789012</Account>",
         ),
         (
-            "Action=AssumeRole&Version=2011-06-15",
+            "Action=GetSessionToken&Version=2011-06-15",
             400,
             "<Code>InvalidAction</Code>",
         ),
