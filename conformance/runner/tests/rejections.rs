@@ -78,6 +78,7 @@ async fn messages_stay_as_they_are() {
     let volatile = [
         (r"\bof-0-[\w.-]+", "TABLE"),
         (r"\d{14}-[0-9a-f]{8}", "ID"),
+        (r"revision id \d{13}", "revision id ID"),
         (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
     ]
     .map(|(pattern, name)| (Regex::new(pattern).unwrap(), name));

@@ -33,6 +33,7 @@ mod backups;
 mod changed;
 mod content;
 mod data;
+mod dropped_settings;
 mod errors;
 mod exports;
 mod exports_written;
@@ -93,6 +94,7 @@ fn mutants() -> Vec<Mutant> {
         restore::mutants(),
         restore_overrides::mutants(),
         restored_settings::mutants(),
+        dropped_settings::mutants(),
         recovery::mutants(),
         recovery_window::mutants(),
         recovery_content::mutants(),

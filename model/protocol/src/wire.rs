@@ -94,11 +94,32 @@ pub mod index {
     };
 }
 
+/// Contributor insights: UpdateContributorInsights, DescribeContributorInsights, ListContributorInsights.
+pub mod insights {
+    pub use super::types::{
+        ContributorInsightsSummary, DescribeContributorInsightsInput,
+        DescribeContributorInsightsOutput, FailureException, ListContributorInsightsInput,
+        ListContributorInsightsOutput, UpdateContributorInsightsInput,
+        UpdateContributorInsightsOutput,
+    };
+}
+
 /// Single items: PutItem, GetItem, UpdateItem, DeleteItem.
 pub mod item {
     pub use super::types::{
         DeleteItemInput, DeleteItemOutput, GetItemInput, GetItemOutput, PutItemInput,
         PutItemOutput, UpdateItemInput, UpdateItemOutput,
+    };
+}
+
+/// Kinesis destinations: Enable-, Update-, Disable- and DescribeKinesisStreamingDestination.
+pub mod kinesis {
+    pub use super::types::{
+        DescribeKinesisStreamingDestinationInput, DescribeKinesisStreamingDestinationOutput,
+        DisableKinesisStreamingDestinationInput, EnableKinesisStreamingConfiguration,
+        EnableKinesisStreamingDestinationInput, KinesisDataStreamDestination,
+        KinesisStreamingDestinationOutput, UpdateKinesisStreamingConfiguration,
+        UpdateKinesisStreamingDestinationInput, UpdateKinesisStreamingDestinationOutput,
     };
 }
 
@@ -110,6 +131,14 @@ pub mod legacy {
 /// Account limits: DescribeLimits.
 pub mod limits {
     pub use super::types::{DescribeLimitsInput, DescribeLimitsOutput};
+}
+
+/// Resource policies: PutResourcePolicy, GetResourcePolicy, DeleteResourcePolicy.
+pub mod policy {
+    pub use super::types::{
+        DeleteResourcePolicyInput, DeleteResourcePolicyOutput, GetResourcePolicyInput,
+        GetResourcePolicyOutput, PutResourcePolicyInput, PutResourcePolicyOutput,
+    };
 }
 
 /// Reads of many items: Query, Scan.

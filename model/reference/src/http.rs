@@ -91,7 +91,18 @@ impl Service {
         }
         let operation = target
             .and_then(|target| target.strip_prefix(TARGET_PREFIX))
-            .ok_or_else(unknown_operation)?;
+            .ok_or_else(|| unknown_target(target.unwrap_or_default()))?;
         dispatch_json(self, &Call { now_us, caller }, operation, body)
     }
+}
+
+/// The error for an X-Amz-Target outside DynamoDB's API. Requests for stream records are also signed for `dynamodb`.
+fn unknown_target(target: &str) -> ServiceError {
+    unknown_operation(match target.strip_prefix("DynamoDBStreams_20120810.") {
+        Some(operation) => format!(
+            "Lookback does not serve {operation} of DynamoDB Streams: it keeps no stream records. DescribeTable returns \
+             a stream's ARN, and an incremental export returns a table's changes"
+        ),
+        None => format!("X-Amz-Target must be {TARGET_PREFIX}OPERATION, not {target:?}"),
+    })
 }

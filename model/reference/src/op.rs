@@ -5,6 +5,7 @@ mod backup_by_arn;
 mod batch;
 mod capacity;
 mod continuous_backups;
+mod contributor_insights;
 mod create_backup;
 mod create_table;
 mod cursor;
@@ -21,6 +22,7 @@ mod get_item;
 mod import_table;
 mod item_call;
 mod item_collection;
+mod kinesis_destination;
 mod list_backups;
 mod list_exports;
 mod list_imports;
@@ -31,6 +33,7 @@ mod put_item;
 mod query;
 mod query_range;
 mod resource_by_arn;
+mod resource_policy;
 mod restore_table_from_backup;
 mod restore_table_to_point_in_time;
 mod scan;
@@ -46,7 +49,7 @@ mod update_item;
 mod update_table;
 
 use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
-use lookback_protocol::wire::{OperationInput, Request, Response};
+use lookback_protocol::wire::{OperationInput, Request, Response, is_known_operation_name};
 
 use crate::service::{Call, Service};
 
@@ -77,7 +80,7 @@ macro_rules! handlers {
             match operation {
                 $(stringify!($name) => run_json(service, call, body, $handler),)*
                 $(stringify!($added) => run_json(service, call, body, $added_handler),)*
-                _ => Err(unknown_operation().into()),
+                _ => Err(not_served(operation).into()),
             }
         }
     };
@@ -123,7 +126,18 @@ handlers! {
         DescribeEndpoints => account::describe_endpoints,
     }
     // New operations go here. Their handlers may return `ServiceError` or `ApiError`.
-    by_name_only {}
+    by_name_only {
+        PutResourcePolicy => by_ref(resource_policy::put_resource_policy),
+        GetResourcePolicy => by_ref(resource_policy::get_resource_policy),
+        DeleteResourcePolicy => by_ref(resource_policy::delete_resource_policy),
+        EnableKinesisStreamingDestination => kinesis_destination::enable,
+        UpdateKinesisStreamingDestination => kinesis_destination::update,
+        DisableKinesisStreamingDestination => kinesis_destination::disable,
+        DescribeKinesisStreamingDestination => by_ref(kinesis_destination::describe),
+        UpdateContributorInsights => by_ref(contributor_insights::update),
+        DescribeContributorInsights => by_ref(contributor_insights::describe),
+        ListContributorInsights => by_ref(contributor_insights::list),
+    }
 }
 
 /// The initial capacity of a response body. Most responses with one item fit.
@@ -150,14 +164,23 @@ fn by_ref<I, R>(
     move |service, call, input| handler(service, call, &input)
 }
 
-/// UnknownOperationException, which has no message (WIRE-001).
-pub(crate) fn unknown_operation() -> ServiceError {
-    ServiceError {
-        code: ErrorCode::UnknownOperationException,
-        message: None,
-        item: None,
-        cancellation_reasons: Vec::new(),
-    }
+/// UnknownOperationException (WIRE-001). DynamoDB sends no message, but users of the model need to know what it lacks.
+pub(crate) fn unknown_operation(message: impl Into<String>) -> ServiceError {
+    ServiceError::new(ErrorCode::UnknownOperationException, message)
+}
+
+/// The error for an operation without a handler.
+fn not_served(operation: &str) -> ServiceError {
+    let advice = if !is_known_operation_name(operation) {
+        "it is not in the DynamoDB API that this version knows. Check the spelling"
+    } else if operation.contains("Execute") {
+        "it has no PartiQL. Use the item operations, Query or Scan instead"
+    } else if operation.contains("Bulk") {
+        "use BatchWriteItem or ImportTable instead"
+    } else {
+        "skip or stub this call in tests"
+    };
+    unknown_operation(format!("Lookback does not serve {operation}: {advice}"))
 }
 
 #[cfg(test)]
@@ -171,37 +194,7 @@ mod tests {
         let call = Call { now_us: 0, caller };
         for name in lookback_protocol::shape::api().unwrap().operations.keys() {
             let result = dispatch_json(&mut Service::default(), &call, name, b"{}");
-            assert_ne!(result, Err(unknown_operation().into()), "{name}");
+            assert_ne!(result, Err(not_served(name).into()), "{name}");
         }
-    }
-
-    struct GetPolicy;
-
-    impl OperationInput for GetPolicy {
-        const OPERATION: &'static str = "GetResourcePolicy";
-        type Output = &'static str;
-
-        fn parse(_: &[u8]) -> Result<Self, ServiceError> {
-            Ok(Self)
-        }
-
-        fn write_output(output: &Self::Output, out: &mut Vec<u8>) {
-            out.extend(output.bytes());
-        }
-    }
-
-    #[test]
-    fn an_operation_and_its_errors_need_no_enum_variant() {
-        let caller = &Caller::new("111122223333", "us-east-1");
-        let call = Call { now_us: 0, caller };
-        let run = |result: Result<&'static str, ApiError>| {
-            run_json(&mut Service::default(), &call, b"{}", |_, _, GetPolicy| {
-                result.clone()
-            })
-        };
-        assert_eq!(run(Ok("{}")).unwrap(), b"{}");
-        let error = run(Err(ApiError::named("PolicyNotFoundException", "None"))).unwrap_err();
-        assert_eq!(error.http_status(), 400);
-        assert_eq!(error.to_json(), br#"{"__type":"com.amazonaws.dynamodb.v20120810#PolicyNotFoundException","message":"None"}"#);
     }
 }

@@ -153,7 +153,9 @@ impl Service {
         if self.buckets == Buckets::Absent
             && Operation::from_name(operation).is_some_and(needs_buckets)
         {
-            return Err(op::unknown_operation());
+            return Err(op::unknown_operation(format!(
+                "{operation} needs S3, which this service was started without: use `lookback serve`"
+            )));
         }
         let now_us = self.advance_to(now_us);
         self.storage.before_request(now_us, self.defers_restores);

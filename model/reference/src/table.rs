@@ -5,14 +5,17 @@ mod create;
 mod definition;
 mod describe;
 mod encryption;
+mod integrations;
 mod key_schema;
 mod name_set;
 mod pitr;
-mod tags;
+mod policy;
+mod propagated;
 mod ttl;
 mod unsupported;
 mod warm;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lookback_protocol::item_op::ItemRules;
@@ -23,9 +26,11 @@ pub(crate) use capacity::{
 pub(crate) use create::{GLOBAL_INDEXES_MAX, attribute_kinds, check_class, index, stream};
 pub(crate) use definition::{Billing, Definition, Encryption, GlobalIndex, Index, Throughput};
 pub(crate) use encryption::encryption;
+pub(crate) use integrations::{Insights, KinesisDestination, Transition};
 pub(crate) use key_schema::{global_key_schema, key_schema_to_wire};
 pub(crate) use pitr::{PointInTimeRecovery, Window};
-pub(crate) use tags::Tags;
+pub(crate) use policy::{Policy, PolicyRevision, canonical_policy};
+pub(crate) use propagated::Tags;
 pub(crate) use ttl::Ttl;
 pub(crate) use unsupported::{check_create, check_replicas, check_update};
 pub(crate) use warm::{WarmState, WarmTimes};
@@ -118,6 +123,13 @@ pub(crate) struct Table {
     pub tags: Tags,
     /// The tags of its latest stream (TAG-001).
     pub stream_tags: Tags,
+    pub policy: Policy,
+    /// The policy of its latest stream (POLICY-001).
+    pub stream_policy: Policy,
+    /// By stream ARN.
+    pub kinesis_destinations: BTreeMap<String, KinesisDestination>,
+    /// By global index. `None` is the table itself.
+    pub insights: BTreeMap<Option<String>, Insights>,
     pub pitr: PointInTimeRecovery,
     /// When the stream was last enabled: its label.
     pub stream_since_us: i64,
@@ -210,6 +222,10 @@ impl Table {
             ttl: Ttl::default(),
             tags: init.tags,
             stream_tags: Tags::default(),
+            policy: Policy::default(),
+            stream_policy: Policy::default(),
+            kinesis_destinations: BTreeMap::new(),
+            insights: BTreeMap::new(),
             pitr: PointInTimeRecovery::default(),
             stream_since_us: init.created_us,
             on_demand_since_us: on_demand.then_some(init.created_us),

@@ -54,6 +54,35 @@ impl Choices {
         self.choose("warm", subject, 50 * MILLISECOND_US, 390 * SECOND_US, legal)
     }
 
+    /// From a change of a resource policy until readers see it: up to 2.73 s (record 18.7).
+    pub(crate) fn policy_propagation_us(&self, subject: u64) -> i64 {
+        self.choose("policy", subject, 0, 2 * SECOND_US, (0, 3 * SECOND_US))
+    }
+
+    /// How long a Kinesis destination or contributor insights are ENABLING or DISABLING: 1 to 16 s (records 18.11, 18.14).
+    pub(crate) fn integration_switch_us(&self, subject: u64) -> i64 {
+        let legal = (SECOND_US, 16 * SECOND_US);
+        self.choose(
+            "integration",
+            subject,
+            50 * MILLISECOND_US,
+            2 * SECOND_US,
+            legal,
+        )
+    }
+
+    /// How long a Kinesis destination is UPDATING: up to 152 s (record 18.11).
+    pub(crate) fn kinesis_update_us(&self, subject: u64) -> i64 {
+        let legal = (SECOND_US, 152 * SECOND_US);
+        self.choose(
+            "kinesis",
+            subject,
+            50 * MILLISECOND_US,
+            130 * SECOND_US,
+            legal,
+        )
+    }
+
     /// From the request until a new global index is ACTIVE (TABLE-011).
     pub(crate) fn index_creation_us(&self, subject: u64) -> i64 {
         self.choose(

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::time::MILLISECOND_US;
 use lookback_protocol::wire::table::{CreateTableInput, CreateTableOutput};
 
 use crate::op::describe_table::description;
@@ -12,7 +13,8 @@ use crate::quotas::{TableOperation, admit_table_operation};
 use crate::service::{Call, NewTable, Service};
 use crate::storage::Store;
 use crate::table::{
-    Definition, Status, Table, Tags, WarmState, admit_throughput, check_class, check_create,
+    Definition, Policy, PolicyRevision, Status, Table, Tags, WarmState, admit_throughput,
+    canonical_policy, check_class, check_create,
 };
 use crate::tenant::table_name;
 
@@ -28,6 +30,11 @@ pub(crate) fn create_table(
     admit_throughput(definition.throughput, &call.caller.region)?;
     let warm = WarmState::from_create(input, &definition)?;
     let tags = checked_tags(&BTreeMap::new(), input.tags.as_deref().unwrap_or_default())?;
+    let policy = input
+        .resource_policy
+        .as_deref()
+        .map(|text| canonical_policy(text, call.caller))
+        .transpose()?;
     if let Some(existing) = service.tenant(call.caller).tables.get(&name) {
         return Err(name_in_use(existing, call.now_us));
     }
@@ -46,6 +53,10 @@ pub(crate) fn create_table(
     service.add_table(call, table);
     let table = service.tenant(call.caller).known_table(&name)?;
     table.warm = warm;
+    table.policy = Policy::new(policy.map(|document| PolicyRevision {
+        changed_ms: call.now_us / MILLISECOND_US,
+        document: Some(document),
+    }));
     table.class_was_named = input.table_class.is_some();
     Ok(CreateTableOutput {
         table_description: Some(description(service, call, &name)?),

@@ -1,4 +1,4 @@
-//! The pagination tokens of ListExports and ListImports. A checksum detects made-up tokens (EXPORT-API-014,
+//! The pagination tokens of the List operations. A checksum detects made-up tokens (EXPORT-API-014,
 //! VALIDATION-025).
 
 use lookback_protocol::error::ServiceError;

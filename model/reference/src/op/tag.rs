@@ -113,11 +113,7 @@ fn tags_of<'a>(
     call: &Call<'_>,
     resource: &str,
 ) -> Result<&'a mut Tags, ServiceError> {
-    if !resource.starts_with("arn:") {
-        return Err(ServiceError::invalid_parameter(format_args!(
-            "ARNs must start with 'arn:': {resource}"
-        )));
-    }
+    check_arn_prefix(resource)?;
     let taggable = |arn: &Arn<'_>| {
         matches!(arn.child, None | Some(("stream", _))) && arn.service == "dynamodb"
     };
@@ -131,9 +127,7 @@ fn tags_of<'a>(
         return Err(access_denied());
     }
     if arn.region != call.caller.region {
-        return Err(ServiceError::invalid_parameter(format_args!(
-            "Invalid resource Arn: {resource}"
-        )));
+        return Err(invalid_resource_arn(resource));
     }
     let table = service
         .tenant(call.caller)
@@ -143,9 +137,26 @@ fn tags_of<'a>(
     } else if table.stream_arn().as_deref() == Some(resource) {
         Ok(&mut table.stream_tags)
     } else {
-        Err(ServiceError::new(
-            ErrorCode::ResourceNotFoundException,
-            format!("Requested resource not found: ResourceArn: {resource} not found"),
-        ))
+        Err(stream_not_found(resource))
     }
+}
+
+pub(super) fn check_arn_prefix(resource: &str) -> Result<(), ServiceError> {
+    if !resource.starts_with("arn:") {
+        return Err(ServiceError::invalid_parameter(format_args!(
+            "ARNs must start with 'arn:': {resource}"
+        )));
+    }
+    Ok(())
+}
+
+pub(super) fn invalid_resource_arn(resource: &str) -> ServiceError {
+    ServiceError::invalid_parameter(format_args!("Invalid resource Arn: {resource}"))
+}
+
+pub(super) fn stream_not_found(resource: &str) -> ServiceError {
+    ServiceError::new(
+        ErrorCode::ResourceNotFoundException,
+        format!("Requested resource not found: ResourceArn: {resource} not found"),
+    )
 }

@@ -15,8 +15,8 @@ use crate::quotas::{
 };
 use crate::service::{Call, Service};
 use crate::table::{
-    Billing, Definition, Status, Table, Tags, WarmTimes, check_class, check_replicas, check_update,
-    encryption, stream,
+    Billing, Definition, Policy, Status, Table, Tags, WarmTimes, check_class, check_replicas,
+    check_update, encryption, stream,
 };
 use crate::tenant::table_name;
 
@@ -95,6 +95,9 @@ pub(crate) fn update_table(
         .filter(|global| global.removed_us == Some(index_active_us))
         .map(|global| global.index.name.clone())
         .collect();
+    table
+        .insights
+        .retain(|index, _| index.as_ref().is_none_or(|name| !removed.contains(name)));
     table.redefine(definition);
     table.warm = warm;
     table.updated_us = if updates.is_empty() {
@@ -219,5 +222,6 @@ fn remember_changes(table: &mut Table, definition: &Definition, now_us: i64) {
     if definition.stream.is_some() && table.definition.stream.is_none() {
         table.stream_since_us = now_us;
         table.stream_tags = Tags::default();
+        table.stream_policy = Policy::default();
     }
 }

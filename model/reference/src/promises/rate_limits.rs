@@ -26,7 +26,7 @@ pub enum Throttling {
     /// table operations in progress, tables, decreases of capacity.
     Documented,
     /// Only the limits observed on the live service: its burst sizes, and 15 seconds between changes of deletion
-    /// protection.
+    /// protection or of a resource policy.
     Observed,
 }
 

@@ -10,7 +10,6 @@ use lookback_protocol::wire::table::{CreateTableInput, UpdateTableInput};
 /// A ValidationException that names the first one.
 pub(crate) fn check_create(input: &CreateTableInput) -> Result<(), ServiceError> {
     check(&[
-        ("ResourcePolicy", input.resource_policy.is_some()),
         (
             "GlobalTableSourceArn",
             input.global_table_source_arn.is_some(),
@@ -81,8 +80,7 @@ pub(crate) fn check_replicas(
 fn check(members: &[(&str, bool)]) -> Result<(), ServiceError> {
     match members.iter().find(|(_, given)| *given) {
         Some((member, _)) => Err(ServiceError::validation(format!(
-            "{member} is not served here: leave it out. Global tables, vector indexes and resource policies are no part \
-             of this service"
+            "{member} is not served here: leave it out. Lookback has no global tables or vector indexes"
         ))),
         None => Ok(()),
     }

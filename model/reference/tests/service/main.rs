@@ -13,6 +13,7 @@ mod world;
 mod adversarial;
 mod capacity;
 mod determinism;
+mod dropped_settings;
 mod exports;
 mod exports_filter;
 mod exports_property;

@@ -1,0 +1,211 @@
+//! Enable-, Update-, Disable- and DescribeKinesisStreamingDestination (KINESIS).
+
+use lookback_protocol::error::ServiceError;
+use lookback_protocol::wire::kinesis::{
+    DescribeKinesisStreamingDestinationInput, DescribeKinesisStreamingDestinationOutput,
+    DisableKinesisStreamingDestinationInput, EnableKinesisStreamingDestinationInput,
+    KinesisDataStreamDestination, KinesisStreamingDestinationOutput,
+    UpdateKinesisStreamingDestinationInput, UpdateKinesisStreamingDestinationOutput,
+};
+
+use crate::arn::partition;
+use crate::caller::Caller;
+use crate::service::{Call, Service};
+use crate::table::{KinesisDestination, Status, Table, Transition};
+use crate::tenant::table_name;
+
+pub(crate) fn enable(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: EnableKinesisStreamingDestinationInput,
+) -> Result<KinesisStreamingDestinationOutput, ServiceError> {
+    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let serial = service.next_serial();
+    let ends_us = call.now_us + service.choices.integration_switch_us(serial);
+    let table = changeable_table(service, call, name)?;
+    // A table streams to at most one destination.
+    let mut statuses = table
+        .kinesis_destinations
+        .values()
+        .map(|destination| destination.status.at(call.now_us));
+    if statuses.any(|status| !matches!(status, "DISABLED" | "ENABLE_FAILED")) {
+        return Err(invalid_state(
+            "EnableKinesisStreamingDestination must be DISABLED or ENABLE_FAILED to perform ENABLE operation.",
+        ));
+    }
+    let after = if is_own_stream(&input.stream_arn, call.caller) {
+        "ACTIVE"
+    } else {
+        "ENABLE_FAILED"
+    };
+    let status = Transition {
+        during: "ENABLING",
+        ends_us,
+        after,
+    };
+    let configuration = input
+        .enable_kinesis_streaming_configuration
+        .unwrap_or_default();
+    let precision = configuration
+        .approximate_creation_date_time_precision
+        .clone();
+    table.kinesis_destinations.insert(
+        input.stream_arn.clone(),
+        KinesisDestination { status, precision },
+    );
+    service.schedule(ends_us);
+    Ok(KinesisStreamingDestinationOutput {
+        table_name: Some(name.to_owned()),
+        stream_arn: Some(input.stream_arn),
+        destination_status: Some(status.during.to_owned()),
+        enable_kinesis_streaming_configuration: Some(configuration),
+    })
+}
+
+pub(crate) fn update(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: UpdateKinesisStreamingDestinationInput,
+) -> Result<UpdateKinesisStreamingDestinationOutput, ServiceError> {
+    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let serial = service.next_serial();
+    let ends_us = call.now_us + service.choices.kinesis_update_us(serial);
+    let table = changeable_table(service, call, name)?;
+    let destination = active_destination(table, call, &input.stream_arn, "UPDATE")?;
+    let configuration = input
+        .update_kinesis_streaming_configuration
+        .unwrap_or_default();
+    let Some(precision) = &configuration.approximate_creation_date_time_precision else {
+        return Err(ServiceError::validation(
+            "UpdateKinesisStreamingConfiguration must have an ApproximateCreationDateTimePrecision",
+        ));
+    };
+    if precision == destination.precision.as_deref().unwrap_or("MILLISECOND") {
+        return Err(ServiceError::validation(format!(
+            "Precision is already set to {precision}"
+        )));
+    }
+    let status = Transition {
+        during: "UPDATING",
+        ends_us,
+        after: "ACTIVE",
+    };
+    *destination = KinesisDestination {
+        status,
+        precision: Some(precision.clone()),
+    };
+    service.schedule(ends_us);
+    Ok(UpdateKinesisStreamingDestinationOutput {
+        table_name: Some(name.to_owned()),
+        stream_arn: Some(input.stream_arn),
+        destination_status: Some(status.during.to_owned()),
+        update_kinesis_streaming_configuration: Some(configuration),
+    })
+}
+
+pub(crate) fn disable(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: DisableKinesisStreamingDestinationInput,
+) -> Result<KinesisStreamingDestinationOutput, ServiceError> {
+    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    if input.enable_kinesis_streaming_configuration.is_some() {
+        return Err(ServiceError::validation(
+            "EnableKinesisStreamingConfiguration cannot be given when a destination is disabled",
+        ));
+    }
+    let serial = service.next_serial();
+    let ends_us = call.now_us + service.choices.integration_switch_us(serial);
+    let table = changeable_table(service, call, name)?;
+    let status = Transition {
+        during: "DISABLING",
+        ends_us,
+        after: "DISABLED",
+    };
+    active_destination(table, call, &input.stream_arn, "DISABLE")?.status = status;
+    service.schedule(ends_us);
+    Ok(KinesisStreamingDestinationOutput {
+        table_name: Some(name.to_owned()),
+        stream_arn: Some(input.stream_arn),
+        destination_status: Some(status.during.to_owned()),
+        enable_kinesis_streaming_configuration: None,
+    })
+}
+
+pub(crate) fn describe(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &DescribeKinesisStreamingDestinationInput,
+) -> Result<DescribeKinesisStreamingDestinationOutput, ServiceError> {
+    let name = table_name(&input.table_name, "tableName", call.caller)?;
+    let table = service
+        .tenant(call.caller)
+        .configurable_table(name, call.now_us)?;
+    let destinations = table.kinesis_destinations.iter().map(|(arn, destination)| {
+        let status = destination.status.at(call.now_us);
+        let failure = || {
+            format!(
+                "StreamArn must have the form {}NAME",
+                stream_arn_prefix(call.caller)
+            )
+        };
+        KinesisDataStreamDestination {
+            stream_arn: Some(arn.clone()),
+            destination_status: Some(status.to_owned()),
+            destination_status_description: (status == "ENABLE_FAILED").then(failure),
+            approximate_creation_date_time_precision: destination.precision.clone(),
+        }
+    });
+    Ok(DescribeKinesisStreamingDestinationOutput {
+        table_name: Some(name.to_owned()),
+        kinesis_data_stream_destinations: Some(destinations.collect()),
+    })
+}
+
+/// The model has no Kinesis, so it assumes that every stream in the caller's account and region exists.
+fn is_own_stream(arn: &str, caller: &Caller) -> bool {
+    arn.strip_prefix(&stream_arn_prefix(caller))
+        .is_some_and(|name| !name.is_empty())
+}
+
+fn stream_arn_prefix(Caller { account, region }: &Caller) -> String {
+    format!(
+        "arn:{}:kinesis:{region}:{account}:stream/",
+        partition(region)
+    )
+}
+
+fn changeable_table<'a>(
+    service: &'a mut Service,
+    call: &Call<'_>,
+    name: &str,
+) -> Result<&'a mut Table, ServiceError> {
+    let table = service
+        .tenant(call.caller)
+        .configurable_table(name, call.now_us)?;
+    match table.status(call.now_us) {
+        Status::Active | Status::Updating => Ok(table),
+        Status::Creating | Status::Deleting => Err(invalid_state("TableStatus must be ACTIVE.")),
+    }
+}
+
+fn active_destination<'a>(
+    table: &'a mut Table,
+    call: &Call<'_>,
+    stream_arn: &str,
+    action: &str,
+) -> Result<&'a mut KinesisDestination, ServiceError> {
+    match table.kinesis_destinations.get_mut(stream_arn) {
+        Some(destination) if destination.status.at(call.now_us) == "ACTIVE" => Ok(destination),
+        _ => Err(invalid_state(&format!(
+            "KinesisStreamingDestination must be ACTIVE to perform {action} operation."
+        ))),
+    }
+}
+
+/// The service says "enable" for every action (record 18.9).
+fn invalid_state(detail: &str) -> ServiceError {
+    ServiceError::validation(format!(
+        "Table is not in a valid state to enable Kinesis Streaming Destination: {detail}"
+    ))
+}

@@ -1,0 +1,59 @@
+//! Settings that are eventually consistent (TAG-001, POLICY-001).
+
+use std::collections::BTreeMap;
+
+/// The tags of a table or a stream.
+pub(crate) type Tags = Propagated<BTreeMap<String, String>>;
+
+/// A value whose changes reach readers after a delay.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Propagated<T> {
+    settled: T,
+    /// The latest value, and when readers start to see it.
+    pending: Option<(i64, T)>,
+}
+
+impl<T: Clone> Propagated<T> {
+    /// A value that is visible from the start.
+    pub fn new(settled: T) -> Self {
+        Self {
+            settled,
+            pending: None,
+        }
+    }
+
+    /// What readers see now.
+    pub fn visible(&self, now_us: i64) -> &T {
+        match &self.pending {
+            Some((seen_us, value)) if now_us >= *seen_us => value,
+            _ => &self.settled,
+        }
+    }
+
+    /// The latest value, on which changes and limits are decided.
+    pub fn latest(&self) -> &T {
+        self.pending
+            .as_ref()
+            .map_or(&self.settled, |(_, value)| value)
+    }
+
+    /// Replaces the value; readers see it from `seen_us` on.
+    pub fn change(&mut self, now_us: i64, seen_us: i64, value: T) {
+        self.settled = self.visible(now_us).clone();
+        self.pending = Some((seen_us, value));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn readers_see_the_former_tags_until_the_change_has_propagated() {
+        let mut tags = Tags::default();
+        tags.change(0, 10, BTreeMap::from([("a".into(), "1".into())]));
+        assert!(tags.visible(9).is_empty());
+        assert_eq!(tags.latest().len(), 1);
+        assert_eq!(tags.visible(10).len(), 1);
+    }
+}
