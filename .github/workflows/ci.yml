@@ -21,6 +21,7 @@ jobs:
         with: { node-version: "20" }
       - uses: actions/setup-java@v4
         with: { distribution: temurin, java-version: "17" }
+      - uses: mamba-org/setup-micromamba@v2
       - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
       - run: .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || '' }}
       - uses: actions/upload-artifact@v4

@@ -28,12 +28,14 @@ pub mod health;
 pub mod http;
 mod operation;
 mod origin;
+mod other_services;
 pub mod s3_api;
 mod scheduler;
 mod sts;
 #[cfg(test)]
 mod tests;
 pub(crate) mod threads;
+mod xml;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

@@ -3,8 +3,8 @@
 //! Open a [`Store`] at a [`Location`]. [`run_due_transfers`] then writes the model's due [`export`]s to it and reads its due
 //! [`import`]s from it. Both stream their data, so memory use is bounded.
 
+mod annotations;
 mod error;
-mod etags;
 pub mod export;
 pub(crate) mod folder;
 pub mod import;
@@ -15,9 +15,8 @@ mod transfers;
 mod upload;
 
 pub use error::StoreError;
-pub use etags::of_parts as etag_of_parts;
 pub use location::Location;
 pub use lookback_client::s3::Connector;
 pub use store::{ObjectInfo, OpenError, Store};
 pub use transfers::{ModelHandle, has_due_transfers, run_due_transfers};
-pub use upload::Upload;
+pub use upload::{Upload, etag_of_parts};

@@ -25,7 +25,7 @@ use super::operation::{self, OperationRequest};
 use super::s3_api::S3Api;
 use super::s3_api::request::{Signer, credential, is_s3};
 use super::scheduler::Scheduler;
-use super::{control, endpoints, faults, health, origin, sts};
+use super::{control, endpoints, faults, health, origin, other_services, sts};
 use crate::storage::Store;
 
 /// The largest body of an operation, in bytes: 16 MB (WIRE-015).
@@ -126,6 +126,9 @@ pub(super) async fn respond(
         }
         // Boxed, so that the future of every DynamoDB request does not have to be as large as this one.
         return Ok(Box::pin(s3.answer(Request::from_parts(parts, body))).await);
+    }
+    if let Some(service) = other_services::service(&parts) {
+        return Ok(Box::pin(other_services::reject(&service, &parts, body)).await);
     }
     let reply = handle(state, parts, body).await;
     if let Some(fault) = &reply.fault {

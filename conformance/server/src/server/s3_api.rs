@@ -4,14 +4,20 @@
 //! addressed by path (`/bucket/key`). Signatures are **not verified**. A new bucket belongs to the account of the request's
 //! access key (see [`lookback_reference::Caller::account_of`]).
 
+mod attributes;
 mod chunked;
 mod conditions;
 mod convert;
+mod copy;
 mod digests;
 mod listing;
+mod objects;
 mod operations;
 mod parts;
 pub mod request;
+mod routing;
+mod s3_control;
+mod settings;
 mod tags;
 
 use std::sync::Arc;
@@ -27,14 +33,17 @@ use crate::storage::Store;
 #[derive(Clone)]
 pub struct S3Api {
     service: S3Service,
+    settings: Arc<settings::BucketSettings>,
 }
 
 impl S3Api {
     /// Serves the buckets of `store`.
     pub fn new(store: Arc<Store>) -> Self {
-        let operations = operations::Operations::new(store);
+        let settings = Arc::new(settings::BucketSettings::new(Arc::clone(&store)));
+        let operations = operations::Operations::new(store, Arc::clone(&settings));
         Self {
             service: S3ServiceBuilder::new(operations).build(),
+            settings,
         }
     }
 
@@ -44,13 +53,7 @@ impl S3Api {
             Ok(request) => request,
             Err(text) => return bad_request(&text),
         };
-        match self.service.call(request).await {
-            Ok(answer) => answer.map(Body::new),
-            Err(error) => {
-                tracing::warn!(?error, "a request to S3 could not be answered");
-                bad_request("the request could not be answered")
-            }
-        }
+        routing::answer(&self.service, &self.settings, request).await
     }
 }
 

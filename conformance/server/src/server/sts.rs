@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 
 use super::s3_api::request::{credential, signing_account};
+use super::{other_services, xml};
 
 /// The media type of STS responses.
 pub const CONTENT_TYPE: &str = "text/xml";
@@ -18,14 +19,13 @@ pub fn account(parts: &Parts) -> Option<String> {
 
 /// The answer to a form `Action=NAME&...`.
 pub fn answer(account: &str, form: &[u8]) -> (StatusCode, String) {
-    let is_get_caller_identity = form
-        .split(|byte| *byte == b'&')
-        .any(|pair| pair == b"Action=GetCallerIdentity");
-    if !is_get_caller_identity {
-        let error = "<ErrorResponse xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\"><Error><Type>Sender</Type>\
-                     <Code>InvalidAction</Code><Message>Only GetCallerIdentity and AssumeRole are served here</Message></Error>\
-                     </ErrorResponse>";
-        return (StatusCode::BAD_REQUEST, error.to_owned());
+    let action = other_services::action(form).unwrap_or_else(|| "this request".to_owned());
+    if action != "GetCallerIdentity" {
+        let message = other_services::message("sts", &action);
+        return (
+            StatusCode::BAD_REQUEST,
+            xml::error_response("InvalidAction", &message),
+        );
     }
     let identity = format!(
         "<GetCallerIdentityResponse xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\"><GetCallerIdentityResult>\

@@ -12,6 +12,7 @@ mod interleaving;
 mod lifecycle;
 mod limits;
 mod model;
+mod not_served;
 mod origin;
 mod polls;
 mod routes;

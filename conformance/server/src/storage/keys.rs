@@ -46,7 +46,7 @@ pub fn percent_encoded(key: &str) -> String {
 }
 
 /// The bytes of a percent-encoded text.
-pub(super) fn decoded(segment: &str) -> Vec<u8> {
+pub fn decoded(segment: &str) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(segment.len());
     let mut rest = segment.as_bytes();
     loop {

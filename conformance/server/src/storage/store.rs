@@ -14,8 +14,8 @@ use lookback_formats::{Md5, Md5Writer};
 use object_store::memory::InMemory;
 use object_store::{GetOptions, GetRange, ObjectMeta, ObjectStore, ObjectStoreExt};
 
+use super::annotations::Annotations;
 use super::error::StoreError;
-use super::etags::ETags;
 use super::location::Location;
 use super::upload::Upload;
 
@@ -26,7 +26,10 @@ use buckets::Buckets;
 #[derive(Debug)]
 pub struct Store {
     buckets: Buckets,
-    etags: ETags,
+    /// ETags without quotes. An object without one is hashed as a single-part upload.
+    etags: Annotations,
+    /// Metadata and tags, as the S3 API encodes them.
+    attributes: Annotations,
 }
 
 /// Object metadata.
@@ -59,12 +62,15 @@ impl Store {
     /// # Errors
     /// The folder cannot be created.
     pub fn open(location: &Location) -> Result<Self, OpenError> {
-        let etags = match location {
-            Location::Folder(folder) => ETags::persisted_in(folder),
-            Location::Memory | Location::Endpoint(_) => ETags::default(),
-        };
         let buckets = Buckets::open(location)?;
-        Ok(Self { buckets, etags })
+        // These subfolders are not valid bucket names.
+        let annotations =
+            |name| Annotations::saved_in(buckets.folder().map(|folder| folder.join(name)));
+        Ok(Self {
+            etags: annotations(".lookback-etags"),
+            attributes: annotations(".lookback-attributes"),
+            buckets,
+        })
     }
 
     /// Buckets in memory.
@@ -76,7 +82,8 @@ impl Store {
     pub fn within(objects: Arc<dyn ObjectStore>) -> Self {
         Self {
             buckets: Buckets::within(objects),
-            etags: ETags::default(),
+            etags: Annotations::default(),
+            attributes: Annotations::default(),
         }
     }
 
@@ -127,6 +134,7 @@ impl Store {
             return Err(StoreError::BucketNotEmpty(name.to_owned()));
         }
         self.etags.forget_bucket(name);
+        self.attributes.forget_bucket(name);
         self.buckets.remove(name)
     }
 
@@ -159,7 +167,8 @@ impl Store {
             let (store, path) = self.buckets.locate(bucket, key)?;
             // The upload has succeeded. If this lookup fails, the ETag is computed on first use.
             if let Ok(meta) = store.head(&path).await {
-                self.etags.set(&meta, etag.clone());
+                // Only the ETag of a multipart upload cannot be derived from the content.
+                self.etags.set(&meta, etag.clone(), etag.contains('-'));
             }
         }
         Ok(etag)
@@ -183,10 +192,39 @@ impl Store {
     /// # Errors
     /// There is no such bucket or object.
     pub async fn head(&self, bucket: &str, key: &str) -> Result<ObjectInfo, StoreError> {
+        let meta = self.meta(bucket, key).await?;
+        self.info(bucket, key.to_owned(), meta).await
+    }
+
+    /// The attributes of the object's current version.
+    pub(crate) async fn attributes(
+        &self,
+        bucket: &str,
+        key: &str,
+    ) -> Result<Option<String>, StoreError> {
+        Ok(self.attributes.get(&self.meta(bucket, key).await?))
+    }
+
+    /// Sets or removes the attributes of the object's current version.
+    pub(crate) async fn set_attributes(
+        &self,
+        bucket: &str,
+        key: &str,
+        text: Option<String>,
+    ) -> Result<(), StoreError> {
+        match text {
+            Some(text) => self
+                .attributes
+                .set(&self.meta(bucket, key).await?, text, true),
+            None => self.attributes.forget(&self.buckets.locate(bucket, key)?.1),
+        }
+        Ok(())
+    }
+
+    async fn meta(&self, bucket: &str, key: &str) -> Result<ObjectMeta, StoreError> {
         let (store, path) = self.buckets.locate(bucket, key)?;
         let meta = store.head(&path).await;
-        let meta = meta.map_err(|error| StoreError::of(bucket, key, &error))?;
-        self.info(bucket, key.to_owned(), meta).await
+        meta.map_err(|error| StoreError::of(bucket, key, &error))
     }
 
     async fn info(
@@ -208,7 +246,7 @@ impl Store {
                     let _ = digest.write_all(&chunk);
                 }
                 let etag = digest.finish().1.to_hex();
-                self.etags.set(&meta, etag.clone());
+                self.etags.set(&meta, etag.clone(), false);
                 etag
             }
         };
@@ -279,6 +317,7 @@ impl Store {
     pub async fn delete(&self, bucket: &str, key: &str) -> Result<(), StoreError> {
         let (store, path) = self.buckets.locate(bucket, key)?;
         self.etags.forget(&path);
+        self.attributes.forget(&path);
         match store.delete(&path).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(StoreError::of(bucket, key, &error)),

@@ -81,3 +81,9 @@ impl Write for BlockingUpload {
         Ok(())
     }
 }
+
+/// The ETag of an object that was uploaded in parts with these digests.
+pub fn etag_of_parts(digests: &[[u8; 16]]) -> String {
+    let outer = Md5::of(digests.concat());
+    format!("{}-{}", outer.to_hex(), digests.len())
+}

@@ -5,7 +5,7 @@ use s3s::{S3Error, S3Result, s3_error};
 
 use crate::storage::ObjectInfo;
 
-fn failed() -> S3Error {
+pub fn failed() -> S3Error {
     s3_error!(
         PreconditionFailed,
         "At least one of the pre-conditions you specified did not hold"

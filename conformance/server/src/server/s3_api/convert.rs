@@ -133,3 +133,72 @@ pub fn list_output_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV
         ..Default::default()
     }
 }
+
+/// The version id of every object in a bucket without versioning.
+pub const ONLY_VERSION: &str = "null";
+
+/// The ListObjects request that lists the same keys.
+pub fn unversioned_input(input: ListObjectVersionsInput) -> ListObjectsInput {
+    ListObjectsInput {
+        bucket: input.bucket,
+        delimiter: input.delimiter,
+        encoding_type: input.encoding_type,
+        marker: input.key_marker,
+        max_keys: input.max_keys,
+        prefix: input.prefix,
+        ..Default::default()
+    }
+}
+
+/// The ListObjectVersions response with one version for each object.
+pub fn versioned_output(output: ListObjectsOutput) -> ListObjectVersionsOutput {
+    let version = |object: Object| ObjectVersion {
+        e_tag: object.e_tag,
+        is_latest: Some(true),
+        key: object.key,
+        last_modified: object.last_modified,
+        size: object.size,
+        storage_class: Some(ObjectVersionStorageClass::from_static(
+            ObjectVersionStorageClass::STANDARD,
+        )),
+        version_id: Some(ONLY_VERSION.to_owned()),
+        ..Default::default()
+    };
+    ListObjectVersionsOutput {
+        common_prefixes: output.common_prefixes,
+        delimiter: output.delimiter,
+        encoding_type: output.encoding_type,
+        is_truncated: output.is_truncated,
+        key_marker: output.marker,
+        max_keys: output.max_keys,
+        name: output.name,
+        next_version_id_marker: output.next_marker.as_ref().map(|_| ONLY_VERSION.to_owned()),
+        next_key_marker: output.next_marker,
+        prefix: output.prefix,
+        versions: Some(output.contents.into_iter().flatten().map(version).collect()),
+        ..Default::default()
+    }
+}
+
+/// The ACL that gives full control to the owner alone.
+pub fn private_acl(account: &str) -> GetBucketAclOutput {
+    // A canonical user id has 64 hexadecimal digits.
+    let id = Some(format!("{account:0>64}"));
+    let grantee = Grantee {
+        id: id.clone(),
+        type_: Type::from_static(Type::CANONICAL_USER),
+        display_name: None,
+        email_address: None,
+        uri: None,
+    };
+    GetBucketAclOutput {
+        grants: Some(vec![Grant {
+            grantee: Some(grantee),
+            permission: Some(Permission::from_static(Permission::FULL_CONTROL)),
+        }]),
+        owner: Some(Owner {
+            id,
+            display_name: None,
+        }),
+    }
+}

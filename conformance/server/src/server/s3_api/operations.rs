@@ -5,18 +5,20 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures::{Stream, StreamExt, TryStreamExt};
 use lookback_formats::Md5;
-use object_store::GetRange;
 use s3s::dto::*;
 use s3s::{S3, S3Request, S3Response, S3Result, s3_error};
 
-use super::conditions::{ReadPreconditions, check_write};
-use super::convert::{self, etag, signed_size, to_s3_error};
+use super::attributes::Attributes;
+use super::convert::{self, to_s3_error};
+use super::copy::{copy_object, copy_part};
 use super::digests::{Digests, Trailers};
 use super::listing::{ListQuery, Page, page};
+use super::objects::Objects;
 use super::parts::{Parts, receive};
 use super::request::{SignedRegion, Signer};
-use super::tags::BucketTags;
-use crate::storage::{ObjectInfo, Store, StoreError, Upload};
+use super::settings::{BucketSettings, Settings};
+use super::tags::{self, BUCKET_TAGS_MAX, OBJECT_TAGS_MAX, Tags};
+use crate::storage::{Store, StoreError};
 
 /// The one region in which S3 lets an owner create an existing bucket again.
 const LEGACY_REGION: &str = "us-east-1";
@@ -26,50 +28,19 @@ const LEGACY_REGION: &str = "us-east-1";
 pub struct Operations {
     store: Arc<Store>,
     parts: Parts,
-    tags: BucketTags,
-    /// Makes the precondition check and the write atomic.
-    replacing: tokio::sync::Mutex<()>,
+    settings: Arc<BucketSettings>,
+    objects: Objects,
 }
 
 impl Operations {
     /// Serves the buckets of `store`.
-    pub fn new(store: Arc<Store>) -> Self {
+    pub fn new(store: Arc<Store>, settings: Arc<BucketSettings>) -> Self {
         Self {
+            objects: Objects::new(Arc::clone(&store)),
             store,
             parts: Parts::default(),
-            tags: BucketTags::default(),
-            replacing: tokio::sync::Mutex::default(),
+            settings,
         }
-    }
-
-    /// The object's metadata, or `None` if it does not exist.
-    async fn found(&self, bucket: &str, key: &str) -> S3Result<Option<ObjectInfo>> {
-        match self.store.head(bucket, key).await {
-            Ok(info) => Ok(Some(info)),
-            Err(StoreError::NoSuchKey(_)) => Ok(None),
-            Err(error) => Err(to_s3_error(error)),
-        }
-    }
-
-    /// Completes an upload if its preconditions hold. Returns the ETag.
-    async fn replace(
-        &self,
-        (bucket, key): (&str, &str),
-        upload: Upload,
-        name: impl FnOnce(Md5) -> String,
-        (if_match, if_none_match): (Option<IfMatch>, Option<IfNoneMatch>),
-    ) -> S3Result<String> {
-        let _guard = self.replacing.lock().await;
-        if if_match.is_some() || if_none_match.is_some() {
-            let found = self.found(bucket, key).await?;
-            let checked = check_write(found.as_ref(), if_match.as_ref(), if_none_match.as_ref());
-            if let Err(error) = checked {
-                upload.abort().await;
-                return Err(error);
-            }
-        }
-        let replaced = self.store.complete_upload(bucket, key, upload, name).await;
-        replaced.map_err(to_s3_error)
     }
 
     async fn page(&self, bucket: &str, query: &ListQuery<'_>) -> S3Result<Page> {
@@ -100,18 +71,6 @@ macro_rules! digests {
         let algorithm = $input.checksum_algorithm.as_ref();
         Digests::new($input.content_md5, algorithm, expected, $trailers)
     }};
-}
-
-/// Extracts the preconditions of a GetObject or HeadObject request.
-macro_rules! preconditions {
-    ($input:ident) => {
-        ReadPreconditions {
-            if_match: $input.if_match,
-            if_none_match: $input.if_none_match,
-            if_modified_since: $input.if_modified_since,
-            if_unmodified_since: $input.if_unmodified_since,
-        }
-    };
 }
 
 /// The account that signed a request.
@@ -150,6 +109,12 @@ impl S3 for Operations {
         &self,
         request: S3Request<CreateBucketInput>,
     ) -> S3Result<S3Response<CreateBucketOutput>> {
+        if request.input.object_lock_enabled_for_bucket == Some(true) {
+            return Err(s3_error!(
+                NotImplemented,
+                "Lookback does not serve Object Lock: create the bucket without it"
+            ));
+        }
         let name = &request.input.bucket;
         let signer = signer(&request);
         let region = request.extensions.get::<SignedRegion>();
@@ -164,7 +129,12 @@ impl S3 for Operations {
                     return Err(s3_error!(BucketAlreadyOwnedByYou));
                 }
             }
-            created => created.map_err(to_s3_error)?,
+            created => {
+                created.map_err(to_s3_error)?;
+                let initial = request.extensions.get::<Settings>().cloned();
+                self.settings
+                    .with(name, |settings| *settings = initial.unwrap_or_default())?;
+            }
         }
         let location = Some(format!("/{name}"));
         Ok(S3Response::new(CreateBucketOutput { location }))
@@ -174,20 +144,39 @@ impl S3 for Operations {
         &self,
         request: S3Request<HeadBucketInput>,
     ) -> S3Result<S3Response<HeadBucketOutput>> {
-        self.store
-            .bucket(&request.input.bucket)
-            .map_err(to_s3_error)?;
-        Ok(S3Response::new(HeadBucketOutput::default()))
+        let region = self
+            .settings
+            .with(&request.input.bucket, |settings| settings.region.clone())?;
+        Ok(S3Response::new(HeadBucketOutput {
+            bucket_region: region.or_else(|| Some(LEGACY_REGION.to_owned())),
+            ..Default::default()
+        }))
     }
 
     async fn get_bucket_location(
         &self,
         request: S3Request<GetBucketLocationInput>,
     ) -> S3Result<S3Response<GetBucketLocationOutput>> {
-        self.store
+        let region = self
+            .settings
+            .with(&request.input.bucket, |settings| settings.region.clone())?;
+        Ok(S3Response::new(GetBucketLocationOutput {
+            location_constraint: region.map(Into::into),
+        }))
+    }
+
+    async fn get_bucket_acl(
+        &self,
+        request: S3Request<GetBucketAclInput>,
+    ) -> S3Result<S3Response<GetBucketAclOutput>> {
+        let bucket = self
+            .store
             .bucket(&request.input.bucket)
             .map_err(to_s3_error)?;
-        Ok(S3Response::new(GetBucketLocationOutput::default()))
+        let owner = bucket.owner.as_deref().or(signer(&request));
+        Ok(S3Response::new(convert::private_acl(
+            owner.unwrap_or_default(),
+        )))
     }
 
     async fn delete_bucket(
@@ -198,7 +187,7 @@ impl S3 for Operations {
             .delete_bucket(&request.input.bucket)
             .await
             .map_err(to_s3_error)?;
-        self.tags.remove(&request.input.bucket).await;
+        self.settings.remove(&request.input.bucket);
         Ok(S3Response::new(DeleteBucketOutput::default()))
     }
 
@@ -207,10 +196,9 @@ impl S3 for Operations {
         request: S3Request<PutBucketTaggingInput>,
     ) -> S3Result<S3Response<PutBucketTaggingOutput>> {
         let input = request.input;
-        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
-        self.tags
-            .replace(input.bucket, input.tagging.tag_set)
-            .await?;
+        let tags = tags::checked(input.tagging.tag_set, BUCKET_TAGS_MAX)?;
+        self.settings
+            .with(&input.bucket, |settings| settings.tags = tags)?;
         Ok(S3Response::new(PutBucketTaggingOutput::default()))
     }
 
@@ -218,9 +206,13 @@ impl S3 for Operations {
         &self,
         request: S3Request<GetBucketTaggingInput>,
     ) -> S3Result<S3Response<GetBucketTaggingOutput>> {
-        let input = request.input;
-        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
-        let tag_set = self.tags.get(&input.bucket).await?;
+        let tags = self
+            .settings
+            .with(&request.input.bucket, |settings| settings.tags.clone())?;
+        if tags.is_empty() {
+            return Err(s3_error!(NoSuchTagSet, "The TagSet does not exist"));
+        }
+        let tag_set = tags::tag_set(tags);
         Ok(S3Response::new(GetBucketTaggingOutput { tag_set }))
     }
 
@@ -228,9 +220,8 @@ impl S3 for Operations {
         &self,
         request: S3Request<DeleteBucketTaggingInput>,
     ) -> S3Result<S3Response<DeleteBucketTaggingOutput>> {
-        let input = request.input;
-        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
-        self.tags.remove(&input.bucket).await;
+        self.settings
+            .with(&request.input.bucket, |settings| settings.tags.clear())?;
         Ok(S3Response::new(DeleteBucketTaggingOutput::default()))
     }
 
@@ -238,6 +229,7 @@ impl S3 for Operations {
         &self,
         request: S3Request<PutObjectInput>,
     ) -> S3Result<S3Response<PutObjectOutput>> {
+        let attributes = Attributes::of(&request)?;
         let trailers = request.extensions.get::<Trailers>().cloned();
         let input = request.input;
         let (bucket, key) = (input.bucket, input.key);
@@ -246,7 +238,14 @@ impl S3 for Operations {
         let received = receive(&self.store, &bucket, &key, &mut body, digests).await?;
         let preconditions = (input.if_match, input.if_none_match);
         let etag = self
-            .replace((&bucket, &key), received.upload, Md5::to_hex, preconditions)
+            .objects
+            .replace(
+                (&bucket, &key),
+                received.upload,
+                Md5::to_hex,
+                &attributes,
+                preconditions,
+            )
             .await?;
         let checksum = received.checksum;
         Ok(S3Response::new(PutObjectOutput {
@@ -264,107 +263,91 @@ impl S3 for Operations {
         &self,
         request: S3Request<HeadObjectInput>,
     ) -> S3Result<S3Response<HeadObjectOutput>> {
-        let input = request.input;
-        let info = self.store.head(&input.bucket, &input.key).await;
-        let info = info.map_err(to_s3_error)?;
-        preconditions!(input).check_read(&info)?;
-        Ok(S3Response::new(HeadObjectOutput {
-            accept_ranges: Some("bytes".to_owned()),
-            content_length: signed_size(info.size),
-            e_tag: etag(&info),
-            last_modified: Some(info.modified.into()),
-            ..Default::default()
-        }))
+        self.objects.head_object(request).await
     }
 
     async fn get_object(
         &self,
         request: S3Request<GetObjectInput>,
     ) -> S3Result<S3Response<GetObjectOutput>> {
-        let input = request.input;
-        let (bucket, key, range) = (input.bucket, input.key, input.range);
-        let info = self.store.head(&bucket, &key).await.map_err(to_s3_error)?;
-        preconditions!(input).check_read(&info)?;
-        let part = range.map(|range| range.check(info.size)).transpose()?;
-        let range = part.clone().map(GetRange::Bounded);
-        let (_, bytes) = self
-            .store
-            .get(&bucket, &key, range)
-            .await
-            .map_err(to_s3_error)?;
-        let length = part
-            .as_ref()
-            .map_or(info.size, |part| part.end - part.start);
-        let content_range = part.map(|part| {
-            format!(
-                "bytes {}-{}/{}",
-                part.start,
-                part.end.saturating_sub(1),
-                info.size
-            )
-        });
-        let status = content_range
-            .is_some()
-            .then_some(axum::http::StatusCode::PARTIAL_CONTENT);
-        let body = s3s::Body::http_body_unsync(http_body_util::StreamBody::new(
-            bytes.map_ok(hyper::body::Frame::data),
-        ));
-        let mut answer = S3Response::new(GetObjectOutput {
-            accept_ranges: Some("bytes".to_owned()),
-            body: Some(StreamingBlob::from(body)),
-            content_length: signed_size(length),
-            content_range,
-            e_tag: etag(&info),
-            last_modified: Some(info.modified.into()),
-            ..Default::default()
-        });
-        answer.status = status;
-        Ok(answer)
+        self.objects.get_object(request).await
     }
 
     async fn delete_object(
         &self,
         request: S3Request<DeleteObjectInput>,
     ) -> S3Result<S3Response<DeleteObjectOutput>> {
-        let DeleteObjectInput {
-            bucket,
-            key,
-            if_match,
-            ..
-        } = request.input;
-        let _guard = self.replacing.lock().await;
-        if if_match.is_some() {
-            let found = self.found(&bucket, &key).await?;
-            check_write(found.as_ref(), if_match.as_ref(), None)?;
-        }
-        self.store
-            .delete(&bucket, &key)
-            .await
-            .map_err(to_s3_error)?;
-        Ok(S3Response::new(DeleteObjectOutput::default()))
+        self.objects.delete_object(request).await
     }
 
     async fn delete_objects(
         &self,
         request: S3Request<DeleteObjectsInput>,
     ) -> S3Result<S3Response<DeleteObjectsOutput>> {
-        let DeleteObjectsInput { bucket, delete, .. } = request.input;
-        let mut deleted = Vec::new();
-        for object in delete.objects {
-            self.store
-                .delete(&bucket, &object.key)
-                .await
-                .map_err(to_s3_error)?;
-            deleted.push(DeletedObject {
-                key: Some(object.key),
-                ..Default::default()
-            });
-        }
-        let deleted = Some(deleted).filter(|_| delete.quiet != Some(true));
-        Ok(S3Response::new(DeleteObjectsOutput {
-            deleted,
-            ..Default::default()
+        self.objects.delete_objects(request).await
+    }
+
+    async fn copy_object(
+        &self,
+        request: S3Request<CopyObjectInput>,
+    ) -> S3Result<S3Response<CopyObjectOutput>> {
+        copy_object(&self.objects, request)
+            .await
+            .map(S3Response::new)
+    }
+
+    async fn upload_part_copy(
+        &self,
+        request: S3Request<UploadPartCopyInput>,
+    ) -> S3Result<S3Response<UploadPartCopyOutput>> {
+        copy_part(&self.objects, &self.parts, request.input)
+            .await
+            .map(S3Response::new)
+    }
+
+    async fn get_object_tagging(
+        &self,
+        request: S3Request<GetObjectTaggingInput>,
+    ) -> S3Result<S3Response<GetObjectTaggingOutput>> {
+        let input = request.input;
+        let attributes = self.objects.attributes(&input.bucket, &input.key).await?;
+        Ok(S3Response::new(GetObjectTaggingOutput {
+            tag_set: tags::tag_set(attributes.tags),
+            version_id: None,
         }))
+    }
+
+    async fn put_object_tagging(
+        &self,
+        request: S3Request<PutObjectTaggingInput>,
+    ) -> S3Result<S3Response<PutObjectTaggingOutput>> {
+        let input = request.input;
+        let tags = tags::checked(input.tagging.tag_set, OBJECT_TAGS_MAX)?;
+        self.objects.tag(&input.bucket, &input.key, tags).await?;
+        Ok(S3Response::new(PutObjectTaggingOutput::default()))
+    }
+
+    async fn delete_object_tagging(
+        &self,
+        request: S3Request<DeleteObjectTaggingInput>,
+    ) -> S3Result<S3Response<DeleteObjectTaggingOutput>> {
+        let input = request.input;
+        self.objects
+            .tag(&input.bucket, &input.key, Tags::new())
+            .await?;
+        Ok(S3Response::new(DeleteObjectTaggingOutput::default()))
+    }
+
+    async fn list_object_versions(
+        &self,
+        request: S3Request<ListObjectVersionsInput>,
+    ) -> S3Result<S3Response<ListObjectVersionsOutput>> {
+        let input = convert::unversioned_input(request.input);
+        let page = self
+            .page(&input.bucket, &convert::list_query(&input))
+            .await?;
+        let output = convert::list_output(input, page);
+        Ok(S3Response::new(convert::versioned_output(output)))
     }
 
     async fn list_objects(
@@ -397,9 +380,10 @@ impl S3 for Operations {
         &self,
         request: S3Request<CreateMultipartUploadInput>,
     ) -> S3Result<S3Response<CreateMultipartUploadOutput>> {
+        let attributes = Attributes::of(&request)?;
         let CreateMultipartUploadInput { bucket, key, .. } = request.input;
         self.store.bucket(&bucket).map_err(to_s3_error)?;
-        let upload_id = Some(self.parts.begin(&bucket, &key));
+        let upload_id = Some(self.parts.begin(&bucket, &key, attributes));
         let (bucket, key) = (Some(bucket), Some(key));
         Ok(S3Response::new(CreateMultipartUploadOutput {
             upload_id,
@@ -444,10 +428,11 @@ impl S3 for Operations {
         let assemble = self
             .parts
             .assemble(&self.store, (&bucket, &key, &id), &parts);
-        let (whole, etag) = assemble.await?;
+        let (whole, etag, attributes) = assemble.await?;
         let preconditions = (input.if_match, input.if_none_match);
         let etag = self
-            .replace((&bucket, &key), whole, |_| etag, preconditions)
+            .objects
+            .replace((&bucket, &key), whole, |_| etag, &attributes, preconditions)
             .await?;
         self.parts.discard(&self.store, &id).await;
         Ok(S3Response::new(CompleteMultipartUploadOutput {

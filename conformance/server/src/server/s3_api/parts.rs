@@ -9,6 +9,7 @@ use lookback_formats::Md5;
 use s3s::dto::{Checksum, CompletedPart};
 use s3s::{S3Result, s3_error};
 
+use super::attributes::Attributes;
 use super::convert::to_s3_error;
 use super::digests::Digests;
 use crate::storage::{Store, StoreError, Upload};
@@ -36,6 +37,7 @@ struct OpenUploads {
 struct MultipartUpload {
     bucket: String,
     key: String,
+    attributes: Attributes,
     parts: BTreeMap<i32, (Md5, u64)>,
 }
 
@@ -48,13 +50,14 @@ impl Parts {
     }
 
     /// Starts an upload and returns its id.
-    pub fn begin(&self, bucket: &str, key: &str) -> String {
+    pub fn begin(&self, bucket: &str, key: &str, attributes: Attributes) -> String {
         self.open(|open| {
             open.begun += 1;
             let id = format!("upload-{}", open.begun);
             let upload = MultipartUpload {
                 bucket: bucket.to_owned(),
                 key: key.to_owned(),
+                attributes,
                 parts: BTreeMap::new(),
             };
             open.uploads.insert(id.clone(), upload);
@@ -117,7 +120,7 @@ impl Parts {
         Ok((digest, received.checksum))
     }
 
-    /// Concatenates the parts into an unfinished upload. Returns it with its ETag.
+    /// Concatenates the parts into an unfinished upload. Returns it with its ETag and attributes.
     ///
     /// # Errors
     /// There is no such upload; the list of parts is empty, out of order, or names what was not uploaded; a part is too small;
@@ -127,7 +130,7 @@ impl Parts {
         store: &Store,
         (bucket, key, id): (&str, &str, &str),
         parts: &[CompletedPart],
-    ) -> S3Result<(Upload, String)> {
+    ) -> S3Result<(Upload, String, Attributes)> {
         let upload = self.find(bucket, key, id)?;
         let numbers = validate_parts(&upload, parts)?;
         let digests: Vec<[u8; 16]> = numbers
@@ -147,7 +150,11 @@ impl Parts {
                 }
             }
         }
-        Ok((whole, crate::storage::etag_of_parts(&digests)))
+        Ok((
+            whole,
+            crate::storage::etag_of_parts(&digests),
+            upload.attributes,
+        ))
     }
 
     /// Deletes an upload and its parts. Returns whether it existed.

@@ -33,6 +33,11 @@ pub fn is_s3(parts: &Parts) -> bool {
         || sigv2_access_key(parts).is_some()
 }
 
+/// The decoded parameters of a URL.
+pub(super) fn query(uri: &Uri) -> url::form_urlencoded::Parse<'_> {
+    url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes())
+}
+
 /// The access key of a Signature Version 2 request. Only S3 accepts these, and boto3 uses them for presigned URLs.
 fn sigv2_access_key(parts: &Parts) -> Option<String> {
     let header = parts.headers.get(header::AUTHORIZATION);

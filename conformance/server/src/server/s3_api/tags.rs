@@ -1,38 +1,42 @@
-//! Tags of buckets. Like their owners, they are kept in memory only.
+//! Tags of buckets and objects.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use s3s::dto::TagSet;
+use s3s::dto::{Tag, TagSet};
 use s3s::{S3Result, s3_error};
-use tokio::sync::Mutex;
 
-const TAGS_MAX: usize = 50;
+pub const BUCKET_TAGS_MAX: usize = 50;
+pub const OBJECT_TAGS_MAX: usize = 10;
 
-/// The tags of each bucket that has any.
-#[derive(Debug, Default)]
-pub struct BucketTags(Mutex<BTreeMap<String, TagSet>>);
+pub type Tags = BTreeMap<String, String>;
 
-impl BucketTags {
-    pub async fn get(&self, bucket: &str) -> S3Result<TagSet> {
-        let tags = self.0.lock().await.get(bucket).cloned();
-        tags.filter(|tags| !tags.is_empty())
-            .ok_or_else(|| s3_error!(NoSuchTagSet))
+/// Validates the tags of a request.
+pub fn checked(set: TagSet, count_max: usize) -> S3Result<Tags> {
+    if set.len() > count_max {
+        return Err(s3_error!(
+            InvalidTag,
+            "At most {} tags are allowed",
+            count_max
+        ));
     }
-
-    pub async fn replace(&self, bucket: String, tags: TagSet) -> S3Result<()> {
-        let keys: BTreeSet<_> = tags.iter().filter_map(|tag| tag.key.as_ref()).collect();
-        if keys.len() != tags.len() || tags.len() > TAGS_MAX {
+    let mut tags = Tags::new();
+    for tag in set {
+        let (key, value) = (tag.key.unwrap_or_default(), tag.value.unwrap_or_default());
+        let fits = (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256;
+        if !fits || tags.insert(key, value).is_some() {
             return Err(s3_error!(
                 InvalidTag,
-                "A bucket has at most {} tags, each with a key of its own",
-                TAGS_MAX
+                "A tag needs a unique key of 1 to 128 characters, and a value of at most 256"
             ));
         }
-        self.0.lock().await.insert(bucket, tags);
-        Ok(())
     }
+    Ok(tags)
+}
 
-    pub async fn remove(&self, bucket: &str) {
-        self.0.lock().await.remove(bucket);
-    }
+pub fn tag_set(tags: impl IntoIterator<Item = (String, String)>) -> TagSet {
+    let tag = |(key, value)| Tag {
+        key: Some(key),
+        value: Some(value),
+    };
+    tags.into_iter().map(tag).collect()
 }

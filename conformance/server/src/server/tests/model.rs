@@ -140,9 +140,8 @@ async fn garbage_for_every_operation_is_never_a_5xx() {
         br#"{"Item": {"a": {"L": [[[[[[[[[]]]]]]]]]}}, "Limit": -9e99}"#,
         &[b'['; 100_000],
     ];
-    for kind in lookback_protocol::wire::Operation::ALL {
+    for name in lookback_protocol::wire::OPERATION_NAMES {
         for body in bodies {
-            let name = kind.name();
             let raw = round_trip(server.addr(), &operation(name, body)).await;
             assert!(
                 raw.status < 500,

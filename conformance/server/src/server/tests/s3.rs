@@ -218,3 +218,101 @@ async fn a_bucket_keeps_its_tags_until_they_or_it_are_deleted() {
         assert!(tags().await.contains("NoSuchTagSet"), "{delete}");
     }
 }
+
+#[tokio::test]
+async fn attributes_are_returned_copied_and_replaced_with_their_object() {
+    let server = with_bucket().await;
+    let given = [("content-type", "text/csv"), ("x-amz-meta-table", "orders")];
+    send(&server, "PUT /files/a", &given, PLAIN.as_bytes()).await;
+    let source = ("x-amz-copy-source", "files/a");
+    for (headers, status) in [
+        (&[source][..], 200),
+        (&[source, ("if-none-match", "*")], 412),
+        (&[source, ("x-amz-copy-source-if-match", "\"0\"")], 412),
+        (&[source, ("x-amz-metadata-directive", "MERGE")], 400),
+        (&[("x-amz-copy-source", "files/a?versionId=1")], 400),
+        (&[("x-amz-copy-source", "files/b")], 400),
+        (&[("x-amz-copy-source", "files/missing")], 404),
+    ] {
+        assert_eq!(
+            send(&server, "PUT /files/b", headers, b"").await.status,
+            status,
+            "{headers:?}"
+        );
+    }
+    let copy = send(&server, "GET /files/b", &[], b"").await;
+    assert_eq!(copy.text(), PLAIN);
+    send(&server, "PUT /files/a", &[], PLAIN.as_bytes()).await;
+    let replaced = send(&server, "GET /files/a", &[], b"").await;
+    for (name, value) in given {
+        assert_eq!(copy.header(name), Some(value));
+        assert_ne!(replaced.header(name), Some(value));
+    }
+}
+
+#[tokio::test]
+async fn s3_control_changes_the_tags_that_a_bucket_was_created_with() {
+    let server = start(ClockKind::Manual).await;
+    let tag = |key| format!("<Tag><Key>{key}</Key><Value>&lt;</Value></Tag>");
+    let body = |root, key| format!("<{root}><Tags>{}</Tags></{root}>", tag(key));
+    send(
+        &server,
+        "PUT /files",
+        &[],
+        body("CreateBucketConfiguration", "a").as_bytes(),
+    )
+    .await;
+    let control = async |method: &str, query: &str, body: &str| {
+        let line = format!("{method} /v20180820/tags/arn%3Aaws%3As3%3A%3A%3Afiles{query}");
+        send(
+            &server,
+            &line,
+            &[("x-amz-account-id", "111122223333")],
+            body.as_bytes(),
+        )
+        .await
+        .text()
+    };
+    control("POST", "", &body("TagResourceRequest", "b")).await;
+    assert!(
+        control("GET", "", "")
+            .await
+            .contains(&(tag("a") + &tag("b")))
+    );
+    control("DELETE", "?tagKeys=a", "").await;
+    let tags = send(&server, "GET /files?tagging", &[], b"").await.text();
+    assert!(
+        tags.contains(&format!("<TagSet>{}</TagSet>", tag("b"))),
+        "{tags}"
+    );
+}
+
+#[tokio::test]
+async fn bucket_settings_are_validated_and_end_with_their_bucket() {
+    let server = with_bucket().await;
+    let versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+    for (line, body, status, text) in [
+        ("PUT /files?cors", "<Other/>", 400, "MalformedXML"),
+        ("PUT /files?policy", "{", 400, "MalformedPolicy"),
+        ("PUT /files?policy", r#"{"Statement":[]}"#, 200, ""),
+        ("GET /files/?policy=", "", 200, "Statement"),
+        (
+            "PUT /files?versioning",
+            versioning,
+            501,
+            "does not serve PutBucketVersioning",
+        ),
+        ("DELETE /files", "", 204, ""),
+        ("GET /files?versioning", "", 404, "NoSuchBucket<"),
+        ("PUT /files", "", 200, ""),
+        ("GET /files?policy", "", 404, "NoSuchBucketPolicy"),
+    ] {
+        let raw = send(&server, line, &[], body.as_bytes()).await;
+        assert!(
+            raw.status == status && raw.text().contains(text),
+            "{line}: {} {}",
+            raw.status,
+            raw.text()
+        );
+    }
+}

@@ -1,24 +1,20 @@
-//! S3-style ETags: the MD5 of an object in hex or, for a multipart upload, the MD5 of the part digests plus the part count.
+//! Texts that belong to one version of an object and that the underlying stores cannot hold: ETags and attributes.
 //!
-//! The underlying stores use other version identifiers, so ETags are cached here. Multipart ETags cannot be derived from the
-//! content, so folder storage also saves them to disk. An object without a known ETag is hashed as a single-part upload.
+//! Folder storage also saves them to disk. An annotation lapses when its object is replaced, even by another program.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path as Folder, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use object_store::ObjectMeta;
 use object_store::path::Path;
 
-/// Subfolder for saved ETags. It is not a valid bucket name.
-const FOLDER: &str = ".lookback-etags";
-
-/// ETags without quotes, by path.
+/// One kind of annotation, by path.
 #[derive(Debug, Default)]
-pub struct ETags {
+pub struct Annotations {
     known: Mutex<BTreeMap<Path, (Version, String)>>,
-    /// Where multipart ETags are saved.
+    /// Where they are saved.
     folder: Option<PathBuf>,
 }
 
@@ -34,12 +30,12 @@ fn version(meta: &ObjectMeta) -> Version {
     )
 }
 
-impl ETags {
-    /// A cache that is persisted in the folder that holds the buckets.
-    pub fn persisted_in(buckets: &Folder) -> Self {
+impl Annotations {
+    /// Annotations that can be saved in `folder`.
+    pub fn saved_in(folder: Option<PathBuf>) -> Self {
         Self {
             known: Mutex::default(),
-            folder: Some(buckets.join(FOLDER)),
+            folder,
         }
     }
 
@@ -47,7 +43,7 @@ impl ETags {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Candidate files for a saved ETag: the object's path, and a digest of it for paths that the file system rejects.
+    /// Candidate files for a saved annotation: the object's path, and a digest of it for paths that the file system rejects.
     fn files(&self, path: &Path) -> Vec<PathBuf> {
         let Some(folder) = &self.folder else {
             return Vec::new();
@@ -59,34 +55,34 @@ impl ETags {
         ]
     }
 
-    /// The ETag of this version, if it is known.
+    /// The annotation of this version, if it is known.
     pub fn get(&self, meta: &ObjectMeta) -> Option<String> {
         let version = version(meta);
-        if let Some((of, etag)) = self.known().get(&meta.location) {
-            return (*of == version).then(|| etag.clone());
+        if let Some((of, text)) = self.known().get(&meta.location) {
+            return (*of == version).then(|| text.clone());
         }
         self.files(&meta.location).into_iter().find_map(|file| {
             let written = fs::read_to_string(file).ok()?;
-            let (of, etag) = written.split_once('\n')?;
-            (of == version).then(|| etag.to_owned())
+            let (of, text) = written.split_once('\n')?;
+            (of == version).then(|| text.to_owned())
         })
     }
 
-    /// Remembers the ETag of this version.
-    pub fn set(&self, meta: &ObjectMeta, etag: String) {
+    /// Annotates this version. With `saves`, the annotation outlasts a restart.
+    pub fn set(&self, meta: &ObjectMeta, text: String, saves: bool) {
         let version = version(meta);
-        // If saving fails, the ETag falls back to the MD5 of the content after a restart.
+        // If saving fails, the annotation lasts until the server stops.
         for file in self.files(&meta.location) {
-            let done = match etag.contains('-') {
+            let done = match saves {
                 true => fs::create_dir_all(file.parent().unwrap_or(&file))
-                    .and_then(|()| fs::write(&file, format!("{version}\n{etag}"))),
+                    .and_then(|()| fs::write(&file, format!("{version}\n{text}"))),
                 false => fs::remove_file(&file),
             };
             if done.is_ok() {
                 break;
             }
         }
-        self.known().insert(meta.location.clone(), (version, etag));
+        self.known().insert(meta.location.clone(), (version, text));
     }
 
     /// Forgets an object.
@@ -104,10 +100,4 @@ impl ETags {
             let _ = fs::remove_dir_all(folder.join(bucket));
         }
     }
-}
-
-/// The ETag of an object that was uploaded in parts with these digests.
-pub fn of_parts(digests: &[[u8; 16]]) -> String {
-    let outer = lookback_formats::Md5::of(digests.concat());
-    format!("{}-{}", outer.to_hex(), digests.len())
 }

@@ -1,0 +1,116 @@
+//! What an object has beside its content: user metadata, headers such as Content-Type, and tags.
+
+use std::collections::BTreeMap;
+
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri, header};
+use s3s::{S3Request, S3Result, s3_error};
+use serde::{Deserialize, Serialize};
+
+use super::convert::to_s3_error;
+use super::request::query;
+use super::tags::{self, OBJECT_TAGS_MAX, Tags};
+use crate::storage::Store;
+
+const METADATA_PREFIX: &str = "x-amz-meta-";
+const METADATA_BYTES_MAX: usize = 2 * 1024;
+const STORED_HEADERS: [&str; 6] = [
+    "cache-control",
+    "content-disposition",
+    "content-encoding",
+    "content-language",
+    "content-type",
+    "expires",
+];
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Attributes {
+    pub headers: BTreeMap<String, String>,
+    pub tags: Tags,
+}
+
+impl Attributes {
+    /// The attributes that a request gives to a new object.
+    pub fn of<T>(request: &S3Request<T>) -> S3Result<Self> {
+        let headers = request.headers.iter().map(|(name, value)| {
+            (
+                name.as_str().into(),
+                String::from_utf8_lossy(value.as_bytes()),
+            )
+        });
+        let mut attributes = Self::default();
+        let mut metadata_bytes = 0;
+        // A presigned URL may carry headers as parameters.
+        let given: BTreeMap<_, _> = query(&request.uri).chain(headers).collect();
+        for (name, value) in given {
+            if name == "x-amz-tagging" {
+                let set = tags::tag_set(url::form_urlencoded::parse(value.as_bytes()).into_owned());
+                attributes.tags = tags::checked(set, OBJECT_TAGS_MAX)?;
+            } else if name.starts_with(METADATA_PREFIX) || STORED_HEADERS.contains(&&*name) {
+                metadata_bytes += name
+                    .strip_prefix(METADATA_PREFIX)
+                    .map_or(0, |key| key.len() + value.len());
+                attributes
+                    .headers
+                    .insert(name.into_owned(), value.into_owned());
+            }
+        }
+        if metadata_bytes > METADATA_BYTES_MAX {
+            return Err(s3_error!(
+                MetadataTooLarge,
+                "Metadata may have at most {} bytes",
+                METADATA_BYTES_MAX
+            ));
+        }
+        Ok(attributes)
+    }
+
+    pub async fn load(store: &Store, bucket: &str, key: &str) -> S3Result<Self> {
+        let text = store.attributes(bucket, key).await.map_err(to_s3_error)?;
+        match text {
+            Some(text) => serde_json::from_str(&text).map_err(|error| {
+                s3_error!(
+                    InternalError,
+                    "The saved metadata of {}/{} is damaged ({}): put the object again",
+                    bucket,
+                    key,
+                    error
+                )
+            }),
+            None => Ok(Self::default()),
+        }
+    }
+
+    pub async fn save(&self, store: &Store, bucket: &str, key: &str) -> S3Result<()> {
+        let text = (*self != Self::default()).then(|| serde_json::json!(self).to_string());
+        store
+            .set_attributes(bucket, key, text)
+            .await
+            .map_err(to_s3_error)
+    }
+
+    /// The headers of GetObject and HeadObject. Parameters such as `response-content-type` override them.
+    pub fn response_headers(mut self, uri: &Uri) -> HeaderMap {
+        for (name, value) in query(uri) {
+            if let Some(name) = name
+                .strip_prefix("response-")
+                .filter(|name| STORED_HEADERS.contains(name))
+            {
+                self.headers.insert(name.to_owned(), value.into_owned());
+            }
+        }
+        let typed = |(name, value): (String, String)| {
+            Some((
+                HeaderName::try_from(name).ok()?,
+                HeaderValue::try_from(value).ok()?,
+            ))
+        };
+        let mut headers: HeaderMap = self.headers.into_iter().filter_map(typed).collect();
+        headers
+            .entry(header::CONTENT_TYPE)
+            .or_insert(HeaderValue::from_static("binary/octet-stream"));
+        if !self.tags.is_empty() {
+            headers.insert("x-amz-tagging-count", self.tags.len().into());
+        }
+        headers
+    }
+}

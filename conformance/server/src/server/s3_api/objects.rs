@@ -1,0 +1,222 @@
+//! Reads, replaces and deletes objects together with their attributes.
+
+use std::sync::Arc;
+
+use futures::TryStreamExt;
+use lookback_formats::Md5;
+use object_store::GetRange;
+use s3s::dto::*;
+use s3s::{S3Request, S3Response, S3Result, s3_error};
+
+use super::attributes::Attributes;
+use super::conditions::{ReadPreconditions, check_write};
+use super::convert::{ONLY_VERSION, etag, signed_size, to_s3_error};
+use super::tags::Tags;
+use crate::storage::store::Bytestream;
+use crate::storage::{ObjectInfo, Store, StoreError, Upload};
+
+/// Extracts the preconditions of a GetObject or HeadObject request.
+macro_rules! preconditions {
+    ($input:ident) => {
+        ReadPreconditions {
+            if_match: $input.if_match,
+            if_none_match: $input.if_none_match,
+            if_modified_since: $input.if_modified_since,
+            if_unmodified_since: $input.if_unmodified_since,
+        }
+    };
+}
+
+pub fn as_body(content: Bytestream) -> s3s::Body {
+    s3s::Body::http_body_unsync(http_body_util::StreamBody::new(
+        content.map_ok(hyper::body::Frame::data),
+    ))
+}
+
+/// Rejects a request for another version than the current one.
+pub fn check_version(id: Option<&str>) -> S3Result<()> {
+    match id {
+        None | Some(ONLY_VERSION) => Ok(()),
+        Some(_) => Err(s3_error!(
+            InvalidArgument,
+            "Invalid version id specified: the bucket is not versioned"
+        )),
+    }
+}
+
+#[derive(Debug)]
+pub struct Objects {
+    pub store: Arc<Store>,
+    /// Makes a write atomic with its precondition check and its attributes.
+    replacing: tokio::sync::Mutex<()>,
+}
+
+impl Objects {
+    pub fn new(store: Arc<Store>) -> Self {
+        Self {
+            store,
+            replacing: tokio::sync::Mutex::default(),
+        }
+    }
+
+    pub async fn attributes(&self, bucket: &str, key: &str) -> S3Result<Attributes> {
+        let _guard = self.replacing.lock().await;
+        Attributes::load(&self.store, bucket, key).await
+    }
+
+    /// Replaces the tags of an object.
+    pub async fn tag(&self, bucket: &str, key: &str, tags: Tags) -> S3Result<()> {
+        let _guard = self.replacing.lock().await;
+        let mut attributes = Attributes::load(&self.store, bucket, key).await?;
+        attributes.tags = tags;
+        attributes.save(&self.store, bucket, key).await
+    }
+
+    /// The object's metadata, or `None` if it does not exist.
+    async fn found(&self, bucket: &str, key: &str) -> S3Result<Option<ObjectInfo>> {
+        match self.store.head(bucket, key).await {
+            Ok(info) => Ok(Some(info)),
+            Err(StoreError::NoSuchKey(_)) => Ok(None),
+            Err(error) => Err(to_s3_error(error)),
+        }
+    }
+
+    /// Completes an upload if its preconditions hold. Returns the ETag.
+    pub async fn replace(
+        &self,
+        (bucket, key): (&str, &str),
+        upload: Upload,
+        name: impl FnOnce(Md5) -> String,
+        attributes: &Attributes,
+        (if_match, if_none_match): (Option<IfMatch>, Option<IfNoneMatch>),
+    ) -> S3Result<String> {
+        let _guard = self.replacing.lock().await;
+        if if_match.is_some() || if_none_match.is_some() {
+            let found = self.found(bucket, key).await?;
+            let checked = check_write(found.as_ref(), if_match.as_ref(), if_none_match.as_ref());
+            if let Err(error) = checked {
+                upload.abort().await;
+                return Err(error);
+            }
+        }
+        let replaced = self.store.complete_upload(bucket, key, upload, name).await;
+        let etag = replaced.map_err(to_s3_error)?;
+        attributes.save(&self.store, bucket, key).await?;
+        Ok(etag)
+    }
+
+    pub async fn head_object(
+        &self,
+        request: S3Request<HeadObjectInput>,
+    ) -> S3Result<S3Response<HeadObjectOutput>> {
+        let input = request.input;
+        let info = self.store.head(&input.bucket, &input.key).await;
+        let info = info.map_err(to_s3_error)?;
+        preconditions!(input).check_read(&info)?;
+        let attributes = self.attributes(&input.bucket, &input.key).await?;
+        let output = HeadObjectOutput {
+            accept_ranges: Some("bytes".to_owned()),
+            content_length: signed_size(info.size),
+            e_tag: etag(&info),
+            last_modified: Some(info.modified.into()),
+            ..Default::default()
+        };
+        Ok(S3Response::with_headers(
+            output,
+            attributes.response_headers(&request.uri),
+        ))
+    }
+
+    pub async fn get_object(
+        &self,
+        request: S3Request<GetObjectInput>,
+    ) -> S3Result<S3Response<GetObjectOutput>> {
+        let input = request.input;
+        let (bucket, key, range) = (input.bucket, input.key, input.range);
+        let info = self.store.head(&bucket, &key).await.map_err(to_s3_error)?;
+        preconditions!(input).check_read(&info)?;
+        let attributes = self.attributes(&bucket, &key).await?;
+        let part = range.map(|range| range.check(info.size)).transpose()?;
+        let range = part.clone().map(GetRange::Bounded);
+        let (_, bytes) = self
+            .store
+            .get(&bucket, &key, range)
+            .await
+            .map_err(to_s3_error)?;
+        let length = part
+            .as_ref()
+            .map_or(info.size, |part| part.end - part.start);
+        let content_range = part.map(|part| {
+            format!(
+                "bytes {}-{}/{}",
+                part.start,
+                part.end.saturating_sub(1),
+                info.size
+            )
+        });
+        let status = content_range
+            .is_some()
+            .then_some(axum::http::StatusCode::PARTIAL_CONTENT);
+        let mut answer = S3Response::new(GetObjectOutput {
+            accept_ranges: Some("bytes".to_owned()),
+            body: Some(StreamingBlob::from(as_body(bytes))),
+            content_length: signed_size(length),
+            content_range,
+            e_tag: etag(&info),
+            last_modified: Some(info.modified.into()),
+            ..Default::default()
+        });
+        answer.status = status;
+        answer.headers = attributes.response_headers(&request.uri);
+        Ok(answer)
+    }
+
+    pub async fn delete_object(
+        &self,
+        request: S3Request<DeleteObjectInput>,
+    ) -> S3Result<S3Response<DeleteObjectOutput>> {
+        let DeleteObjectInput {
+            bucket,
+            key,
+            if_match,
+            ..
+        } = request.input;
+        let _guard = self.replacing.lock().await;
+        if if_match.is_some() {
+            let found = self.found(&bucket, &key).await?;
+            check_write(found.as_ref(), if_match.as_ref(), None)?;
+        }
+        self.store
+            .delete(&bucket, &key)
+            .await
+            .map_err(to_s3_error)?;
+        Ok(S3Response::new(DeleteObjectOutput::default()))
+    }
+
+    pub async fn delete_objects(
+        &self,
+        request: S3Request<DeleteObjectsInput>,
+    ) -> S3Result<S3Response<DeleteObjectsOutput>> {
+        let DeleteObjectsInput { bucket, delete, .. } = request.input;
+        for object in &delete.objects {
+            check_version(object.version_id.as_deref())?;
+        }
+        let mut deleted = Vec::new();
+        for object in delete.objects {
+            self.store
+                .delete(&bucket, &object.key)
+                .await
+                .map_err(to_s3_error)?;
+            deleted.push(DeletedObject {
+                key: Some(object.key),
+                version_id: object.version_id,
+                ..Default::default()
+            });
+        }
+        let deleted = Some(deleted).filter(|_| delete.quiet != Some(true));
+        Ok(S3Response::new(DeleteObjectsOutput {
+            deleted,
+            ..Default::default()
+        }))
+    }
+}

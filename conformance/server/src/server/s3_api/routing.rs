@@ -1,0 +1,88 @@
+//! Sends a request to the bucket settings, to S3 Control or to `s3s`.
+
+use axum::body::{Body, Bytes};
+use axum::http::{Method, StatusCode};
+use axum::response::Response;
+use s3s::service::S3Service;
+use s3s::{HttpRequest, HttpResponse, S3Result, s3_error};
+
+use super::objects::check_version;
+use super::request::query;
+use super::s3_control;
+use super::settings::{BucketSettings, Settings, Subresource};
+use crate::server::{body, xml};
+
+/// The largest document with settings of a bucket.
+const DOCUMENT_BYTES_MAX: usize = 1024 * 1024;
+
+pub async fn answer(
+    service: &S3Service,
+    buckets: &BucketSettings,
+    request: HttpRequest,
+) -> Response {
+    route(service, buckets, request)
+        .await
+        .unwrap_or_else(|error| {
+            let body = xml::error(error.code().as_str(), error.message().unwrap_or_default());
+            xml::response(error.status_code().unwrap_or(StatusCode::BAD_REQUEST), body)
+        })
+}
+
+async fn route(
+    service: &S3Service,
+    buckets: &BucketSettings,
+    request: HttpRequest,
+) -> S3Result<Response> {
+    let (mut parts, mut body) = request.into_parts();
+    if s3_control::is_s3_control(&parts) {
+        return Ok(s3_control::answer(buckets, &parts, &document(body).await?));
+    }
+    let path = parts.uri.path().strip_prefix('/').unwrap_or_default();
+    let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
+    if bucket.is_empty() || !key.is_empty() {
+        let version = query(&parts.uri).find_map(|(name, id)| (name == "versionId").then_some(id));
+        check_version(version.as_deref())?;
+    } else if let Some(subresource) = Subresource::of(&parts) {
+        let document = document(body).await?;
+        return buckets.with(bucket, |settings| {
+            subresource.answer(settings, &parts, &document)
+        })?;
+    } else if parts.method == Method::PUT && query(&parts.uri).all(|(name, _)| name == "x-id") {
+        let document = document(body).await?;
+        parts.extensions.insert(Settings::of_new_bucket(&document)?);
+        body = document.into();
+    }
+    match service.call(HttpRequest::from_parts(parts, body)).await {
+        Ok(response) => match unserved_operation(&response) {
+            Some(name) => Err(s3_error!(
+                NotImplemented,
+                "Lookback does not serve {} of S3. Skip this call in tests, or keep the buckets in another S3 emulator: \
+                 lookback serve --s3 URL",
+                name
+            )),
+            None => Ok(response.map(Body::new)),
+        },
+        Err(error) => {
+            tracing::warn!(?error, "a request to S3 could not be answered");
+            Err(s3_error!(
+                InvalidRequest,
+                "The request could not be answered"
+            ))
+        }
+    }
+}
+
+async fn document(content: s3s::Body) -> S3Result<Bytes> {
+    let read = body::read(Body::new(content), DOCUMENT_BYTES_MAX).await;
+    read.map_err(|error| s3_error!(InvalidRequest, "{}", error))
+}
+
+/// The operation that a default handler of `s3s` names in its error.
+fn unserved_operation(response: &HttpResponse) -> Option<String> {
+    if response.status() != StatusCode::NOT_IMPLEMENTED {
+        return None;
+    }
+    let bytes = response.body().bytes()?;
+    let (_, message) = std::str::from_utf8(&bytes).ok()?.split_once("<Message>")?;
+    Some(message.split_once(" is not implemented")?.0.to_owned())
+}

@@ -1,0 +1,204 @@
+//! Settings of buckets. They are validated, kept in memory and returned, and have no effect.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use s3s::dto::*;
+use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
+
+use super::convert::to_s3_error;
+use super::request::query;
+use super::tags::{self, BUCKET_TAGS_MAX, Tags};
+use crate::server::xml;
+use crate::storage::Store;
+
+/// The one part of a lifecycle configuration that is sent as a header.
+const TRANSITION_SIZE: &str = "x-amz-transition-default-minimum-object-size";
+
+/// The settings of one bucket.
+#[derive(Clone, Debug, Default)]
+pub struct Settings {
+    /// The LocationConstraint. Buckets in us-east-1 have none.
+    pub region: Option<String>,
+    pub tags: Tags,
+    /// By [`Subresource::name`].
+    documents: BTreeMap<&'static str, String>,
+    transition_size: Option<HeaderValue>,
+}
+
+impl Settings {
+    /// Reads the body of CreateBucket. `s3s` would drop its tags.
+    pub fn of_new_bucket(body: &[u8]) -> S3Result<Self> {
+        let (mut region, mut set) = (None::<String>, TagSet::new());
+        if !body.is_empty() {
+            xml::parse(body, |input| {
+                input.named_element("CreateBucketConfiguration", |input| {
+                    input.for_each_element(|input, name| {
+                        match name {
+                            b"LocationConstraint" => region = Some(input.content()?),
+                            b"Tags" => set = input.list_content("Tag")?,
+                            _ => return Err(s3s::xml::DeError::UnexpectedTagName),
+                        }
+                        Ok(())
+                    })
+                })
+            })?;
+        }
+        Ok(Self {
+            region: region.filter(|region| !region.is_empty()),
+            tags: tags::checked(set, BUCKET_TAGS_MAX)?,
+            ..Self::default()
+        })
+    }
+}
+
+/// The settings of all buckets.
+#[derive(Debug)]
+pub struct BucketSettings {
+    store: Arc<Store>,
+    buckets: Mutex<BTreeMap<String, Settings>>,
+}
+
+impl BucketSettings {
+    pub fn new(store: Arc<Store>) -> Self {
+        Self {
+            store,
+            buckets: Mutex::default(),
+        }
+    }
+
+    fn buckets(&self) -> MutexGuard<'_, BTreeMap<String, Settings>> {
+        self.buckets.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads or changes the settings of a bucket, if it exists.
+    pub fn with<T>(&self, bucket: &str, work: impl FnOnce(&mut Settings) -> T) -> S3Result<T> {
+        self.store.bucket(bucket).map_err(to_s3_error)?;
+        Ok(work(self.buckets().entry(bucket.to_owned()).or_default()))
+    }
+
+    pub fn remove(&self, bucket: &str) {
+        self.buckets().remove(bucket);
+    }
+}
+
+type Validator = fn(&[u8]) -> S3Result<()>;
+
+/// A setting that is a document at `/BUCKET?NAME`.
+pub struct Subresource {
+    name: &'static str,
+    /// What a new bucket returns: a document, or the code of an HTTP 404 error.
+    initial: Result<&'static str, &'static str>,
+    /// `None` makes it read-only.
+    validator: Option<Validator>,
+}
+
+const fn subresource(
+    name: &'static str,
+    validator: Option<Validator>,
+    initial: Result<&'static str, &'static str>,
+) -> Subresource {
+    Subresource {
+        name,
+        initial,
+        validator,
+    }
+}
+
+#[rustfmt::skip]
+const SUBRESOURCES: &[Subresource] = &[
+    subresource("policy", Some(validate_policy), Err("NoSuchBucketPolicy")),
+    subresource("cors", Some(validate::<CORSConfiguration>), Err("NoSuchCORSConfiguration")),
+    subresource("website", Some(validate::<WebsiteConfiguration>), Err("NoSuchWebsiteConfiguration")),
+    subresource("lifecycle", Some(validate::<BucketLifecycleConfiguration>), Err("NoSuchLifecycleConfiguration")),
+    subresource("publicAccessBlock", Some(validate::<PublicAccessBlockConfiguration>), Err("NoSuchPublicAccessBlockConfiguration")),
+    subresource("ownershipControls", Some(validate::<OwnershipControls>), Err("OwnershipControlsNotFoundError")),
+    subresource("accelerate", Some(validate::<AccelerateConfiguration>), Ok("<AccelerateConfiguration/>")),
+    subresource("logging", Some(validate::<BucketLoggingStatus>), Ok("<BucketLoggingStatus/>")),
+    subresource("requestPayment", Some(validate::<RequestPaymentConfiguration>), Ok(
+        "<RequestPaymentConfiguration><Payer>BucketOwner</Payer></RequestPaymentConfiguration>")),
+    subresource("encryption", Some(validate::<ServerSideEncryptionConfiguration>), Ok(
+        "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>\
+         </ApplyServerSideEncryptionByDefault><BucketKeyEnabled>false</BucketKeyEnabled></Rule></ServerSideEncryptionConfiguration>")),
+    // These promise copies of the data. Accepting them would mislead a recovery test.
+    subresource("versioning", None, Ok("<VersioningConfiguration/>")),
+    subresource("replication", None, Err("ReplicationConfigurationNotFoundError")),
+    subresource("object-lock", None, Err("ObjectLockConfigurationNotFoundError")),
+];
+
+fn validate<T: for<'a> s3s::xml::Deserialize<'a>>(body: &[u8]) -> S3Result<()> {
+    xml::parse(body, T::deserialize).map(drop)
+}
+
+fn validate_policy(body: &[u8]) -> S3Result<()> {
+    match serde_json::from_slice::<serde_json::Value>(body) {
+        Ok(policy) if policy.get("Statement").is_some() => Ok(()),
+        _ => Err(s3_error!(
+            MalformedPolicy,
+            "A policy is a JSON object with a Statement"
+        )),
+    }
+}
+
+impl Subresource {
+    /// The setting that a request to a bucket reads or changes, if that is served.
+    pub fn of(parts: &Parts) -> Option<&'static Self> {
+        let found = query(&parts.uri)
+            .find_map(|(name, _)| SUBRESOURCES.iter().find(|known| known.name == name))?;
+        let changes = matches!(parts.method, Method::PUT | Method::DELETE);
+        (parts.method == Method::GET || changes && found.validator.is_some()).then_some(found)
+    }
+
+    pub fn answer(
+        &self,
+        settings: &mut Settings,
+        parts: &Parts,
+        body: &[u8],
+    ) -> S3Result<Response> {
+        match (&parts.method, self.validator) {
+            (&Method::PUT, Some(validate)) => {
+                validate(body)?;
+                settings
+                    .documents
+                    .insert(self.name, String::from_utf8_lossy(body).into_owned());
+                if self.name == "lifecycle" {
+                    settings.transition_size = parts.headers.get(TRANSITION_SIZE).cloned();
+                }
+                Ok(StatusCode::OK.into_response())
+            }
+            (&Method::DELETE, _) => {
+                settings.documents.remove(self.name);
+                Ok(StatusCode::NO_CONTENT.into_response())
+            }
+            _ => self.get(settings),
+        }
+    }
+
+    fn get(&self, settings: &Settings) -> S3Result<Response> {
+        let document = settings
+            .documents
+            .get(self.name)
+            .map_or(self.initial, |document| Ok(document.as_str()));
+        let document = document.map_err(|code| {
+            let message = format!("The bucket has no {} configuration", self.name);
+            let mut error = S3Error::with_message(S3ErrorCode::Custom(code.into()), message);
+            error.set_status_code(StatusCode::NOT_FOUND);
+            error
+        })?;
+        let mut response = xml::response(StatusCode::OK, document.to_owned());
+        let headers = response.headers_mut();
+        if self.name == "lifecycle" {
+            let default = HeaderValue::from_static("all_storage_classes_128K");
+            headers.insert(
+                TRANSITION_SIZE,
+                settings.transition_size.clone().unwrap_or(default),
+            );
+        } else if self.name == "policy" {
+            headers.insert("content-type", HeaderValue::from_static("application/json"));
+        }
+        Ok(response)
+    }
+}
