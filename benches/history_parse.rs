@@ -79,7 +79,7 @@ fn history(calls: u64) -> History {
     let mut at_us = 0;
     for id in 0..calls {
         at_us += 50;
-        // Scattered, the same in every run.
+        // A deterministic, scattered key order.
         let key = id.wrapping_mul(0x9E37_79B9_7F4A_7C15) % KEYS;
         let (op, input, output) = match id % 1_000 {
             999 => (

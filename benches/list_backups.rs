@@ -30,12 +30,12 @@ const INTERVAL_US: i64 = 20_000;
 const BATCH: BatchSize = BatchSize::NumIterations(16);
 
 /// A model, and the backups of the larger table in the order of creation.
-struct Filled {
+struct Fixture {
     model: Model,
     made: Vec<(String, i64)>,
 }
 
-impl Filled {
+impl Fixture {
     fn with(backups: usize) -> Self {
         let mut model = Model::with_empty_table().expect("there is a table");
         for table in [OTHER_TABLE, "Gone"] {
@@ -158,7 +158,7 @@ impl Filled {
 fn pages(criterion: &mut Criterion<CpuTime>) {
     let mut group = criterion.benchmark_group("ListBackups");
     for backups in BACKUPS {
-        let filled = Filled::with(backups);
+        let filled = Fixture::with(backups);
         let pages = filled.pages();
         let model = RefCell::new(filled.model);
         for (name, input) in pages {

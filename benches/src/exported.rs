@@ -15,7 +15,7 @@ pub fn exported_item(number: u32) -> WireItem {
     let mut draws = Rand32::new(u64::from(number));
     let mut notes = String::with_capacity(NOTES_BYTES + 12);
     while notes.len() < NOTES_BYTES {
-        // Some words come much more often than others.
+        // Word frequencies are skewed.
         let (one, other) = (draws.rand_range(0..WORDS), draws.rand_range(0..WORDS));
         push_word(one * other / WORDS, &mut notes);
         notes.push(' ');

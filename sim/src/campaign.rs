@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_joined_in_any_order_are_the_whole() {
+    fn shards_merged_in_any_order_equal_the_whole_campaign() {
         let whole = campaign(&[1, 2, 3, 4, 5, 6]);
         let mut joined = campaign(&[3, 6]);
         joined.join(campaign(&[2, 5])).unwrap();

@@ -1,6 +1,6 @@
-//! The specimen's contract for each profile.
+//! The contract of the built-in simulated store for each profile.
 //!
-//! The specimen knows nothing of DynamoDB's one-minute band. It stays within the band because its clock skew does.
+//! The store does not enforce DynamoDB's one-minute backup tolerance (the *band*). It meets it because its clock skew is smaller.
 
 use lookback_checker::Contract;
 use lookback_checker::contract::{Scope, TimeMargins};

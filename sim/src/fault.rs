@@ -137,7 +137,7 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     let nodes = i64::from(profile.nodes);
     let node = || NodeId::try_from(draws.between(1, nodes)).unwrap_or(1);
     // Only one disk lies, so every group keeps two reliable replicas.
-    let liar = node();
+    let faulty_node = node();
     let mut planned = Vec::new();
     let mut plan = |mean_us: Option<i64>, longest_us: i64, fault: &dyn Fn() -> Fault| {
         let Some(mean_us) = mean_us else { return };
@@ -186,7 +186,9 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
         Fault::Delay(node(), draws.between(5, 60))
     });
     plan(rates.full_disk_us, 3_000_000, &|| Fault::FullDisk(node()));
-    plan(rates.lying_disk_us, 3_000_000, &|| Fault::LyingDisk(liar));
+    plan(rates.lying_disk_us, 3_000_000, &|| {
+        Fault::LyingDisk(faulty_node)
+    });
     plan(rates.torn_uploads_us, 5_000_000, &|| {
         Fault::TornUploads(u32::try_from(draws.between(50, 500)).unwrap_or(50))
     });

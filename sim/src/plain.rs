@@ -258,6 +258,7 @@ pub fn profile(seed: u64) -> Profile {
     ];
     profile.load.tables = vec![TableShape::hash_only(8)];
     profile.load.mix = Mix(mix.into_iter().collect());
+    // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
     profile.load.deeds = vec![(AdminOperationKind::Backup, 1)];
     Profile {
         name: "plain".to_owned(),

@@ -98,7 +98,7 @@ impl Storage {
             let group = name.strip_prefix("group-").and_then(|it| it.parse().ok());
             let mut file = disk.read(&name);
             if ignores_checksums {
-                // A file system that keeps lengths and loses contents.
+                // Models a file system that preserves a file's length in a crash, but not its content.
                 match file.last_mut() {
                     Some(Piece::Bytes(bytes)) => bytes.resize(bytes.len() + LOST_BYTES, 0),
                     _ => file.push(Piece::Bytes(vec![0; LOST_BYTES])),

@@ -28,7 +28,7 @@ pub struct Workload {
     context: RunContext,
     store: Rc<dyn Store>,
     traffic: Traffic,
-    /// When the clients stop, true time in microseconds.
+    /// When the clients stop, in microseconds of simulated time without clock skew.
     stop_us: i64,
     /// The next free client number.
     clients: Cell<u32>,

@@ -28,10 +28,10 @@ const QUIET_CALLS: u32 = 1_000;
 const QUIET_FREES: usize = 8;
 
 /// A filled model, and the request that makes its data garbage.
-type Filled = Result<(Model, Request), Box<dyn Error>>;
+type Setup = Result<(Model, Request), Box<dyn Error>>;
 
 /// A scenario's name and setup.
-type Scenario = (&'static str, fn() -> Filled);
+type Scenario = (&'static str, fn() -> Setup);
 
 fn main() -> Result<(), Box<dyn Error>> {
     let scenarios: [Scenario; 9] = [
@@ -118,18 +118,18 @@ fn filled(mut model: Model) -> Result<Model, Box<dyn Error>> {
     Ok(model)
 }
 
-fn table() -> Filled {
+fn table() -> Setup {
     Ok((filled(Model::with_empty_table()?)?, delete_table(TABLE)))
 }
 
-fn backed_up() -> Filled {
+fn backed_up() -> Setup {
     let mut model = filled(Model::with_empty_table()?)?;
     let arn = backup_arn(&model.apply(create_backup())?)?;
     model.wait();
     Ok((model, delete_backup(&arn)))
 }
 
-fn backup_of_gone_table() -> Filled {
+fn backup_of_gone_table() -> Setup {
     let (mut model, last) = backed_up()?;
     model.apply(delete_table(TABLE))?;
     model.wait();
@@ -139,7 +139,7 @@ fn backup_of_gone_table() -> Filled {
     Ok((model, last))
 }
 
-fn backup_of_rewritten() -> Filled {
+fn backup_of_rewritten() -> Setup {
     let (mut model, last) = backed_up()?;
     for number in 0..ITEMS {
         model.apply(put_small(number, 1))?;
@@ -147,7 +147,7 @@ fn backup_of_rewritten() -> Filled {
     Ok((model, last))
 }
 
-fn backup_of_emptied() -> Filled {
+fn backup_of_emptied() -> Setup {
     let (mut model, last) = backed_up()?;
     for number in 0..ITEMS {
         model.apply(delete_item(number))?;
@@ -155,7 +155,7 @@ fn backup_of_emptied() -> Filled {
     Ok((model, last))
 }
 
-fn window() -> Filled {
+fn window() -> Setup {
     let mut model = filled(Model::with_recovery(35)?)?;
     for number in 0..ITEMS {
         model.apply(put_small(number, 1))?;
@@ -171,28 +171,28 @@ fn one_key() -> Result<Model, Box<dyn Error>> {
     Ok(model)
 }
 
-fn window_of_one_key() -> Filled {
+fn window_of_one_key() -> Setup {
     let mut model = one_key()?;
     // Here the versions expire because time passes.
     model.advance(40 * DAY_US);
     Ok((model, list_tables()))
 }
 
-fn table_of_one_key() -> Filled {
+fn table_of_one_key() -> Setup {
     let mut model = one_key()?;
     model.apply(create_table("Others"))?;
     model.apply(recovery(None))?;
     Ok((model, delete_table(TABLE)))
 }
 
-fn index() -> Filled {
+fn index() -> Setup {
     let mut model = filled(Model::with_empty_table()?)?;
     model.apply(add_index())?;
     model.advance(DAY_US);
     Ok((model, remove_index()))
 }
 
-fn expiry() -> Filled {
+fn expiry() -> Setup {
     let mut model = Model::with_empty_table()?;
     model.apply(time_to_live(true))?;
     model.advance(DAY_US);

@@ -80,6 +80,7 @@ fn saturated(seed: u64) -> Profile {
     load.pace.pause_us = (0, 0);
     load.pace.burst_per_mille = 0;
     load.pace.quiet_per_mille = 0;
+    // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
     load.deeds.clear();
     Profile {
         clients: CLIENTS,

@@ -40,7 +40,7 @@ type Respondents = BTreeMap<String, Option<Class>>;
 /// Each report is classified again by the known causes of its target.
 ///
 /// # Errors
-/// The programs of the reports are not the same, or a regular expression of `known` cannot be read.
+/// The reports have different seeds, or `known` contains an invalid regular expression.
 pub fn agreements(
     reports: Vec<Report>,
     known: &[KnownCauses],
@@ -52,14 +52,14 @@ pub fn agreements(
             "the reports are of other programs, from the seeds {seeds:?}; explore each target with the same --seed"
         ));
     }
-    let nothing = KnownCauses::default();
+    let no_causes = KnownCauses::default();
     let mut found: BTreeMap<Cause, BTreeMap<(u64, String), Respondents>> = BTreeMap::new();
     for mut report in reports {
         let of_target = known.iter().find(|known| known.target == report.target);
-        let of_target = of_target.unwrap_or(&nothing);
+        let of_target = of_target.unwrap_or(&no_causes);
         report.judge(&Matchers::new(of_target)?);
         for line in report.causes {
-            let judged = line.judged.and_then(|place| of_target.causes.get(place));
+            let judged = line.judged.and_then(|index| of_target.causes.get(index));
             let class = judged.map(|judged| judged.class);
             let requests = found.entry(line.cause).or_default();
             for example in line.examples {
@@ -103,9 +103,9 @@ fn of_cause(
 
 /// The agreements as text for a terminal.
 pub fn text(found: &[Agreement], sides: usize, reports: usize) -> String {
-    let open = found.iter().filter(|one| !one.is_decided()).count();
+    let undecided = found.iter().filter(|one| !one.is_decided()).count();
     let mut text = format!(
-        "{} answers that at least {sides} of {reports} targets give alike, to the same requests, and the model does not; {open} undecided\n",
+        "{} answers that at least {sides} of {reports} targets give alike, to the same requests, and the model does not; {undecided} undecided\n",
         found.len()
     );
     for agreement in found {
@@ -193,7 +193,7 @@ mod tests {
         }
     }
 
-    fn three() -> Vec<Report> {
+    fn three_reports() -> Vec<Report> {
         vec![
             report("a", &[("two", 3), ("three", 40), ("alone", 9)]),
             report("b", &[("two", 1), ("three", 2)]),
@@ -229,22 +229,22 @@ mod tests {
 
     #[test]
     fn agreements_are_sorted_by_frequency() {
-        let found = agreements(three(), &[], 3).unwrap();
+        let found = agreements(three_reports(), &[], 3).unwrap();
         assert_eq!(answers(&found), ["three", "two"]);
-        let found = agreements(three(), &[], 1).unwrap();
+        let found = agreements(three_reports(), &[], 1).unwrap();
         assert_eq!(answers(&found), ["three", "alone", "two", "other"]);
     }
 
     #[test]
-    fn what_was_decided_for_one_target_comes_last() {
-        let found = agreements(three(), &[decided("three")], 3).unwrap();
+    fn agreements_decided_by_evidence_come_last() {
+        let found = agreements(three_reports(), &[decided("three")], 3).unwrap();
         assert_eq!(answers(&found), ["two", "three"]);
         assert!(found[1].is_decided() && !found[0].is_decided());
     }
 
     #[test]
     fn the_same_answer_to_other_requests_is_no_agreement() {
-        let mut reports = three();
+        let mut reports = three_reports();
         for line in &mut reports[2].causes {
             line.examples[0].request = "{}".to_owned();
         }
@@ -254,16 +254,16 @@ mod tests {
     }
 
     #[test]
-    fn reports_of_other_programs_are_refused() {
-        let mut reports = three();
+    fn reports_with_different_seeds_are_rejected() {
+        let mut reports = three_reports();
         reports[1].seed = 8;
-        let refused = agreements(reports, &[], 3).unwrap_err();
-        assert!(refused.contains("{7, 8}"), "{refused}");
+        let error = agreements(reports, &[], 3).unwrap_err();
+        assert!(error.contains("{7, 8}"), "{error}");
     }
 
     #[test]
     fn the_text_names_targets_and_classes() {
-        let found = agreements(three(), &[decided("three")], 3).unwrap();
+        let found = agreements(three_reports(), &[decided("three")], 3).unwrap();
         insta::assert_snapshot!(text(&found, 3, 3));
     }
 }

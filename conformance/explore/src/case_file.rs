@@ -15,16 +15,16 @@ pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
         if step.gap_s > 0 {
             steps.push(json!({ "wait_s": step.gap_s, "why": "time passes between these calls" }));
         }
-        steps.push(called(step));
+        steps.push(call_step(step));
     }
     if difference.step < tables {
-        // CreateTable itself differs: it is a step of its own.
+        // The difference is in CreateTable, so that call must be an explicit step.
         steps = shrunk
             .program
             .tables
             .iter()
             .take(difference.step + 1)
-            .map(|table| json!({ "call": "CreateTable", "in": renamed(table), "observe": true }))
+            .map(|table| json!({ "call": "CreateTable", "in": with_case_prefix(table), "observe": true }))
             .collect();
     }
     let mut case = json!({
@@ -56,7 +56,7 @@ fn insert(case: &mut Value, name: &str, value: Value) {
     }
 }
 
-fn called(step: &ProgramStep) -> Value {
+fn call_step(step: &ProgramStep) -> Value {
     match &step.body {
         Body::Raw(text) => {
             json!({ "call": step.operation, "raw": { "body": text }, "observe": true })
@@ -87,23 +87,23 @@ fn spec(table: &Value) -> Value {
         let kind = found.and_then(|known| known.get("AttributeType")?.as_str());
         format!("{name}:{}", kind.unwrap_or("S"))
     };
-    let key = |place: usize| {
+    let key = |index: usize| {
         schema
-            .get(place)
+            .get(index)
             .and_then(|key| key.get("AttributeName")?.as_str())
             .map(kind)
     };
     let mut spec = json!({ "settle": false, "with": with });
-    for (place, name) in ["hash", "range"].into_iter().enumerate() {
-        if let Some(key) = key(place) {
+    for (index, name) in ["hash", "range"].into_iter().enumerate() {
+        if let Some(key) = key(index) {
             insert(&mut spec, name, key.into());
         }
     }
     spec
 }
 
-/// A table that a case creates itself starts with the case's prefix.
-fn renamed(table: &Value) -> Value {
+/// Adds the case's prefix to table names, as required for tables that a step creates.
+fn with_case_prefix(table: &Value) -> Value {
     let text = table
         .to_string()
         .replace("${t}", "${case}-t")
@@ -111,7 +111,7 @@ fn renamed(table: &Value) -> Value {
     serde_json::from_str(&text).unwrap_or_default()
 }
 
-/// The clause that is nearest to an operation.
+/// The general clause of an operation.
 fn clause(operation: &str) -> &'static str {
     match operation {
         "PutItem" => "ITEM-003",
@@ -134,10 +134,10 @@ fn clause(operation: &str) -> &'static str {
 /// A file name: the target, the operation and a hash of the cause.
 pub fn name(target: &str, shrunk: &Shrunk) -> String {
     let cause = &shrunk.difference.cause;
-    let whole = format!("{cause:?}");
+    let description = format!("{cause:?}");
     format!(
         "{target}-{}-{:08x}",
         cause.operation.to_lowercase(),
-        crc32fast::hash(whole.as_bytes())
+        crc32fast::hash(description.as_bytes())
     )
 }

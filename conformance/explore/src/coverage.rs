@@ -37,9 +37,9 @@ pub const OPERATIONS: [&str; 21] = [
     "UpdateTimeToLive",
 ];
 
-/// Parameters that are left out on purpose: they are about replicas, vectors, policies and capacity, none of which other
-/// services have; a page of tags needs more tags than a table may have.
-const LEFT_OUT: [&str; 15] = [
+/// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings, and a
+/// table cannot have enough tags for a second page.
+const EXCLUDED: [&str; 15] = [
     "DisassociationProtectionEnabled",
     "GlobalTableSettingsReplicationMode",
     "GlobalTableSourceArn",
@@ -57,9 +57,9 @@ const LEFT_OUT: [&str; 15] = [
     "Unknown",
 ];
 
-/// The least share of accepted calls. Below it, a run mostly tests validation.
+/// The minimum share of accepted calls. Below it, a run mostly tests validation.
 pub const ACCEPTED_PERCENT_MIN: u64 = 25;
-/// The number of steps from which a run has to reach everything.
+/// Runs with at least this many steps must cover every parameter.
 pub const STEPS_JUDGED_MIN: u64 = 10_000;
 
 /// The numbers of sent and accepted calls.
@@ -71,14 +71,14 @@ pub struct CallCounts {
     pub accepted: u64,
 }
 
-/// What a run reached.
+/// Call counts by operation, parameter and error.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Coverage {
     /// By operation.
     pub operations: BTreeMap<String, CallCounts>,
     /// By operation and parameter, `PutItem.Item`.
     pub parameters: BTreeMap<String, CallCounts>,
-    /// By operation and error, `PutItem ValidationException`: how often.
+    /// By operation and error, such as `PutItem ValidationException`.
     pub errors: BTreeMap<String, u64>,
 }
 
@@ -86,9 +86,9 @@ impl Coverage {
     /// Counts one call.
     pub fn add(&mut self, step: &ProgramStep, outcome: &Outcome) {
         let accepted = u64::from(outcome.is_ok());
-        let count = |counted: &mut CallCounts| {
-            counted.sent += 1;
-            counted.accepted += accepted;
+        let count = |counts: &mut CallCounts| {
+            counts.sent += 1;
+            counts.accepted += accepted;
         };
         if let Some(error) = outcome.error() {
             *self
@@ -106,7 +106,7 @@ impl Coverage {
             }
         }
         match self.operations.get_mut(&step.operation) {
-            Some(counted) => count(counted),
+            Some(counts) => count(counts),
             None => count(self.operations.entry(step.operation.clone()).or_default()),
         }
     }
@@ -117,11 +117,11 @@ impl Coverage {
             (&mut self.operations, other.operations),
             (&mut self.parameters, other.parameters),
         ];
-        for (mine, others) in pairs {
-            for (name, counted) in others {
-                let mine = mine.entry(name).or_default();
-                mine.sent += counted.sent;
-                mine.accepted += counted.accepted;
+        for (totals, others) in pairs {
+            for (name, counts) in others {
+                let totals = totals.entry(name).or_default();
+                totals.sent += counts.sent;
+                totals.accepted += counts.accepted;
             }
         }
         for (name, count) in other.errors {
@@ -129,12 +129,12 @@ impl Coverage {
         }
     }
 
-    /// Calls altogether.
+    /// The sum over all operations.
     pub fn total(&self) -> CallCounts {
         let mut total = CallCounts::default();
-        for counted in self.operations.values() {
-            total.sent += counted.sent;
-            total.accepted += counted.accepted;
+        for counts in self.operations.values() {
+            total.sent += counts.sent;
+            total.accepted += counts.accepted;
         }
         total
     }
@@ -154,13 +154,13 @@ impl Coverage {
         }
         for operation in OPERATIONS.iter().filter(|name| !missing.contains(**name)) {
             for name in parameters(operation) {
-                let counted = self.parameters.get(&name).copied().unwrap_or_default();
-                if counted.sent == 0 {
+                let counts = self.parameters.get(&name).copied().unwrap_or_default();
+                if counts.sent == 0 {
                     gaps.push(format!("{name} never occurs"));
-                } else if counted.accepted == 0 && *operation != "DeleteTable" {
+                } else if counts.accepted == 0 && *operation != "DeleteTable" {
                     gaps.push(format!(
                         "{name} occurs {} times and is never accepted",
-                        counted.sent
+                        counts.sent
                     ));
                 }
             }
@@ -179,7 +179,7 @@ fn parameters(operation: &str) -> Vec<String> {
     };
     let wanted = members
         .iter()
-        .filter(|member| !LEFT_OUT.contains(&member.name.as_str()));
+        .filter(|member| !EXCLUDED.contains(&member.name.as_str()));
     wanted
         .map(|member| format!("{operation}.{}", member.name))
         .collect()

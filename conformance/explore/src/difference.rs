@@ -115,7 +115,7 @@ pub fn between(
             (true, false) => Kind::Refused,
             (false, true) => Kind::Accepted,
             (false, false) => {
-                let (one, other) = (head(expected), head(found));
+                let (one, other) = (status_and_error(expected), status_and_error(found));
                 if one != other {
                     Kind::Error
                 } else if !permitted.equal(&text(expected), &text(found)) {
@@ -155,8 +155,9 @@ fn bodies(
 ) -> BTreeSet<BodyDifference> {
     let normal =
         |value: &Value, by_value| normalise::answer(program, step, value.clone(), by_value);
-    let mut found = places(&normal(&one, true), &normal(&other, true));
-    if found.is_empty() && !places(&normal(&one, false), &normal(&other, false)).is_empty() {
+    let mut found = differing_paths(&normal(&one, true), &normal(&other, true));
+    if found.is_empty() && !differing_paths(&normal(&one, false), &normal(&other, false)).is_empty()
+    {
         found.insert((
             "(how a number is written)".to_owned(),
             "normalised".to_owned(),
@@ -175,7 +176,7 @@ fn body(outcome: &Outcome) -> Value {
 }
 
 /// Status and error.
-fn head(outcome: &Outcome) -> (u16, Option<&str>) {
+fn status_and_error(outcome: &Outcome) -> (u16, Option<&str>) {
     match outcome {
         Outcome::Answer(answer) => (answer.raw.status, answer.error()),
         _ => (200, None),
@@ -210,11 +211,11 @@ fn outline(outcome: &Outcome) -> String {
     }
 }
 
-/// The places at which two bodies differ, and what is there.
-fn places(one: &Value, other: &Value) -> BTreeSet<BodyDifference> {
+/// The paths at which two bodies differ, with the JSON type on each side.
+fn differing_paths(one: &Value, other: &Value) -> BTreeSet<BodyDifference> {
     let mut found = BTreeSet::new();
     walk(one, other, &mut Vec::new(), &mut |at, one, other| {
-        found.insert((place(at), shape(one), shape(other)));
+        found.insert((generic_path(at), shape(one), shape(other)));
     });
     found
 }
@@ -253,11 +254,11 @@ fn walk(one: &Value, other: &Value, at: &mut Vec<String>, visit: &mut Visitor<'_
 }
 
 /// A path without attribute names, so that all attributes of an item share a cause.
-fn place(at: &[String]) -> String {
-    let mut place = String::new();
+fn generic_path(at: &[String]) -> String {
+    let mut path = String::new();
     for name in at {
-        place.push('/');
-        place.push_str(if name.contains("${") || name.starts_with("lb-") {
+        path.push('/');
+        path.push_str(if name.contains("${") || name.starts_with("lb-") {
             "*"
         } else {
             name
@@ -273,13 +274,13 @@ fn place(at: &[String]) -> String {
                 | "(order of the index)"
         ) {
             if let Some(last) = at.last().filter(|last| is_type(last)) {
-                place.push_str("/../");
-                place.push_str(last);
+                path.push_str("/../");
+                path.push_str(last);
             }
             break;
         }
     }
-    place
+    path
 }
 
 fn is_type(name: &str) -> bool {
@@ -315,7 +316,7 @@ mod tests {
     fn each_differing_path_is_reported_once() {
         let one = json!({ "Count": 1, "Items": [{ "a": { "S": "x" } }, { "b": { "S": "x" } }], "Table": { "Id": "1" } });
         let other = json!({ "Count": 2, "Items": [{ "a": { "S": "y" } }, { "b": { "S": "y" } }], "Table": {} });
-        let found: Vec<String> = places(&one, &other)
+        let found: Vec<String> = differing_paths(&one, &other)
             .into_iter()
             .map(|(at, one, other)| format!("{at}: {one}, {other}"))
             .collect();
@@ -330,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_equal_by_value_differs_nowhere() {
-        assert!(places(&json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] })).is_empty());
+    fn json_numbers_are_compared_by_value() {
+        assert!(differing_paths(&json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] })).is_empty());
     }
 }

@@ -3,13 +3,13 @@
 use super::difference::Kind;
 use super::report::{CauseReport, Report};
 
-/// Without these operations, what a service stores is not compared.
+/// The operations needed to compare stored items.
 const ESSENTIAL: [&str; 4] = ["CreateTable", "PutItem", "GetItem", "Scan"];
-/// From so many valid calls of an operation on, the share that failed is meaningful.
+/// The minimum number of valid calls for a meaningful failure rate.
 const CALLS_MIN: u64 = 10;
 
 impl Report {
-    /// What the target kept from being compared. A classified cause does not excuse it.
+    /// The comparisons that the target's failures prevented, even if those failures have a known cause.
     pub(crate) fn not_compared(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         if self.steps == 0 {

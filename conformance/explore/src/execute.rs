@@ -1,4 +1,4 @@
-//! One program on both sides.
+//! Runs one item program on the target and on the reference service, and compares their answers.
 
 use std::collections::BTreeSet;
 
@@ -26,9 +26,9 @@ pub struct Difference {
     pub request: String,
     /// Its cause.
     pub cause: Cause,
-    /// What the other side answered.
+    /// The answer of the reference service.
     pub expected: String,
-    /// What the target answered.
+    /// The answer of the target.
     pub found: String,
 }
 
@@ -54,11 +54,11 @@ pub struct ProgramResult {
 /// Runs a program on both sides, up to the first difference after which their states may differ.
 pub async fn execute(
     program: &Program,
-    permitted: &EquivalentMessages,
+    equivalent: &EquivalentMessages,
     reference: &mut Side,
     target: &mut Side,
 ) -> ProgramResult {
-    let mut executed = ProgramResult::default();
+    let mut result = ProgramResult::default();
     let (expected, found) = futures::join!(reference.prepare(program), target.prepare(program));
     let creations = program.tables.iter().map(|table| ProgramStep {
         gap_s: 0,
@@ -70,11 +70,11 @@ pub async fn execute(
     for (number, (step, (expected, found))) in
         creations.zip(expected.into_iter().zip(found)).enumerate()
     {
-        in_sync &= executed.compare(
+        in_sync &= result.compare(
             program,
             number,
             &step,
-            permitted,
+            equivalent,
             (&expected, &found),
             target,
         );
@@ -84,20 +84,20 @@ pub async fn execute(
             let (expected, found) = futures::join!(reference.call(step), target.call(step));
             let number = number + program.tables.len();
             let both = (&expected, &found);
-            let before = executed.differences.len();
-            if !executed.compare(program, number, step, permitted, both, target) {
+            let before = result.differences.len();
+            if !result.compare(program, number, step, equivalent, both, target) {
                 break;
             }
             if !(expected.is_ok() && found.is_ok()) {
                 continue;
             }
             let mut in_sync = true;
-            let has_differed = executed.differences.len() > before;
+            let has_differed = result.differences.len() > before;
             for read in read_backs(step) {
                 let (expected, found) = futures::join!(reference.call(&read), target.call(&read));
-                for cause in between(program, &read, permitted, &expected, &found) {
+                for cause in between(program, &read, equivalent, &expected, &found) {
                     in_sync &= !diverges(&cause);
-                    executed.differences.push(Difference {
+                    result.differences.push(Difference {
                         step: number,
                         request: step.text(),
                         cause: Cause {
@@ -110,15 +110,15 @@ pub async fn execute(
                     });
                 }
             }
-            if !has_differed && executed.differences.len() > before {
-                executed.different += 1;
+            if !has_differed && result.differences.len() > before {
+                result.different += 1;
             }
             if !in_sync {
                 break;
             }
         }
     }
-    executed
+    result
 }
 
 /// The reads of the items that a step updates. They show a wrong result at the step that caused it.
@@ -155,7 +155,7 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
 fn diverges(cause: &Cause) -> bool {
     ["/Item", "/Attributes", "/Unprocessed"]
         .iter()
-        .any(|place| cause.at.starts_with(place))
+        .any(|prefix| cause.at.starts_with(prefix))
 }
 
 impl ProgramResult {
@@ -165,7 +165,7 @@ impl ProgramResult {
         program: &Program,
         number: usize,
         step: &ProgramStep,
-        permitted: &EquivalentMessages,
+        equivalent: &EquivalentMessages,
         (expected, found): (&Outcome, &Outcome),
         target: &Side,
     ) -> bool {
@@ -186,7 +186,7 @@ impl ProgramResult {
             }
             _ => {}
         }
-        let causes = between(program, step, permitted, expected, found);
+        let causes = between(program, step, equivalent, expected, found);
         self.different += u64::from(!causes.is_empty());
         let mut in_sync = true;
         for cause in causes {

@@ -12,13 +12,13 @@ use lookback_runner::corpus::{CorpusError, Source};
 #[allow(deprecated)]
 pub use crate::compat::{Judged, Known, Measured};
 
-/// Who is right where a target and the model differ.
+/// The evidence on a difference between a target and the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Class {
     /// A record of the live service says that the model is right.
     RecordSaysModel,
-    /// The documentation says so.
+    /// The documentation says that the model is right.
     DocumentSaysModel,
     /// Neither the documentation nor a record decides it.
     Undecided,
@@ -39,9 +39,9 @@ impl Class {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KnownCauses {
-    /// The target's name, also the file's.
+    /// The name of the target and of its file.
     pub target: String,
-    /// What was measured, with exact versions.
+    /// The exact versions of the measured software.
     #[serde(default)]
     pub versions: Vec<String>,
     /// The run that the counts come from.
@@ -74,18 +74,18 @@ pub struct Measurement {
 pub struct Classification {
     /// What differs, in a sentence.
     pub about: String,
-    /// Who is right.
+    /// The kind of evidence.
     pub class: Class,
-    /// Clauses, records or documents that say so; none where it is undecided.
+    /// The supporting clauses, records or documents. Empty if undecided.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cite: Vec<String>,
     /// Regular expression for the operation; absent: any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<String>,
-    /// In what way they differ; empty: any.
+    /// The kinds of difference to match. Empty matches all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kinds: Vec<Kind>,
-    /// Regular expression for the place in the body.
+    /// Regular expression for the path in the body.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<String>,
     /// Regular expression for what the model answers.
@@ -103,15 +103,15 @@ pub struct Classification {
 }
 
 impl KnownCauses {
-    /// The file of a target, below the corpus.
+    /// The path of a target's file, relative to the corpus.
     pub fn path(name: &str) -> String {
         format!("exploration/{name}.json")
     }
 
-    /// Reads the file of a target; nothing if there is none.
+    /// Reads the file of a target, if it exists.
     ///
     /// # Errors
-    /// The file cannot be read or is not what it should be.
+    /// The file is unreadable or malformed.
     pub fn load(source: &Source, name: &str) -> Result<Option<Self>, CorpusError> {
         let path = Self::path(name);
         let Some(text) = source.file(&path)? else {
@@ -124,10 +124,10 @@ impl KnownCauses {
         })
     }
 
-    /// Everything that the corpus knows, by target.
+    /// Reads the files of all targets.
     ///
     /// # Errors
-    /// A file that cannot be read or is not what it should be.
+    /// A file is unreadable or malformed.
     pub fn all(source: &Source) -> Result<Vec<Self>, CorpusError> {
         let mut all = Vec::new();
         for (path, _) in source.files("exploration")? {
@@ -151,13 +151,13 @@ impl KnownCauses {
     /// Records the counts of a run.
     pub fn update(&mut self, measured: Measurement, seen: &BTreeMap<usize, u64>) {
         self.measured = Some(measured);
-        for (place, judged) in self.causes.iter_mut().enumerate() {
-            judged.seen = seen.get(&place).copied().unwrap_or(0);
+        for (index, classification) in self.causes.iter_mut().enumerate() {
+            classification.seen = seen.get(&index).copied().unwrap_or(0);
         }
     }
 }
 
-/// The causes of one target, ready to be looked up.
+/// The compiled patterns of one target's known causes.
 #[derive(Debug, Default)]
 pub struct Matchers(pub(crate) Rules);
 
@@ -181,26 +181,26 @@ impl Matchers {
     /// Compiles the patterns.
     ///
     /// # Errors
-    /// A regular expression that cannot be read: which cause, and why.
+    /// A regular expression is invalid. The message names its cause.
     pub fn new(known: &KnownCauses) -> Result<Self, String> {
         let mut matchers = Vec::new();
-        for judged in &known.causes {
+        for classification in &known.causes {
             let read = |text: &Option<String>| {
                 let read = text.as_deref().map(Regex::new).transpose();
-                read.map_err(|error| format!("{:?}: {error}", judged.about))
+                read.map_err(|error| format!("{:?}: {error}", classification.about))
             };
             matchers.push(Matcher {
-                kinds: judged.kinds.clone(),
+                kinds: classification.kinds.clone(),
                 operation: read(
-                    &judged
+                    &classification
                         .operation
                         .as_ref()
                         .map(|name| format!("^(?:{name})$")),
                 )?,
-                at: read(&judged.at)?,
-                model: read(&judged.model)?,
-                found: read(&judged.found)?,
-                request: read(&judged.request)?,
+                at: read(&classification.at)?,
+                model: read(&classification.model)?,
+                found: read(&classification.found)?,
+                request: read(&classification.request)?,
             });
         }
         Ok(Self(Rules {

@@ -60,17 +60,17 @@ impl EquivalentMessages {
 
     /// Whether two templates are equivalent. The count before a single violation is ignored: it varies by region (record 11.1).
     pub fn equal(&self, one: &str, other: &str) -> bool {
-        let (one, other) = (uncounted(one), uncounted(other));
+        let (one, other) = (without_count(one), without_count(other));
         one == other
             || self.sets.iter().any(|set| {
-                let said = |text: &str| set.iter().any(|known| known.is_match(text));
-                said(one) && said(other)
+                let is_in_set = |text: &str| set.iter().any(|known| known.is_match(text));
+                is_in_set(one) && is_in_set(other)
             })
     }
 }
 
 /// A template without the count before a single violation.
-fn uncounted(template: &str) -> &str {
+fn without_count(template: &str) -> &str {
     let rest = template.strip_prefix("0 validation error detected: ");
     rest.unwrap_or(template)
 }
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_text_quotes_is_left_out() {
+    fn a_template_masks_quoted_parts() {
         let texts = [
             "Value provided in ExpressionAttributeValues unused in expressions: keys: {:v1, :v2}",
             "Invalid FilterExpression: Syntax error; token: \"x\", near: \"= x\"",
@@ -150,11 +150,11 @@ mod tests {
     #[test]
     fn the_texts_of_one_set_are_equal() {
         let set = |texts: &[&str]| texts.iter().map(|text| Regex::new(text).unwrap()).collect();
-        let permitted = EquivalentMessages {
+        let equivalent = EquivalentMessages {
             sets: vec![set(&["^Start", "^Begin"]), set(&["^End"])],
         };
-        assert!(permitted.equal("Start of it", "Begin it"));
-        assert!(!permitted.equal("Start of it", "End of it"));
-        assert!(permitted.equal("Other", "Other"));
+        assert!(equivalent.equal("Start of it", "Begin it"));
+        assert!(!equivalent.equal("Start of it", "End of it"));
+        assert!(equivalent.equal("Other", "Other"));
     }
 }

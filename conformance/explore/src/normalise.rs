@@ -20,18 +20,18 @@ const STATISTICS: [&str; 4] = [
     "Backfilling",
 ];
 
-/// An answer in the form in which two services can be compared; numbers by their value, or as they are written.
+/// Normalises an answer for comparison. With `by_value`, the spelling of numbers is normalised too.
 pub fn answer(program: &Program, step: &ProgramStep, mut json: Value, by_value: bool) -> Value {
     if by_value {
-        numbers(&mut json);
+        normalise_numbers(&mut json);
     }
     match step.operation.as_str() {
         "PutItem" | "GetItem" | "UpdateItem" | "DeleteItem" | "TransactGetItems" => {}
         "Query" | "Scan" => {
-            page(program, step, &mut json);
+            sort_page(program, step, &mut json);
         }
         "BatchGetItem" | "BatchWriteItem" | "TransactWriteItems" => {
-            each_list(&mut json, &["Responses", "ItemCollectionMetrics"])
+            sort_lists(&mut json, &["Responses", "ItemCollectionMetrics"])
         }
         // The listing includes the tables of other programs.
         "ListTables" => return json!({ "TableNames": "~" }),
@@ -41,12 +41,12 @@ pub fn answer(program: &Program, step: &ProgramStep, mut json: Value, by_value: 
     if let Some(Value::Array(consumed)) = json.get_mut("ConsumedCapacity") {
         consumed.sort_by_key(Value::to_string);
     }
-    sets(&mut json);
+    sort_sets(&mut json);
     json
 }
 
 /// Sorts a page. A Scan has no promised order, and a Query of an index has none among equal keys.
-fn page(program: &Program, step: &ProgramStep, json: &mut Value) {
+fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     let Body::Json(request) = &step.body else {
         return;
     };
@@ -99,7 +99,7 @@ fn range_of_index(program: &Program, request: &Value, index: &str) -> Option<Str
     )
 }
 
-fn each_list(json: &mut Value, names: &[&str]) {
+fn sort_lists(json: &mut Value, names: &[&str]) {
     for name in names {
         match json.get_mut(*name) {
             Some(Value::Object(tables)) => tables.values_mut().for_each(|list| sort(Some(list))),
@@ -110,26 +110,26 @@ fn each_list(json: &mut Value, names: &[&str]) {
 
 fn sort(list: Option<&mut Value>) {
     if let Some(Value::Array(list)) = list {
-        list.iter_mut().for_each(sets);
+        list.iter_mut().for_each(sort_sets);
         list.sort_by_key(Value::to_string);
     }
 }
 
-/// Writes numbers as the model does.
-fn numbers(value: &mut Value) {
-    let written = |value: &mut Value| {
+/// Rewrites numbers in their canonical form.
+fn normalise_numbers(value: &mut Value) {
+    let normalise = |value: &mut Value| {
         if let Some(number) = value.as_str().and_then(|text| Number::parse(text).ok()) {
             *value = number.to_string().into();
         }
     };
     match value {
-        Value::Array(elements) => elements.iter_mut().for_each(numbers),
+        Value::Array(elements) => elements.iter_mut().for_each(normalise_numbers),
         Value::Object(members) => {
             for (name, inner) in members.iter_mut() {
                 match inner {
-                    Value::String(_) if name == "N" => written(inner),
-                    Value::Array(list) if name == "NS" => list.iter_mut().for_each(written),
-                    _ => numbers(inner),
+                    Value::String(_) if name == "N" => normalise(inner),
+                    Value::Array(list) if name == "NS" => list.iter_mut().for_each(normalise),
+                    _ => normalise_numbers(inner),
                 }
             }
         }
@@ -137,10 +137,10 @@ fn numbers(value: &mut Value) {
     }
 }
 
-/// Puts the members of sets into one order.
-fn sets(value: &mut Value) {
+/// Sorts the elements of every set.
+fn sort_sets(value: &mut Value) {
     match value {
-        Value::Array(elements) => elements.iter_mut().for_each(sets),
+        Value::Array(elements) => elements.iter_mut().for_each(sort_sets),
         Value::Object(members) => {
             for (name, inner) in members.iter_mut() {
                 match inner {
@@ -150,7 +150,7 @@ fn sets(value: &mut Value) {
                     {
                         list.sort_by_key(Value::to_string);
                     }
-                    _ => sets(inner),
+                    _ => sort_sets(inner),
                 }
             }
         }
@@ -158,7 +158,7 @@ fn sets(value: &mut Value) {
     }
 }
 
-/// Descriptions of tables.
+/// Masks identifiers, times and statuses in a table description, and removes its statistics.
 fn table(value: &mut Value) {
     match value {
         Value::Array(elements) => {

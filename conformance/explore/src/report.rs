@@ -25,9 +25,9 @@ const CAUSES_SHOWN: usize = 40;
 pub struct Report {
     /// The version of this report.
     pub version: u32,
-    /// What was explored.
+    /// The name of the explored service.
     pub target: String,
-    /// What it was compared with.
+    /// The name of the reference service.
     pub against: String,
     /// The seed of the programs.
     pub seed: u64,
@@ -35,13 +35,13 @@ pub struct Report {
     pub steps: u64,
     /// Programs that were run.
     pub programs: u64,
-    /// Calls that the other side accepted.
+    /// Calls that the reference service accepted.
     pub accepted: u64,
     /// How long it took, in seconds.
     pub took_s: f64,
     /// Calls that were throttled or timed out.
     pub indeterminate: u64,
-    /// How often the target was gone and came back.
+    /// How often the target became unreachable and recovered.
     #[serde(default)]
     pub deaths: u64,
     /// Operations that the target does not have.
@@ -69,20 +69,20 @@ pub struct CauseReport {
     pub cause: Cause,
     /// The index of its classification in the target's file; `None` if it is new.
     pub judged: Option<usize>,
-    /// What the other side answered to the first request.
+    /// The reference service's answer to the first request.
     pub expected: String,
-    /// What the target answered to it.
+    /// The target's answer to that request.
     pub found: String,
-    /// Every request that showed it, those of the first programs first.
+    /// Every request with this cause, in program order.
     pub examples: Vec<Example>,
 }
 
 /// The description of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct RunInfo<'a> {
-    /// What was explored.
+    /// The name of the explored service.
     pub target: &'a str,
-    /// What it was compared with.
+    /// The name of the reference service.
     pub against: &'a str,
     /// The seed of the programs.
     pub seed: u64,
@@ -96,7 +96,7 @@ impl Report {
     /// The report of a campaign.
     pub fn new(about: RunInfo<'_>, found: CampaignResult) -> Self {
         let gaps = found.coverage.gaps(&found.missing);
-        let causes = in_order(found.causes.into_iter().map(line).collect());
+        let causes = sort_causes(found.causes.into_iter().map(line).collect());
         Self {
             version: VERSION,
             target: about.target.to_owned(),
@@ -126,7 +126,7 @@ impl Report {
             for (number, example) in line.examples.into_iter().enumerate() {
                 let judged = matchers.find(&line.cause, &example.request);
                 let key = (judged, line.cause.clone());
-                // Answers are kept of the first request only.
+                // Full answers are stored only for the first request.
                 let answer = |text: &String, outline: &String| {
                     if number == 0 { text } else { outline }.clone()
                 };
@@ -143,7 +143,7 @@ impl Report {
         for line in lines.values_mut() {
             line.examples.sort_by_key(|example| example.program);
         }
-        self.causes = in_order(lines.into_values().collect());
+        self.causes = sort_causes(lines.into_values().collect());
     }
 
     /// The causes that are not classified.
@@ -155,8 +155,8 @@ impl Report {
     pub fn seen(&self) -> BTreeMap<usize, u64> {
         let mut seen = BTreeMap::new();
         for line in &self.causes {
-            if let Some(place) = line.judged {
-                *seen.entry(place).or_default() += line.count();
+            if let Some(index) = line.judged {
+                *seen.entry(index).or_default() += line.count();
             }
         }
         seen
@@ -178,15 +178,15 @@ impl Report {
         if !seen.is_empty() {
             let _ = writeln!(text, "\nclassified:");
         }
-        for (place, count) in seen {
-            if let Some(judged) = known.causes.get(place) {
+        for (index, count) in seen {
+            if let Some(judged) = known.causes.get(index) {
                 let class = judged.class.words();
                 let _ = writeln!(text, "  {count:6}  {} ({class})", judged.about);
             } else {
                 let _ = writeln!(text, "  {count:6}  expected, or below --tier");
             }
         }
-        let _ = writeln!(text, "\n{}", self.reached());
+        let _ = writeln!(text, "\n{}", self.coverage_text());
         for gap in &self.gaps {
             let _ = writeln!(text, "  not reached: {gap}");
         }
@@ -200,10 +200,10 @@ impl Report {
             "items: {} steps in {} programs, {:.1} s, {rate:.0} steps/s",
             self.steps, self.programs, self.took_s
         );
-        let refused = self.steps.saturating_sub(self.accepted);
+        let rejected = self.steps.saturating_sub(self.accepted);
         let _ = writeln!(
             text,
-            "{} accepted, {refused} rejected; {} answered differently: {judged} causes classified, {} not",
+            "{} accepted, {rejected} rejected; {} answered differently: {judged} causes classified, {} not",
             self.accepted,
             self.differences,
             self.unjudged().count()
@@ -228,7 +228,7 @@ impl Report {
         }
     }
 
-    fn reached(&self) -> String {
+    fn coverage_text(&self) -> String {
         let mut text = "reached (sent, accepted):\n".to_owned();
         for (name, counted) in &self.coverage.operations {
             let of = |prefix: &str| {
@@ -302,7 +302,7 @@ fn line(((judged, cause), seen): ((Option<usize>, Cause), Occurrences)) -> Cause
 }
 
 /// Sorts by tier, then by frequency.
-fn in_order(mut causes: Vec<CauseReport>) -> Vec<CauseReport> {
+fn sort_causes(mut causes: Vec<CauseReport>) -> Vec<CauseReport> {
     causes.sort_by_key(|line| (line.cause.tier(), std::cmp::Reverse(line.count())));
     causes
 }

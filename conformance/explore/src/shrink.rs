@@ -28,24 +28,24 @@ pub async fn shrink(
     cause: &Cause,
     tries_max: u32,
 ) -> Option<Shrunk> {
-    static NAMES: AtomicU64 = AtomicU64::new(0);
-    let shows = async |tried: &Program| {
-        let name = format!("s{}", NAMES.fetch_add(1, Ordering::Relaxed));
-        let executed = pair.run(tried, &name).await;
-        let mut differences = executed.differences.into_iter();
+    static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+    let reproduce = async |candidate: &Program| {
+        let name = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
+        let result = pair.run(candidate, &name).await;
+        let mut differences = result.differences.into_iter();
         differences.find(|difference| difference.cause == *cause)
     };
     let mut tree = program(plan.programs, plan.seed, number);
     let mut best = tree.current();
-    let mut difference = shows(&best).await?;
+    let mut difference = reproduce(&best).await?;
     let mut tries = 0;
-    let mut moved = tree.simplify();
-    while moved && tries < tries_max {
-        let tried = tree.current();
+    let mut has_candidate = tree.simplify();
+    while has_candidate && tries < tries_max {
+        let candidate = tree.current();
         tries += 1;
-        moved = match shows(&tried).await {
+        has_candidate = match reproduce(&candidate).await {
             Some(found) => {
-                (best, difference) = (tried, found);
+                (best, difference) = (candidate, found);
                 tree.simplify()
             }
             None => tree.complicate(),

@@ -11,11 +11,11 @@ use serde_json::{Map, Value, json};
 use lookback_runner::run::Answer;
 use lookback_runner::target::{RawAnswer, Request, Target, Unreachable};
 
-/// The most pages that are read of one segment.
+/// The page limit for one Scan segment.
 const PAGES_MAX: usize = 200;
-/// The most segments that are read of one table.
+/// The maximum number of Scan segments to follow.
 const SEGMENTS_MAX: i64 = 8;
-/// How often a table is asked whether it is ready.
+/// The maximum number of DescribeTable polls.
 const POLLS_MAX: u32 = 120;
 
 /// The outcome of a call.
@@ -25,7 +25,7 @@ pub enum Outcome {
     Answer(Box<Answer>),
     /// The pages of a Query or Scan, joined.
     Pages(Value),
-    /// No answer: why.
+    /// The call got no answer.
     Nothing(Unreachable),
 }
 
@@ -74,7 +74,7 @@ impl Side {
         }
     }
 
-    /// Creates the tables and waits until they are ready; the answers to CreateTable.
+    /// Creates the tables and waits until they are ACTIVE. Returns the answers to CreateTable.
     pub async fn prepare(&mut self, program: &Program) -> Vec<Outcome> {
         let mut outcomes = Vec::new();
         for (name, table) in [FIRST_TABLE, SECOND_TABLE].into_iter().zip(&program.tables) {
@@ -86,7 +86,7 @@ impl Side {
                 let known = self.arns.entry(name).or_default();
                 *known = arn.unwrap_or("arn:none").to_owned();
                 if answer.is_ok() {
-                    self.settle(name).await;
+                    self.wait_until_active(name).await;
                 }
             }
             outcomes.push(outcome);
@@ -111,7 +111,7 @@ impl Side {
             other => return other,
         };
         match step.operation.as_str() {
-            "UpdateTable" | "CreateTable" => self.settle(table_name(step)).await,
+            "UpdateTable" | "CreateTable" => self.wait_until_active(table_name(step)).await,
             "Query" | "Scan" if step.reading == Reading::Pages => {
                 return self.pages(step, *first).await;
             }
@@ -174,7 +174,7 @@ impl Side {
     }
 
     /// Polls until a table and its indexes are ACTIVE, at most [`POLLS_MAX`] times.
-    async fn settle(&self, name: &str) {
+    async fn wait_until_active(&self, name: &str) {
         let described = json!({ "TableName": name }).to_string();
         for poll in 0..POLLS_MAX {
             let outcome = self.send("DescribeTable", described.clone()).await;
@@ -231,11 +231,11 @@ impl Side {
         if !text.contains("${") {
             return text;
         }
-        for (stands, letter) in [(FIRST_TABLE, 't'), (SECOND_TABLE, 'u')] {
-            if let Some(arn) = self.arns.get(stands) {
+        for (placeholder, letter) in [(FIRST_TABLE, 't'), (SECOND_TABLE, 'u')] {
+            if let Some(arn) = self.arns.get(placeholder) {
                 text = text.replace(&format!("${{{letter}.arn}}"), arn);
             }
-            text = text.replace(stands, &format!("{}-{letter}", self.prefix));
+            text = text.replace(placeholder, &format!("{}-{letter}", self.prefix));
         }
         text
     }
@@ -243,15 +243,15 @@ impl Side {
     /// Replaces table names and ARNs by placeholders.
     pub fn unnamed(&self, text: &str) -> String {
         let mut text = text.to_owned();
-        for (stands, letter) in [(FIRST_TABLE, 't'), (SECOND_TABLE, 'u')] {
+        for (placeholder, letter) in [(FIRST_TABLE, 't'), (SECOND_TABLE, 'u')] {
             if let Some(arn) = self
                 .arns
-                .get(stands)
+                .get(placeholder)
                 .filter(|arn| arn.starts_with("arn:aws"))
             {
                 text = text.replace(arn, &format!("${{{letter}.arn}}"));
             }
-            text = text.replace(&format!("{}-{letter}", self.prefix), stands);
+            text = text.replace(&format!("{}-{letter}", self.prefix), placeholder);
         }
         text
     }

@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 
 use super::known::{Class, KnownCauses};
 
-/// Between these lines of a Markdown file the section is written.
+/// The markers around the generated section of a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- exploration:begin -->\n", "<!-- exploration:end -->");
 
-/// The section.
+/// Renders the section.
 pub fn markdown(all: &[KnownCauses]) -> String {
     let mut text = String::from(
         "| target | steps | accepted by the model | answered differently | a record says the model is right | a document does | undecided |\n\
@@ -28,35 +28,35 @@ pub fn markdown(all: &[KnownCauses]) -> String {
             "| {title} | {} | {percent:.0} % | {} | {} | {} | {} |",
             measured.steps,
             measured.differences,
-            of(known, Class::RecordSaysModel),
-            of(known, Class::DocumentSaysModel),
-            of(known, Class::Undecided)
+            class_cell(known, Class::RecordSaysModel),
+            class_cell(known, Class::DocumentSaysModel),
+            class_cell(known, Class::Undecided)
         );
     }
     for known in all.iter().filter(|known| known.measured.is_some()) {
         let undecided: Vec<_> = known
             .causes
             .iter()
-            .filter(|judged| judged.class == Class::Undecided && judged.seen > 0)
+            .filter(|cause| cause.class == Class::Undecided && cause.seen > 0)
             .collect();
         if undecided.is_empty() {
             continue;
         }
         let _ = writeln!(text, "\nUndecided with {}, and how often:\n", known.target);
-        for judged in undecided {
-            let _ = writeln!(text, "- {} ({})", judged.about, judged.seen);
+        for cause in undecided {
+            let _ = writeln!(text, "- {} ({})", cause.about, cause.seen);
         }
     }
     text
 }
 
-/// Causes and calls of a class.
-fn of(known: &KnownCauses, class: Class) -> String {
+/// A table cell with the numbers of causes and calls in a class.
+fn class_cell(known: &KnownCauses, class: Class) -> String {
     let found: Vec<u64> = known
         .causes
         .iter()
-        .filter(|judged| judged.class == class && judged.seen > 0)
-        .map(|judged| judged.seen)
+        .filter(|cause| cause.class == class && cause.seen > 0)
+        .map(|cause| cause.seen)
         .collect();
     match found.len() {
         0 => "-".to_owned(),

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_alone_keeps_the_type() {
+    fn a_lone_placeholder_keeps_the_type_of_its_value() {
         assert_eq!(
             bindings().text("${created}").unwrap(),
             json!(1_700_000_000.5)

@@ -151,6 +151,7 @@ impl Driver {
                     let _task = self.caller.time.register_task();
                     self.caller.time.sleep_until(until_us).await;
                 }
+                // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
                 Step::Deed(operation) => {
                     // Applies back-pressure when operations take longer than the pauses between them.
                     let Ok(permit) = self.permits.clone().acquire_owned().await else {

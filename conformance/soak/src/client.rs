@@ -1,4 +1,6 @@
 //! Runs one client of the load, one call at a time.
+//!
+//! The *band* of a backup, restore or export is the interval in which it may read its items.
 
 use std::time::Duration;
 
@@ -37,6 +39,7 @@ pub(crate) async fn run_steps(
         match step {
             Step::Pause(pause) => sleep(caller, pause, bands, end_us).await,
             Step::Call(call) => call_all_pages(caller, number, *call).await,
+            // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
             Step::Deed(_) => {}
         }
     }

@@ -104,6 +104,7 @@ impl Report {
             lost.iter()
                 .map(|table| format!("{table} is gone, though it was never deleted")),
         );
+        // `oddities` counts the errors that kept an operation from completing.
         let left_out: u32 = notes.oddities.values().sum();
         if left_out > 0 {
             unjudged.push(format!("{left_out} checks were left out"));

@@ -31,7 +31,7 @@ pub enum Finding {
     More,
     /// Lower, beyond the noise.
     Less,
-    /// No difference was shown: the same service differs from itself by as much.
+    /// No significant difference: two measurements of one service differ by as much.
     None,
 }
 
@@ -82,16 +82,16 @@ pub fn median(sorted: &[f64]) -> Option<f64> {
 
 /// How many ratios to drop at each end: the largest k with P(Binomial(count, 1/2) <= k) <= 2.5 %.
 fn tail_count(count: usize) -> usize {
-    let coins = count as f64;
-    let mut chance = 0.5_f64.powf(coins);
+    let trials = count as f64;
+    let mut probability = 0.5_f64.powf(trials);
     let mut sum = 0.0;
-    for heads in 0..count {
-        sum += chance;
+    for successes in 0..count {
+        sum += probability;
         if sum > SIGNIFICANCE / 2.0 {
-            return heads.saturating_sub(1);
+            return successes.saturating_sub(1);
         }
-        let heads = heads as f64;
-        chance *= (coins - heads) / (heads + 1.0);
+        let successes = successes as f64;
+        probability *= (trials - successes) / (successes + 1.0);
     }
     0
 }

@@ -22,7 +22,7 @@ const WIDTH: f64 = 0.05;
 #[derive(Default)]
 struct Samples {
     requests: Vec<Vec<u8>>,
-    /// Why it does not take part.
+    /// Why the service is excluded from the measurement.
     excluded: Option<String>,
     per_s: Vec<f64>,
     ratios: Vec<f64>,

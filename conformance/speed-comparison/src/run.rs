@@ -209,7 +209,7 @@ async fn by_size(
         let mut points = Vec::new();
         for size in SIZES {
             progress(&format!("{} of {size} items", kind.name()));
-            let cells = in_turns(participants, *kind, size, until).await;
+            let cells = measure_interleaved(participants, *kind, size, until).await;
             points.push(Point { size, cells });
         }
         curves.push(Curve {
@@ -249,7 +249,7 @@ async fn by_versions(
             }
         }
         written = versions;
-        let cells = in_turns(participants, Kind::Rewind, size, until).await;
+        let cells = measure_interleaved(participants, Kind::Rewind, size, until).await;
         points.push(Point {
             size: versions,
             cells,
@@ -262,7 +262,7 @@ async fn by_versions(
     }
 }
 
-async fn in_turns(
+async fn measure_interleaved(
     participants: &mut [Participant],
     kind: Kind,
     size: usize,

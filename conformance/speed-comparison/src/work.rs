@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_stay_within_the_table_and_transactions_apart() {
+    fn writes_stay_within_the_table_and_transactions_do_not_overlap() {
         let mut seen = BTreeSet::new();
         for body in ALL
             .iter()

@@ -1,4 +1,6 @@
 //! Takes and restores backups during the load. The rows of each restored copy go into the history as an *artefact*.
+//!
+//! The *anchor* of a backup, restore or export is its nominal time.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -292,6 +294,7 @@ impl Driver {
         let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
         let counts = match failure {
             Failure::Broken(_) => &mut notes.contradictions,
+            // `oddities` counts the errors that kept an operation from completing.
             Failure::Unjudged(_) | Failure::Harmful(_) => &mut notes.oddities,
         };
         let first = counts

@@ -95,7 +95,7 @@ mod tests {
         assert!(run.is_dir() && !log.exists());
 
         let mut guard = Guard::spawn(&shell, &profile, true).unwrap();
-        // As when this process dies.
+        // Simulates the death of this process.
         drop(guard.0.stdin.take());
         let begun = Instant::now();
         while run.exists() && begun.elapsed() < Duration::from_secs(20) {

@@ -1,5 +1,5 @@
-//! Files and options of commit 81a9360, the first release: each goes on working whole. The files lie beside this one, as
-//! that commit wrote them; those of the simulation are read by its own tests.
+//! Files and options of the first release (commit 81a9360) keep working without loss. The fixtures in this folder were
+//! written by that commit. The simulation tests its own files.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -1,4 +1,4 @@
-//! The public names of the first release stand where they stood: that this compiles is the test.
+//! Every public path of the first release still resolves. The test passes if this file compiles.
 #![allow(unused_imports)]
 
 use lookback_checker::contract::{

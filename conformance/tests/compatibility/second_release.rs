@@ -22,7 +22,7 @@ fn value(name: &str) -> Value {
     text(name).parse().unwrap()
 }
 
-/// Every value of the old file is in what was read of it; members may have been added.
+/// Asserts that parsing preserved every value of the old file. Additional members are allowed.
 fn assert_kept(old: &Value, read: &Value, path: &str) {
     match old {
         Value::Object(members) => {

@@ -1,4 +1,4 @@
-//! Mutants of writes and batches: ITEM-012, -014 to -017, -025; of the names in them: VALIDATION.
+//! Mutants of item writes and batches (ITEM-012, -014 to -017, -025) and of their table name checks (VALIDATION-003).
 
 use crate::prelude::*;
 

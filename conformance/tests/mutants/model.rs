@@ -247,7 +247,7 @@ impl Model {
         self.ahead_us += (seconds * 1e6) as i64;
     }
 
-    /// The present, in seconds since the Unix epoch.
+    /// The current time, in seconds since the Unix epoch.
     pub fn now_s(&self) -> f64 {
         (self.now_us + self.ahead_us) as f64 / 1e6
     }
@@ -401,14 +401,14 @@ pub fn unmodified() -> Behaviour {
     Arc::new(|model, call| model.forward(&call))
 }
 
-/// A mutated model, ready for the harness.
+/// A mutated model that the runner can use as a backend.
 pub struct Mutated {
     model: Model,
     behaviour: Behaviour,
 }
 
 impl Mutated {
-    /// A fresh model behind this behaviour.
+    /// Wraps a new model in this behaviour.
     pub fn new(behaviour: &Behaviour) -> Self {
         Self {
             model: Model::new(),

@@ -55,8 +55,8 @@ pub fn mutants() -> Vec<Mutant> {
             .on("CreateBackup")
             .when(|_, call| (3..=255).contains(&call.text("BackupName").len()))
             .handles(|model, call| {
-                let strange = |letter: char| !letter.is_ascii_alphanumeric();
-                under_name(model, &call, |name| name.replace(strange, "-"))
+                let is_special = |letter: char| !letter.is_ascii_alphanumeric();
+                under_name(model, &call, |name| name.replace(is_special, "-"))
             }),
         mutant("no-dots-in-backup-names", "VALIDATION-005")
             .does("A backup's name may not hold a dot.")

@@ -162,7 +162,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let known = lookback_protocol::shape::api().unwrap();
                 let operation = known.operations.get(call.operation());
                 let mut members = call.body.as_object().into_iter().flat_map(|it| it.keys());
-                operation.is_some_and(|operation| members.any(|name| !knows(operation, name)))
+                operation.is_some_and(|operation| members.any(|name| !has_member(operation, name)))
             })
             .rejects("ValidationException"),
         mutant("empty-objects-instead-of-empty-bodies", "WIRE-014")
@@ -212,7 +212,7 @@ fn header(answer: &mut RawAnswer, name: &str, reported: &str) {
 }
 
 /// Whether an operation's request has a member of this name.
-fn knows(operation: &ApiOperation, name: &str) -> bool {
+fn has_member(operation: &ApiOperation, name: &str) -> bool {
     match &operation.input.kind {
         Kind::Structure(members) => members.iter().any(|member| member.name == name),
         _ => false,

@@ -73,7 +73,7 @@ fn passwords_and_tls_follow_libpq_and_no_password_is_written() {
     ] {
         server.ends(&mut soak(options), status, message);
     }
-    let talkative = profile(
+    let prints_password = profile(
         1,
         r#"psql "$LB_URL" -Atc "SELECT 'logged in'"; echo "$LB_URL"; false"#,
     );
@@ -93,7 +93,7 @@ fn passwords_and_tls_follow_libpq_and_no_password_is_written() {
     ] {
         assert!(
             !server
-                .ends(&mut server.soak(&talkative, &url), status, message)
+                .ends(&mut server.soak(&prints_password, &url), status, message)
                 .contains("sesame"),
             "{url}"
         );

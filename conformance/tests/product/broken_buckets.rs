@@ -1,5 +1,5 @@
-//! Exports and imports where the place breaks: whatever fails, and whenever, they end FAILED, stay describable and leave no
-//! half-written manifest (EXPORT-FULL-013, EXPORT-FORMAT-026).
+//! Exports and imports on a failing object store. Whichever request fails, the job ends FAILED, can still be described, and
+//! leaves no partial manifest (EXPORT-FULL-013, EXPORT-FORMAT-026).
 
 use std::fmt;
 use std::io;
@@ -23,66 +23,68 @@ use serde_json::{Value, json};
 
 use crate::orders::Orders;
 
-/// How a place breaks.
+/// How the object store fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Breaks {
-    /// One write finds no room, the next ones do.
+enum Fault {
+    /// One write fails with a full disk; later writes succeed.
     FullOnce,
-    /// From one write on there is no room.
+    /// One write and all later writes fail with a full disk.
     Full,
-    /// From one request on, reads and deletions included, nobody answers.
-    Lost,
-    /// One write hits a defect.
+    /// One request and all later requests, including reads and deletions, fail with a connection reset.
+    ConnectionLost,
+    /// One write panics.
     Panics,
 }
 
-/// A place in memory that breaks at a request.
+/// An in-memory object store that fails at a given request.
 #[derive(Debug)]
-struct Broken {
+struct FaultyStore {
     inner: InMemory,
-    how: Breaks,
-    /// The request that meets it, from 0.
+    fault: Fault,
+    /// The zero-based index of the first failing request.
     at: usize,
-    seen: AtomicUsize,
+    requests: AtomicUsize,
 }
 
-impl fmt::Display for Broken {
+impl fmt::Display for FaultyStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a place that breaks")
+        write!(f, "a faulty store")
     }
 }
 
-impl Broken {
-    fn new(how: Breaks, at: usize) -> Arc<Self> {
+impl FaultyStore {
+    fn new(fault: Fault, at: usize) -> Arc<Self> {
         Arc::new(Self {
             inner: InMemory::new(),
-            how,
+            fault,
             at,
-            seen: AtomicUsize::new(0),
+            requests: AtomicUsize::new(0),
         })
     }
 
-    /// A request: a write, or something else.
-    fn meet(&self, write: bool) -> Result<()> {
-        if !write && self.how != Breaks::Lost {
+    /// Counts a request, and fails it if the fault is due.
+    fn inject_fault(&self, write: bool) -> Result<()> {
+        if !write && self.fault != Fault::ConnectionLost {
             return Ok(());
         }
-        let number = self.seen.fetch_add(1, Ordering::SeqCst);
+        let number = self.requests.fetch_add(1, Ordering::SeqCst);
         let broken = |error: io::Error| Error::Generic {
             store: "broken",
             source: Box::new(error),
         };
-        match self.how {
-            Breaks::FullOnce if number == self.at => Err(broken(io::ErrorKind::StorageFull.into())),
-            Breaks::Full if number >= self.at => Err(broken(io::ErrorKind::StorageFull.into())),
-            Breaks::Lost if number >= self.at => Err(broken(io::ErrorKind::ConnectionReset.into())),
-            Breaks::Panics if number == self.at => panic!("a defect, on purpose"),
+        match self.fault {
+            Fault::FullOnce if number == self.at => Err(broken(io::ErrorKind::StorageFull.into())),
+            Fault::Full if number >= self.at => Err(broken(io::ErrorKind::StorageFull.into())),
+            Fault::ConnectionLost if number >= self.at => {
+                Err(broken(io::ErrorKind::ConnectionReset.into()))
+            }
+            Fault::Panics if number == self.at => panic!("an injected panic"),
             _ => Ok(()),
         }
     }
 
-    fn has_broken(&self) -> bool {
-        self.seen.load(Ordering::SeqCst) > self.at
+    fn has_failed(&self) -> bool {
+        self.requests.load(Ordering::SeqCst) > self.at
     }
 
     async fn keys(&self) -> Vec<String> {
@@ -96,33 +98,38 @@ impl Broken {
 }
 
 #[async_trait]
-impl ObjectStore for Broken {
-    async fn put_opts(&self, at: &Path, body: PutPayload, how: PutOptions) -> Result<PutResult> {
-        self.meet(true)?;
-        self.inner.put_opts(at, body, how).await
+impl ObjectStore for FaultyStore {
+    async fn put_opts(
+        &self,
+        at: &Path,
+        body: PutPayload,
+        options: PutOptions,
+    ) -> Result<PutResult> {
+        self.inject_fault(true)?;
+        self.inner.put_opts(at, body, options).await
     }
 
     async fn put_multipart_opts(
         &self,
         at: &Path,
-        how: PutMultipartOptions,
+        options: PutMultipartOptions,
     ) -> Result<Box<dyn MultipartUpload>> {
-        self.meet(true)?;
-        self.inner.put_multipart_opts(at, how).await
+        self.inject_fault(true)?;
+        self.inner.put_multipart_opts(at, options).await
     }
 
-    async fn get_opts(&self, at: &Path, how: GetOptions) -> Result<GetResult> {
-        self.meet(false)?;
-        self.inner.get_opts(at, how).await
+    async fn get_opts(&self, at: &Path, options: GetOptions) -> Result<GetResult> {
+        self.inject_fault(false)?;
+        self.inner.get_opts(at, options).await
     }
 
     fn delete_stream(
         &self,
-        places: BoxStream<'static, Result<Path>>,
+        paths: BoxStream<'static, Result<Path>>,
     ) -> BoxStream<'static, Result<Path>> {
         use futures::StreamExt;
-        match self.meet(false) {
-            Ok(()) => self.inner.delete_stream(places),
+        match self.inject_fault(false) {
+            Ok(()) => self.inner.delete_stream(paths),
             Err(error) => futures::stream::once(async { Err(error) }).boxed(),
         }
     }
@@ -135,23 +142,23 @@ impl ObjectStore for Broken {
         self.inner.list_with_delimiter(prefix).await
     }
 
-    async fn copy_opts(&self, from: &Path, to: &Path, how: CopyOptions) -> Result<()> {
-        self.inner.copy_opts(from, to, how).await
+    async fn copy_opts(&self, from: &Path, to: &Path, options: CopyOptions) -> Result<()> {
+        self.inner.copy_opts(from, to, options).await
     }
 }
 
 /// A model with a bucket and a table of three items.
-async fn world(place: Arc<dyn ObjectStore>) -> Orders<Model> {
-    let store = Store::within(place);
+async fn fixture(objects: Arc<dyn ObjectStore>) -> Orders<Model> {
+    let store = Store::within(objects);
     store.create_bucket("files", None).unwrap();
     Orders::on(Model::new(Settings::default()).with_store(store)).await
 }
 
-fn to_files() -> Value {
+fn export_request() -> Value {
     json!({ "S3Bucket": "files" })
 }
 
-fn is_failed(export: &Value) {
+fn assert_failed(export: &Value) {
     assert_eq!(export["ExportStatus"], "FAILED", "{export}");
     assert_eq!(export["FailureCode"], "UNKNOWN", "{export}");
     assert!(export["FailureMessage"].is_string(), "{export}");
@@ -159,43 +166,43 @@ fn is_failed(export: &Value) {
     assert!(export.get("ExportManifest").is_none(), "{export}");
 }
 
-/// Breaks at each request in turn until an export is complete nevertheless; gives what each one before has left behind.
-async fn at_each_request(how: Breaks) -> Vec<Vec<String>> {
-    let mut left = Vec::new();
+/// Injects the fault at request 0, 1, 2 and so on until an export completes. Returns the keys that each failed export left.
+async fn fail_each_request(fault: Fault) -> Vec<Vec<String>> {
+    let mut leftovers = Vec::new();
     for at in 0.. {
-        let place = Broken::new(how, at);
-        let world = world(Arc::clone(&place) as Arc<dyn ObjectStore>).await;
-        let export = world.export(to_files()).await;
+        let objects = FaultyStore::new(fault, at);
+        let orders = fixture(Arc::clone(&objects) as Arc<dyn ObjectStore>).await;
+        let export = orders.export(export_request()).await;
         if export["ExportStatus"] == "COMPLETED" {
             break;
         }
-        assert!(place.has_broken());
-        is_failed(&export);
-        left.push(place.keys().await);
+        assert!(objects.has_failed());
+        assert_failed(&export);
+        leftovers.push(objects.keys().await);
     }
-    left
+    leftovers
 }
 
 #[tokio::test]
-async fn wherever_the_disk_is_full_the_export_fails_and_leaves_no_manifest() {
-    for how in [Breaks::FullOnce, Breaks::Full] {
-        let left = at_each_request(how).await;
+async fn a_full_disk_at_any_write_fails_the_export_without_a_manifest() {
+    for fault in [Fault::FullOnce, Fault::Full] {
+        let leftovers = fail_each_request(fault).await;
         // _started, four data files, four manifests: a write each.
-        assert_eq!(left.len(), 9, "{how:?}");
-        for keys in &left {
+        assert_eq!(leftovers.len(), 9, "{fault:?}");
+        for keys in &leftovers {
             assert!(keys.iter().all(|key| !key.contains("manifest")), "{keys:?}");
         }
-        assert!(left[0].is_empty());
-        assert_eq!(left[8].len(), 5, "{:?}", left[8]);
+        assert!(leftovers[0].is_empty());
+        assert_eq!(leftovers[8].len(), 5, "{:?}", leftovers[8]);
     }
 }
 
 #[tokio::test]
-async fn wherever_the_connection_is_lost_the_export_fails_and_never_looks_complete() {
-    let left = at_each_request(Breaks::Lost).await;
-    // One request looks for an earlier export. Then each object is written and looked at, until the last one is written.
-    assert_eq!(left.len(), 18);
-    for keys in &left {
+async fn a_lost_connection_at_any_request_fails_the_export_without_a_summary() {
+    let leftovers = fail_each_request(Fault::ConnectionLost).await;
+    // One request checks for an earlier export. Each object then takes a write and a metadata read, up to the last write.
+    assert_eq!(leftovers.len(), 18);
+    for keys in &leftovers {
         let summary = keys
             .iter()
             .find(|key| key.ends_with("manifest-summary.json"));
@@ -204,10 +211,10 @@ async fn wherever_the_connection_is_lost_the_export_fails_and_never_looks_comple
 }
 
 #[tokio::test]
-async fn a_defect_in_the_worker_ends_the_export() {
-    let left = at_each_request(Breaks::Panics).await;
-    assert_eq!(left.len(), 9);
-    for keys in &left {
+async fn a_worker_panic_fails_the_export() {
+    let leftovers = fail_each_request(Fault::Panics).await;
+    assert_eq!(leftovers.len(), 9);
+    for keys in &leftovers {
         assert!(
             keys.iter()
                 .all(|key| !key.ends_with("manifest-summary.json")),
@@ -217,53 +224,60 @@ async fn a_defect_in_the_worker_ends_the_export() {
 }
 
 #[tokio::test]
-async fn an_export_goes_on_where_another_has_failed() {
-    let place = Broken::new(Breaks::FullOnce, 3);
-    let world = world(place).await;
-    is_failed(&world.export(to_files()).await);
-    assert_eq!(world.export(to_files()).await["ExportStatus"], "COMPLETED");
+async fn an_export_succeeds_after_a_failed_one() {
+    let objects = FaultyStore::new(Fault::FullOnce, 3);
+    let orders = fixture(objects).await;
+    assert_failed(&orders.export(export_request()).await);
+    assert_eq!(
+        orders.export(export_request()).await["ExportStatus"],
+        "COMPLETED"
+    );
 }
 
-/// EXPORT-FORMAT-004: it proves that the bucket can be written.
+/// The `_started` object proves that the bucket is writable (EXPORT-FORMAT-004).
 #[tokio::test]
-async fn the_first_object_is_there_as_soon_as_the_export_is_asked_for() {
-    let place = Broken::new(Breaks::Full, usize::MAX);
-    let world = world(Arc::clone(&place) as Arc<dyn ObjectStore>).await;
-    let arn = world.start_export(to_files()).await;
+async fn the_start_marker_is_written_when_the_export_is_requested() {
+    let objects = FaultyStore::new(Fault::Full, usize::MAX);
+    let orders = fixture(Arc::clone(&objects) as Arc<dyn ObjectStore>).await;
+    let arn = orders.start_export(export_request()).await;
     let id = arn.as_str().unwrap().rsplit('/').next().unwrap();
     let started = format!("files/AWSDynamoDB/{id}/_started");
-    assert_eq!(place.keys().await, [started]);
-    let export = world.describe_export(&arn).await;
+    assert_eq!(objects.keys().await, [started]);
+    let export = orders.describe_export(&arn).await;
     assert_eq!(export["ExportStatus"], "IN_PROGRESS");
 }
 
 #[tokio::test]
-async fn an_export_that_could_not_begin_is_in_progress_until_it_fails_for_good() {
-    let place = Broken::new(Breaks::FullOnce, 0);
-    let world = world(Arc::clone(&place) as Arc<dyn ObjectStore>).await;
-    let arn = world.start_export(to_files()).await;
-    let export = world.describe_export(&arn).await;
+async fn an_export_without_its_start_marker_stays_in_progress_and_then_fails() {
+    let objects = FaultyStore::new(Fault::FullOnce, 0);
+    let orders = fixture(Arc::clone(&objects) as Arc<dyn ObjectStore>).await;
+    let arn = orders.start_export(export_request()).await;
+    let export = orders.describe_export(&arn).await;
     assert_eq!(export["ExportStatus"], "IN_PROGRESS");
-    world.target.wait(Duration::from_secs(3600)).await.unwrap();
-    is_failed(&world.describe_export(&arn).await);
-    assert!(place.keys().await.is_empty());
+    orders.target.wait(Duration::from_secs(3600)).await.unwrap();
+    assert_failed(&orders.describe_export(&arn).await);
+    assert!(objects.keys().await.is_empty());
 }
 
 #[tokio::test]
-async fn an_import_ends_where_the_connection_is_lost() {
-    // Putting the object is three requests; then it is read.
-    let mut ends = Vec::new();
-    for at in 2..6 {
-        let place = Broken::new(Breaks::Lost, at);
+async fn an_import_fails_only_if_its_connection_is_lost() {
+    // Move the fault through the import's requests until it falls after the last one.
+    let mut statuses = Vec::new();
+    for at in 0..4 {
+        let objects = FaultyStore::new(Fault::ConnectionLost, at);
         let line = b"{\"Item\":{\"pk\":{\"S\":\"a\"}}}\n".to_vec();
         let path = Path::from("files/in/a.json");
-        place.inner.put(&path, line.into()).await.unwrap();
-        let world = world(Arc::clone(&place) as Arc<dyn ObjectStore>).await;
-        let import = world
+        objects.inner.put(&path, line.into()).await.unwrap();
+        let orders = fixture(Arc::clone(&objects) as Arc<dyn ObjectStore>).await;
+        let import = orders
             .import(json!({ "S3Bucket": "files", "S3KeyPrefix": "in/" }), "NONE")
             .await;
-        ends.push(import["ImportStatus"].as_str().unwrap().to_owned());
-        assert_eq!(import["ImportStatus"] == "FAILED", place.has_broken());
+        statuses.push(import["ImportStatus"].as_str().unwrap().to_owned());
+        assert_eq!(import["ImportStatus"] == "FAILED", objects.has_failed());
     }
-    assert!(ends.iter().any(|end| end == "COMPLETED"), "{ends:?}");
+    assert_eq!(statuses[0], "FAILED");
+    assert!(
+        statuses.iter().any(|status| status == "COMPLETED"),
+        "{statuses:?}"
+    );
 }

@@ -1,4 +1,4 @@
-//! Exports and imports of the reference server: memory, a folder and an endpoint; what goes wrong ends FAILED.
+//! Exports and imports of the reference server with each object store: memory, a folder and an S3 endpoint.
 
 use std::ops::Deref;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -17,13 +17,13 @@ use tokio::net::TcpListener;
 
 use crate::orders::Orders;
 
-/// A server with objects at a place, and a table with three items in it.
-struct World {
+/// A running server with a table of three items.
+struct Fixture {
     orders: Orders<Endpoint>,
     _running: Running,
 }
 
-impl Deref for World {
+impl Deref for Fixture {
     type Target = Orders<Endpoint>;
 
     fn deref(&self) -> &Orders<Endpoint> {
@@ -31,7 +31,7 @@ impl Deref for World {
     }
 }
 
-impl World {
+impl Fixture {
     async fn new(s3: Location, clock: ClockKind) -> Self {
         Self::with(Config {
             clock,
@@ -51,16 +51,16 @@ impl World {
         }
     }
 
-    /// One that keeps its objects in a folder.
-    async fn within(folder: &TempDir) -> Self {
-        let place = Location::Folder(folder.path().to_owned());
-        Self::new(place, ClockKind::Manual).await
+    /// A server that stores its objects in a folder.
+    async fn in_folder(folder: &TempDir) -> Self {
+        let location = Location::Folder(folder.path().to_owned());
+        Self::new(location, ClockKind::Manual).await
     }
 
-    /// One that keeps its objects at another one.
-    async fn beside(there: &Self) -> Self {
-        let place = Location::Endpoint(there.url().parse().unwrap());
-        Self::new(place, ClockKind::Manual).await
+    /// A server that uses another server as its S3 endpoint.
+    async fn with_s3_at(remote: &Self) -> Self {
+        let location = Location::Endpoint(remote.url().parse().unwrap());
+        Self::new(location, ClockKind::Manual).await
     }
 
     fn url(&self) -> String {
@@ -78,82 +78,82 @@ impl World {
 }
 
 /// Exports to a bucket `files`, and imports what was exported.
-async fn round(world: &World, prefix: &str) -> String {
-    let manifest = exported(world, prefix).await;
+async fn round_trip(fixture: &Fixture, prefix: &str) -> String {
+    let manifest = exported(fixture, prefix).await;
     let data = manifest.replace("manifest-summary.json", "data/");
     let source = json!({ "S3Bucket": "files", "S3KeyPrefix": data });
-    let import = world.import(source, "GZIP").await;
+    let import = fixture.import(source, "GZIP").await;
     assert_eq!(import["ImportStatus"], "COMPLETED", "{prefix}: {import}");
-    let scanned = world.ask("Scan", json!({ "TableName": "again" })).await;
+    let scanned = fixture.ask("Scan", json!({ "TableName": "again" })).await;
     assert_eq!(scanned["Count"], 3);
     manifest
 }
 
-/// Exports to a bucket `files`; the key of the manifest.
-async fn exported(world: &World, prefix: &str) -> String {
+/// Exports to the bucket `files`. Returns the key of the manifest.
+async fn exported(fixture: &Fixture, prefix: &str) -> String {
     let request = json!({ "S3Bucket": "files", "S3Prefix": prefix });
-    let export = world.export(request).await;
+    let export = fixture.export(request).await;
     assert_eq!(export["ExportStatus"], "COMPLETED", "{export}");
     assert_eq!(export["ItemCount"], 3);
     export["ExportManifest"].as_str().unwrap().to_owned()
 }
 
-/// The same with a bucket of its own, which is taken away again.
-async fn whole_round(world: &World) {
-    world.buckets().create("files").await.unwrap();
-    let manifest = round(world, "nightly").await;
-    let summary = world.buckets().get("files", &manifest).await.unwrap();
+/// Creates the bucket, exports and imports, checks the manifest, and removes the bucket.
+async fn round_trip_in_new_bucket(fixture: &Fixture) {
+    fixture.buckets().create("files").await.unwrap();
+    let manifest = round_trip(fixture, "nightly").await;
+    let summary = fixture.buckets().get("files", &manifest).await.unwrap();
     let summary: Value = serde_json::from_slice(&summary.bytes).unwrap();
     assert_eq!(summary["itemCount"], 3);
-    world.buckets().remove("files").await.unwrap();
+    fixture.buckets().remove("files").await.unwrap();
 }
 
 #[tokio::test]
 async fn memory_is_exported_to_and_imported_from() {
-    whole_round(&World::new(Location::Memory, ClockKind::Manual).await).await;
+    round_trip_in_new_bucket(&Fixture::new(Location::Memory, ClockKind::Manual).await).await;
 }
 
 #[tokio::test]
-async fn a_clock_that_runs_by_itself_finds_what_is_due() {
-    whole_round(&World::new(Location::Memory, ClockKind::Real).await).await;
+async fn exports_and_imports_complete_on_a_real_clock() {
+    round_trip_in_new_bucket(&Fixture::new(Location::Memory, ClockKind::Real).await).await;
 }
 
 #[tokio::test]
 async fn a_folder_is_exported_to_and_imported_from() {
     let folder = tempdir().unwrap();
-    whole_round(&World::within(&folder).await).await;
+    round_trip_in_new_bucket(&Fixture::in_folder(&folder).await).await;
 }
 
 #[tokio::test]
 async fn an_endpoint_is_exported_to_and_imported_from() {
-    let there = World::new(Location::Memory, ClockKind::Manual).await;
-    let mut here = World::beside(&there).await;
-    here.orders.target = here.orders.target.with_s3(&there.url()).unwrap();
-    whole_round(&here).await;
+    let remote = Fixture::new(Location::Memory, ClockKind::Manual).await;
+    let mut local = Fixture::with_s3_at(&remote).await;
+    local.orders.target = local.orders.target.with_s3(&remote.url()).unwrap();
+    round_trip_in_new_bucket(&local).await;
 }
 
 /// EXPORT-FORMAT-001: a leading slash is kept, and what is below it is imported.
 #[tokio::test]
 async fn keys_with_slashes_anywhere_are_kept_at_an_endpoint() {
-    let there = World::new(Location::Memory, ClockKind::Manual).await;
-    there.buckets().create("files").await.unwrap();
+    let remote = Fixture::new(Location::Memory, ClockKind::Manual).await;
+    remote.buckets().create("files").await.unwrap();
     for prefix in ["/foo", "/f/", "//foo", "a//b c"] {
-        let here = World::beside(&there).await;
+        let local = Fixture::with_s3_at(&remote).await;
         let manifest = match prefix.contains("//") {
             // Such keys cannot be listed, and the import says so.
-            true => exported(&here, prefix).await,
-            false => round(&here, prefix).await,
+            true => exported(&local, prefix).await,
+            false => round_trip(&local, prefix).await,
         };
         assert!(manifest.starts_with(prefix));
-        assert!(there.keys("files").await.contains(&manifest));
+        assert!(remote.keys("files").await.contains(&manifest));
     }
 }
 
-/// What consoles make as folders holds no items.
+/// Folder markers, the empty objects that S3 consoles create, contribute no items.
 #[tokio::test]
 async fn a_whole_bucket_is_imported_from_an_endpoint() {
-    let there = World::new(Location::Memory, ClockKind::Manual).await;
-    let buckets = there.buckets();
+    let remote = Fixture::new(Location::Memory, ClockKind::Manual).await;
+    let buckets = remote.buckets();
     buckets.create("files").await.unwrap();
     let line = |key: &str| format!("{{\"Item\":{{\"pk\":{{\"S\":\"{key}\"}}}}}}\n").into_bytes();
     let gzip = |bytes: Vec<u8>| {
@@ -166,41 +166,45 @@ async fn a_whole_bucket_is_imported_from_an_endpoint() {
     for key in ["in/a", "/in/a", "/b", "50%/c", "d e"] {
         buckets.put("files", key, gzip(line(key))).await.unwrap();
     }
-    let here = World::beside(&there).await;
-    let import = here.import(json!({ "S3Bucket": "files" }), "GZIP").await;
+    let local = Fixture::with_s3_at(&remote).await;
+    let import = local.import(json!({ "S3Bucket": "files" }), "GZIP").await;
     assert_eq!(import["ImportStatus"], "COMPLETED", "{import}");
     assert_eq!(import["ImportedItemCount"], 5);
 }
 
-/// EXPORT-FORMAT-010: the list of files tells them, and whoever compares must find the same in any process.
+/// The manifest lists ETags (EXPORT-FORMAT-010), so a restarted server must return the same ones.
 #[tokio::test]
 async fn objects_and_their_etags_outlive_the_server() {
     let folder = tempdir().unwrap();
-    let world = World::within(&folder).await;
-    world.buckets().create("files").await.unwrap();
-    world.export(json!({ "S3Bucket": "files" })).await;
+    let fixture = Fixture::in_folder(&folder).await;
+    fixture.buckets().create("files").await.unwrap();
+    fixture.export(json!({ "S3Bucket": "files" })).await;
     let plain = b"one piece".to_vec();
-    world.buckets().put("files", "plain", plain).await.unwrap();
-    let before = world.buckets().list("files", "").await.unwrap();
-    drop(world);
-    let world = World::within(&folder).await;
-    let after = world.buckets().list("files", "").await.unwrap();
+    fixture
+        .buckets()
+        .put("files", "plain", plain)
+        .await
+        .unwrap();
+    let before = fixture.buckets().list("files", "").await.unwrap();
+    drop(fixture);
+    let fixture = Fixture::in_folder(&folder).await;
+    let after = fixture.buckets().list("files", "").await.unwrap();
     assert_eq!(after, before);
     let parts = after.iter().filter(|object| object.etag.ends_with("-1"));
     assert_eq!(parts.count(), 9, "{after:?}");
-    // Another version has another ETag.
+    // Changing the file changes its ETag.
     let data = after.iter().find(|one| one.key.ends_with(".gz")).unwrap();
     let path = folder.path().join("files").join(&data.key);
     std::fs::write(path, "something else").unwrap();
-    let other = world.buckets().get("files", &data.key).await.unwrap();
+    let other = fixture.buckets().get("files", &data.key).await.unwrap();
     assert_eq!(other.etag, Md5::of("something else").to_hex());
 }
 
 #[tokio::test]
 async fn a_missing_bucket_fails_the_export_and_not_the_request() {
     for clock in [ClockKind::Manual, ClockKind::Real] {
-        let world = World::new(Location::Memory, clock).await;
-        let export = world.export(json!({ "S3Bucket": "nowhere" })).await;
+        let fixture = Fixture::new(Location::Memory, clock).await;
+        let export = fixture.export(json!({ "S3Bucket": "nowhere" })).await;
         assert_eq!(export["ExportStatus"], "FAILED");
         assert_eq!(export["FailureCode"], "S3NoSuchBucket");
         assert!(export.get("ExportManifest").is_none());
@@ -208,41 +212,41 @@ async fn a_missing_bucket_fails_the_export_and_not_the_request() {
 }
 
 #[tokio::test]
-async fn a_missing_bucket_at_an_endpoint_is_told_as_such() {
-    let there = World::new(Location::Memory, ClockKind::Manual).await;
-    let here = World::beside(&there).await;
-    let export = here.export(json!({ "S3Bucket": "nowhere" })).await;
+async fn a_missing_bucket_at_an_endpoint_is_reported_as_no_such_bucket() {
+    let remote = Fixture::new(Location::Memory, ClockKind::Manual).await;
+    let local = Fixture::with_s3_at(&remote).await;
+    let export = local.export(json!({ "S3Bucket": "nowhere" })).await;
     assert_eq!(export["FailureCode"], "S3NoSuchBucket", "{export}");
-    let import = here.import(json!({ "S3Bucket": "nowhere" }), "GZIP").await;
+    let import = local.import(json!({ "S3Bucket": "nowhere" }), "GZIP").await;
     assert_eq!(import["FailureCode"], "S3NoSuchBucket", "{import}");
 }
 
 #[tokio::test]
-async fn a_bucket_of_somebody_else_is_denied() {
-    let world = World::new(Location::Memory, ClockKind::Manual).await;
-    world.buckets().create("files").await.unwrap();
-    let export = world
+async fn a_wrong_bucket_owner_is_denied() {
+    let fixture = Fixture::new(Location::Memory, ClockKind::Manual).await;
+    fixture.buckets().create("files").await.unwrap();
+    let export = fixture
         .export(json!({ "S3Bucket": "files", "S3BucketOwner": "444455556666" }))
         .await;
     assert_eq!(export["ExportStatus"], "FAILED");
     assert_eq!(export["FailureCode"], "S3AccessDenied");
-    assert!(world.keys("files").await.is_empty());
+    assert!(fixture.keys("files").await.is_empty());
 }
 
 #[tokio::test]
 async fn a_file_named_like_the_folder_of_an_export_is_no_obstacle() {
     let folder = tempdir().unwrap();
-    let world = World::within(&folder).await;
-    world.buckets().create("files").await.unwrap();
+    let fixture = Fixture::in_folder(&folder).await;
+    fixture.buckets().create("files").await.unwrap();
     std::fs::write(folder.path().join("files/März"), "in the way").unwrap();
-    round(&world, "März").await;
+    round_trip(&fixture, "März").await;
 }
 
 #[tokio::test]
 async fn a_second_run_from_the_same_instant_overwrites_no_export() {
     let folder = tempdir().unwrap();
-    let there = World::within(&folder).await;
-    there.buckets().create("files").await.unwrap();
+    let remote = Fixture::in_folder(&folder).await;
+    remote.buckets().create("files").await.unwrap();
     let export = async |s3| {
         let config = Config {
             clock: ClockKind::Manual,
@@ -250,7 +254,7 @@ async fn a_second_run_from_the_same_instant_overwrites_no_export() {
             start_us: Some(1_800_000_000_000_000),
             ..Config::default()
         };
-        World::with(config)
+        Fixture::with(config)
             .await
             .export(json!({ "S3Bucket": "files" }))
             .await
@@ -259,41 +263,42 @@ async fn a_second_run_from_the_same_instant_overwrites_no_export() {
     let second = export(Location::Folder(folder.path().to_owned())).await;
     assert_eq!(second["ExportStatus"], "COMPLETED");
     assert_ne!(second["ExportManifest"], first["ExportManifest"]);
-    let third = export(Location::Endpoint(there.url().parse().unwrap())).await;
+    let third = export(Location::Endpoint(remote.url().parse().unwrap())).await;
     assert!(
         third["FailureMessage"].to_string().contains("earlier run"),
         "{third}"
     );
 }
 
-/// Passes the first bytes of each connection on, as many connections as it is told, and breaks off all later ones.
-async fn breaks_after(url: &str, requests: usize) -> String {
+/// Starts a proxy that forwards the first `requests` requests and closes the connection of each later one. Returns its URL.
+async fn proxy_failing_after(url: &str, requests: usize) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let behind = url.trim_start_matches("http://").to_owned();
+    let upstream = url.trim_start_matches("http://").to_owned();
     let seen = std::sync::Arc::new(AtomicUsize::new(0));
     tokio::spawn(async move {
         while let Ok((mut client, _)) = listener.accept().await {
-            let (behind, seen) = (behind.clone(), seen.clone());
+            let (upstream, seen) = (upstream.clone(), seen.clone());
             tokio::spawn(async move {
-                let mut server = tokio::net::TcpStream::connect(behind).await.unwrap();
+                let mut server = tokio::net::TcpStream::connect(upstream).await.unwrap();
                 let (mut from_client, mut to_client) = client.split();
                 let (mut from_server, mut to_server) = server.split();
-                let upward = async {
-                    let mut piece = vec![0; 65_536];
-                    while let Ok(count @ 1..) = from_client.read(&mut piece).await {
-                        let text = String::from_utf8_lossy(&piece[..count]).into_owned();
-                        let begun = text.matches(" HTTP/1.1\r\n").count();
-                        if seen.fetch_add(begun, Ordering::SeqCst) + begun > requests {
+                let forward_requests = async {
+                    let mut buffer = vec![0; 65_536];
+                    while let Ok(count @ 1..) = from_client.read(&mut buffer).await {
+                        let text = String::from_utf8_lossy(&buffer[..count]).into_owned();
+                        let new_requests = text.matches(" HTTP/1.1\r\n").count();
+                        if seen.fetch_add(new_requests, Ordering::SeqCst) + new_requests > requests
+                        {
                             return;
                         }
-                        tokio::io::AsyncWriteExt::write_all(&mut to_server, &piece[..count])
+                        tokio::io::AsyncWriteExt::write_all(&mut to_server, &buffer[..count])
                             .await
                             .unwrap();
                     }
                 };
                 tokio::select! {
-                    () = upward => {}
+                    () = forward_requests => {}
                     _ = tokio::io::copy(&mut from_server, &mut to_client) => {}
                 }
             });
@@ -304,18 +309,18 @@ async fn breaks_after(url: &str, requests: usize) -> String {
 
 #[tokio::test]
 async fn a_connection_that_breaks_fails_the_export_and_leaves_no_manifest() {
-    let there = World::new(Location::Memory, ClockKind::Manual).await;
-    there.buckets().create("files").await.unwrap();
-    let broken = breaks_after(&there.url(), 4).await;
-    let here = World::new(
+    let remote = Fixture::new(Location::Memory, ClockKind::Manual).await;
+    remote.buckets().create("files").await.unwrap();
+    let broken = proxy_failing_after(&remote.url(), 4).await;
+    let local = Fixture::new(
         Location::Endpoint(broken.parse().unwrap()),
         ClockKind::Manual,
     )
     .await;
-    let export = here.export(json!({ "S3Bucket": "files" })).await;
+    let export = local.export(json!({ "S3Bucket": "files" })).await;
     assert_eq!(export["ExportStatus"], "FAILED", "{export}");
     assert_eq!(export["FailureCode"], "UNKNOWN");
-    let keys = there.keys("files").await;
+    let keys = remote.keys("files").await;
     assert!(
         !keys.is_empty(),
         "the connection should break in the middle"
@@ -324,12 +329,12 @@ async fn a_connection_that_breaks_fails_the_export_and_leaves_no_manifest() {
 }
 
 #[tokio::test]
-async fn what_is_not_there_is_told_in_words_of_s3() {
-    let world = World::new(Location::Memory, ClockKind::Manual).await;
-    let missing = world.buckets().get("nowhere", "x").await;
+async fn a_missing_object_is_an_error_and_bucket_calls_are_idempotent() {
+    let fixture = Fixture::new(Location::Memory, ClockKind::Manual).await;
+    let missing = fixture.buckets().get("nowhere", "x").await;
     assert_eq!(missing, Err(S3Error::Missing("object x".to_owned())));
-    world.buckets().create("files").await.unwrap();
-    // One's own bucket may be made again in us-east-1, as on the live service.
-    world.buckets().create("files").await.unwrap();
-    world.buckets().remove("nowhere").await.unwrap();
+    fixture.buckets().create("files").await.unwrap();
+    // As in S3, the owner may create an existing bucket again in us-east-1.
+    fixture.buckets().create("files").await.unwrap();
+    fixture.buckets().remove("nowhere").await.unwrap();
 }

@@ -1,4 +1,4 @@
-//! Exploration of the model, and of a model with a bug, which must be found, shrunk and told.
+//! Exploration of the model, and of a model with a bug, which must be found, shrunk and reported.
 
 use std::sync::Arc;
 
@@ -20,10 +20,10 @@ use lookback_reference::{Answer, Buckets, Caller, Service, Settings};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};
 
-/// A model that reads in one direction only.
-struct Forward(Service);
+/// A model that ignores `ScanIndexForward: false`.
+struct ForwardOnly(Service);
 
-impl Backend for Forward {
+impl Backend for ForwardOnly {
     fn answer(
         &mut self,
         now_us: i64,
@@ -50,7 +50,7 @@ fn model() -> TargetFactory {
 }
 
 fn forward() -> TargetFactory {
-    Arc::new(|| -> Arc<dyn Target> { Arc::new(Model::with(Box::new(Forward(service())))) })
+    Arc::new(|| -> Arc<dyn Target> { Arc::new(Model::with(Box::new(ForwardOnly(service())))) })
 }
 
 fn pair(target: TargetFactory, known: &KnownCauses) -> Pair {
@@ -82,7 +82,7 @@ async fn explored(pair: &Pair, plan: &Plan) -> CampaignResult {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_model_does_what_the_model_does_and_everything_is_reached() {
+async fn the_model_matches_itself_with_full_coverage() {
     let found = explored(&pair(model(), &KnownCauses::default()), &plan(12_000, true)).await;
     assert!(found.causes.is_empty(), "{:?}", found.causes);
     assert_eq!(found.coverage.gaps(&found.missing), Vec::<String>::new());
@@ -98,22 +98,26 @@ async fn a_bug_is_found_shrunk_and_saved_as_a_case() {
         (cause.operation.as_str(), cause.kind),
         ("Query", Kind::Body)
     );
-    let small = shrink(&pair, &plan, seen.examples[0].program, cause, 3_000)
+    let shrunk = shrink(&pair, &plan, seen.examples[0].program, cause, 3_000)
         .await
         .unwrap();
-    // Two items to have an order, and a query in it.
-    assert!(small.program.steps.len() <= 3, "{:#?}", small.program.steps);
+    // The minimum is two puts and a Query.
     assert!(
-        small
+        shrunk.program.steps.len() <= 3,
+        "{:#?}",
+        shrunk.program.steps
+    );
+    assert!(
+        shrunk
             .difference
             .request
             .contains("\"ScanIndexForward\":false")
     );
-    let text = case_file::text(&small, "forward", "lookback explore");
+    let text = case_file::text(&shrunk, "forward", "lookback explore");
     let case = load::parse("traces/x", "x.json", &text)
         .unwrap_or_else(|error| panic!("{error:?}\n{text}"));
     assert!(case.unspecified.is_some(), "an observation fails no target");
-    let text = asserting_case(&pair, &small, "lookback explore")
+    let text = asserting_case(&pair, &shrunk, "lookback explore")
         .await
         .expect("a clause backs the order of a Query");
     assert!(
@@ -167,7 +171,7 @@ async fn a_classified_cause_is_not_new() {
     assert!(seen > 0 && seen >= report.differences);
     let summary = "Everything is read forward (a document says the model is right)";
     assert!(report.text(&known).contains(summary));
-    // Every request is judged, not the first of its cause alone.
+    // Every request is classified, not only the first one of its cause.
     let all: u64 = report.causes.iter().map(CauseReport::count).sum();
     let strong = KnownCauses {
         causes: vec![Classification {
@@ -188,15 +192,15 @@ async fn a_classified_cause_is_not_new() {
         report.causes.iter().map(CauseReport::count).sum::<u64>(),
         all
     );
-    // By a file that knows nothing, nothing is judged.
+    // Without known causes, every difference is unclassified.
     report.judge(&Matchers::default());
     assert!(report.unjudged().next().is_some() && report.seen().is_empty());
 }
 
 /// A model that answers every Scan, Query and GetItem with this status and body.
-struct Reads(Service, u16, Value);
+struct FixedReads(Service, u16, Value);
 
-impl Backend for Reads {
+impl Backend for FixedReads {
     fn answer(
         &mut self,
         now_us: i64,
@@ -220,7 +224,7 @@ impl Backend for Reads {
 
 async fn with_reads(status: u16, body: Value) -> Report {
     let target: TargetFactory = Arc::new(move || -> Arc<dyn Target> {
-        Arc::new(Model::with(Box::new(Reads(
+        Arc::new(Model::with(Box::new(FixedReads(
             service(),
             status,
             body.clone(),

@@ -36,7 +36,7 @@ async fn the_first_signal_ends_the_run_and_what_was_found_is_written() {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     let mut process = Guarded::spawn(&mut command);
-    // Once it has made a table, it listens for signals.
+    // The signal handler is installed before the first table is created.
     let list = Request::of("ListTables", &json!({}));
     loop {
         let answer = started.endpoint.call(&list).await.unwrap();

@@ -1,6 +1,6 @@
-//! The recorded scenario of point-in-time recovery (records S1 to S20): every one of them has cases, and the reference
-//! passes those at the recorded pace. What only these records know is shown by it and demanded of nobody: there a case
-//! passes here and is unspecified where a target does not show it.
+//! The point-in-time recovery scenario that was recorded on DynamoDB (records S1 to S20). Each record has cases, which the
+//! model passes with the recorded durations. Behaviour that only these records show is not required of other services: such
+//! a case passes on the model, and is unspecified on a target that behaves differently.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use lookback_reference::Choices;
 
 use crate::reference::{corpus, run};
 
-/// The cases that rest on what one record shows of a member, a text or a duration.
+/// The cases whose only evidence is one recorded member, message or duration.
 const RECORDED_ONLY: [&str; 3] = [
     "pitr-cfg/recorded-twin-of-the-period",
     "pitr-restore/recorded-duration",
@@ -34,7 +34,7 @@ fn golden(corpus: &Corpus) -> Vec<&Case> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_record_has_a_case_that_passes_at_the_recorded_pace() {
+async fn every_record_has_a_case_that_passes_with_the_recorded_durations() {
     let corpus = corpus();
     let cases = golden(&corpus);
     let mut passes: BTreeMap<String, usize> = (1..=20).map(|n| (format!("S{n}"), 0)).collect();
@@ -50,7 +50,7 @@ async fn every_record_has_a_case_that_passes_at_the_recorded_pace() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_only_a_record_shows_fails_nobody() {
+async fn behaviour_known_from_one_record_fails_no_target() {
     let corpus = corpus();
     let cases = corpus.cases.iter();
     let cases: Vec<&Case> = cases
@@ -63,7 +63,7 @@ async fn what_only_a_record_shows_fails_nobody() {
             assert!(right, "{run:#?}");
         }
     }
-    // Without the member and at another pace: recorded, not judged.
+    // This seed omits the member and has other durations. The answers are recorded without a pass or a failure.
     let unspecified = run(Choices::adversarial(0), &cases).await;
     let unspecified = unspecified
         .iter()

@@ -1,4 +1,4 @@
-//! No command credits a named service with what the embedded server does.
+//! No command reports the embedded server's results under the name of another service.
 
 use lookback_conformance::target::{Identities, reference};
 use lookback_reference::Settings;

@@ -1,4 +1,4 @@
-//! A table of three items on any target, exported and imported.
+//! A fixture for export and import tests: the table `orders` with three items.
 
 use std::time::Duration;
 
@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Such a target.
+/// A target that holds the table.
 pub struct Orders<T> {
     pub target: T,
 }
 
 impl<T: Target> Orders<T> {
-    /// Makes the table, with recovery on.
+    /// Creates and fills the table, with point-in-time recovery enabled.
     pub async fn on(target: T) -> Self {
         let orders = Self { target };
         orders.ask("CreateTable", table("orders")).await;
@@ -31,7 +31,7 @@ impl<T: Target> Orders<T> {
         orders
     }
 
-    /// What the target answers; it is no error.
+    /// Sends a request, asserts success and returns the response body.
     pub async fn ask(&self, operation: &str, body: Value) -> Value {
         let answer = self.target.call(&Request::of(operation, &body)).await;
         let answer = Answer::new(answer.unwrap());
@@ -39,7 +39,7 @@ impl<T: Target> Orders<T> {
         answer.json.unwrap()
     }
 
-    /// Asks for an export; its ARN.
+    /// Starts an export and returns its ARN.
     pub async fn start_export(&self, mut request: Value) -> Value {
         let table = self.ask("DescribeTable", json!({ "TableName": "orders" }));
         request["TableArn"] = table.await["Table"]["TableArn"].take();

@@ -53,7 +53,7 @@ impl Folder {
 }
 
 #[test]
-fn a_run_that_judged_nothing_is_green_nowhere() {
+fn a_run_that_judged_nothing_passes_in_no_report() {
     let folder = Folder::new();
     let ended = folder.check("--case a/open --json r.json --html r.html --junit r.xml");
     assert_eq!(ended.status, Some(3), "{}{}", ended.out, ended.err);

@@ -8,7 +8,7 @@ use std::process::Command;
 use crate::program::{CommandOutput, ended};
 
 /// Copies `lookback` into an empty folder.
-fn alone(name: &str) -> PathBuf {
+fn isolated_copy(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let _gone = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
@@ -23,7 +23,7 @@ fn run(folder: &Path, words: &[&str]) -> CommandOutput {
 
 #[test]
 fn arguments_and_exit_status_are_forwarded() {
-    let folder = alone("sibling");
+    let folder = isolated_copy("sibling");
     let program = folder.join("lookback-simulate");
     fs::write(&program, "#!/bin/sh\necho \"$@\"\nexit 7\n").unwrap();
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
@@ -39,7 +39,7 @@ fn arguments_and_exit_status_are_forwarded() {
 
 #[test]
 fn a_missing_program_gets_installation_advice() {
-    let ended = run(&alone("no-sibling"), &["simulate", "--seeds", "2"]);
+    let ended = run(&isolated_copy("no-sibling"), &["simulate", "--seeds", "2"]);
     assert_eq!(ended.status, Some(2));
     assert!(ended.err.contains("--path sim/command"), "{}", ended.err);
 }

@@ -33,7 +33,10 @@ impl Shared {
         let begun = Instant::now();
         loop {
             match self.process.load(Ordering::SeqCst) {
-                0 => assert!(begun.elapsed() < Duration::from_secs(60), "nobody sends"),
+                0 => assert!(
+                    begun.elapsed() < Duration::from_secs(60),
+                    "no request arrived"
+                ),
                 process => return process,
             }
             std::thread::sleep(Duration::from_millis(1));

@@ -89,7 +89,7 @@ async fn serve(client: impl AsyncRead + AsyncWrite, server: TcpStream) {
     let (mut from_client, mut to_client) = tokio::io::split(client);
     let (mut from_server, mut to_server) = server.into_split();
     let back = tokio::io::copy(&mut from_server, &mut to_client);
-    let forth = async {
+    let to_upstream = async {
         let mut bytes = vec![0; 1 << 16];
         while let Ok(count) = from_client.read(&mut bytes).await {
             let text = String::from_utf8_lossy(&bytes[..count]);
@@ -105,6 +105,6 @@ async fn serve(client: impl AsyncRead + AsyncWrite, server: TcpStream) {
     };
     tokio::select! {
         _ = back => {}
-        () = forth => {}
+        () = to_upstream => {}
     }
 }

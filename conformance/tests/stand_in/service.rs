@@ -34,7 +34,7 @@ struct Shared {
 /// The model, with additional periodic throttles.
 struct ThrottlingModel {
     service: Service,
-    moody: bool,
+    throttles_periodically: bool,
     shared: Arc<Shared>,
     /// The last request's time on the server's clock, and on the service's.
     last_us: (i64, i64),
@@ -77,15 +77,17 @@ impl Backend for ThrottlingModel {
         let now_us = self.now_us(clock_us);
         let number = self.shared.requests.fetch_add(1, Ordering::SeqCst);
         let operation = target.unwrap_or_default();
-        let answer =
-            if self.moody && number.is_multiple_of(THROTTLE_EVERY) && may_be_throttled(operation) {
-                Answer::of_error(&ServiceError::new(
-                    ErrorCode::ThrottlingException,
-                    "Rate exceeded",
-                ))
-            } else {
-                Service::answer(&mut self.service, now_us, caller, target, body)
-            };
+        let answer = if self.throttles_periodically
+            && number.is_multiple_of(THROTTLE_EVERY)
+            && may_be_throttled(operation)
+        {
+            Answer::of_error(&ServiceError::new(
+                ErrorCode::ThrottlingException,
+                "Rate exceeded",
+            ))
+        } else {
+            Service::answer(&mut self.service, now_us, caller, target, body)
+        };
         if String::from_utf8_lossy(&answer.body).contains("Rate exceeded") {
             self.shared.throttled.fetch_add(1, Ordering::SeqCst);
         }
@@ -116,7 +118,7 @@ impl StandIn {
                 choices: Choices::typical(),
                 throttling,
             }),
-            moody: throttling == Throttling::Observed,
+            throttles_periodically: throttling == Throttling::Observed,
             shared: shared.clone(),
             last_us: (start_us, start_us),
         };
@@ -141,7 +143,7 @@ impl StandIn {
         self.shared.accelerated.store(true, Ordering::SeqCst);
     }
 
-    /// How many requests have come.
+    /// The number of requests received.
     pub fn requests(&self) -> u64 {
         self.shared.requests.load(Ordering::SeqCst)
     }
@@ -151,7 +153,7 @@ impl StandIn {
         self.shared.throttled.load(Ordering::SeqCst)
     }
 
-    /// Waits until so many requests have come.
+    /// Waits until the given number of requests has been received.
     pub async fn after(&self, requests: u64, running: &mut Running) {
         self.until(running, || self.requests() >= requests).await;
     }

@@ -1,4 +1,7 @@
 //! Checks one item of a backup, restore or export when the exact commit times are known (CONSISTENCY-005).
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! A *cut* is an instant at which an item may have been read.
 
 use lookback_protocol::value::Item;
 

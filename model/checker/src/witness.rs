@@ -1,4 +1,6 @@
 //! Builds and describes witnesses: minimal sets of operations that contradict each other.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
 
 mod altered;
 mod core;

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | full(T0) with incremental [T0, T1) applied = full(T1) | [`check_replay`] |
 //! | restore(T), scanned = full export at T | [`restored`] |
-//! | incremental [a, b) composed with [b, c) = incremental [a, c), but for records whose images are equal | [`composed`] |
+//! | incremental [a, b) composed with [b, c) = incremental [a, c), ignoring records with equal images | [`composed`] |
 //! | the same with NEW_IMAGE: the same effect on a table | [`composed_effect`] |
 //! | the JSON and the Ion export of one instant hold the same items | [`formats_agree`] |
 //! | export, then import = the same items; the counts add up | [`imported`] |

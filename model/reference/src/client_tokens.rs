@@ -23,13 +23,13 @@ pub(crate) enum Replay<A> {
 /// Maps the tokens of one operation, account and region to their requests and outcomes.
 #[derive(Debug, Default)]
 pub(crate) struct ClientTokens<R, A, const LIFETIME_S: i64> {
-    seen: BTreeMap<String, Seen<R, A>>,
+    seen: BTreeMap<String, TokenEntry<R, A>>,
     /// The tokens in order of expiry.
     expiries: VecDeque<(i64, String)>,
 }
 
 #[derive(Debug)]
-struct Seen<R, A> {
+struct TokenEntry<R, A> {
     request: R,
     outcome: A,
     expires_us: i64,
@@ -50,7 +50,7 @@ impl<R: PartialEq, A: Clone, const LIFETIME_S: i64> ClientTokens<R, A, LIFETIME_
     pub fn remember(&mut self, now_us: i64, token: String, request: R, outcome: A) {
         let expires_us = now_us + LIFETIME_S * SECOND_US;
         self.expiries.push_back((expires_us, token.clone()));
-        let seen = Seen {
+        let seen = TokenEntry {
             request,
             outcome,
             expires_us,
@@ -64,7 +64,7 @@ impl<R: PartialEq, A: Clone, const LIFETIME_S: i64> ClientTokens<R, A, LIFETIME_
             && *expires_us <= now_us
             && let Some((_, token)) = self.expiries.pop_front()
         {
-            // A token that was remembered again since has another expiry.
+            // A token that was stored again has a later expiry.
             if self
                 .seen
                 .get(&token)

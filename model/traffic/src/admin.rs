@@ -84,6 +84,7 @@ pub struct AdminOperations {
 impl AdminOperations {
     pub(crate) fn new(seed: u64, profile: &Profile) -> Self {
         let weight_of = |kind| {
+            // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
             let known = profile.deeds.iter().find(|(known, _)| *known == kind);
             known.map_or(0, |(_, weight)| *weight)
         };

@@ -20,7 +20,7 @@ const BEFORE_EDGE_US_MAX: u64 = 30_000;
 #[derive(Clone, Debug)]
 pub struct Client {
     pub(crate) draws: Draws,
-    /// A stream of its own, so that a seed gives the same calls with and without hard values.
+    /// A separate random stream, so that a seed gives the same calls with and without edge-case ("hard") values.
     pub(crate) hard_draws: Option<Draws>,
     pub(crate) profile: Profile,
     /// The key values of each table.

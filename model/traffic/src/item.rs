@@ -18,7 +18,7 @@ pub const ORDER: &str = "l";
 /// The attribute that pads an item to its size.
 const PAD: &str = "pad";
 
-/// How many items in a thousand carry hard attributes.
+/// How many items in a thousand carry edge-case ("hard") attributes.
 const HARD_PER_MILLE: u32 = 400;
 /// The number of distinct values of [`GROUP`].
 const GROUPS: u64 = 4;

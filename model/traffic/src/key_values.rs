@@ -1,4 +1,4 @@
-//! Maps the numbers of keys to attribute values: plain ones, or hard ones from the dataset.
+//! Maps key numbers to attribute values: ordinary ("plain") ones, or edge cases ("hard") from the dataset.
 
 use lookback_protocol::wire::{WireItem, WireValue};
 
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn colliding_keys_meet_even_in_a_small_table() {
+    fn colliding_keys_occur_even_in_a_small_table() {
         let pair =
             ["9007199254740992", "9007199254740993"].map(|text| WireValue::N(text.to_owned()));
         assert!((0..200).any(|seed| {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::draws::Draws;
 
-/// How popular the keys of a table are.
+/// The distribution of accesses over a table's keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Popularity {
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn the_second_of_zipf_is_half_as_popular_as_the_first() {
+    fn the_second_zipf_key_is_half_as_frequent_as_the_first() {
         let times = drawn(Popularity::Zipf);
         let ratio = f64::from(times[0]) / f64::from(times[1]);
         assert!((1.8..2.2).contains(&ratio), "{times:?}");

@@ -35,7 +35,7 @@ pub struct Cursors {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Endless {
-    /// A cursor came a second time.
+    /// A cursor was repeated.
     Repeated,
     /// There are more pages than this.
     Beyond(usize),

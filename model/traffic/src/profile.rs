@@ -13,7 +13,7 @@ use crate::table::{KeyType, Projected, TableShape};
 pub struct Profile {
     /// The tables.
     pub tables: Vec<TableShape>,
-    /// How popular the keys of each table are.
+    /// The distribution of accesses over each table's keys.
     pub popularity: Popularity,
     /// How large items are.
     pub sizes: Sizes,

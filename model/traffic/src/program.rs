@@ -34,9 +34,9 @@ pub mod tree {
     pub use proptest::strategy::ValueTree;
 }
 
-/// Stands for the name of the first table in a body; `${t.arn}` for its ARN.
+/// The placeholder for the first table's name in a body. `${t.arn}` is its ARN.
 pub const FIRST_TABLE: &str = "${t}";
-/// Stands for the name of the second table in a body; `${u.arn}` for its ARN.
+/// The placeholder for the second table's name in a body. `${u.arn}` is its ARN.
 pub const SECOND_TABLE: &str = "${u}";
 
 /// A sequence of calls on its own tables.
@@ -44,21 +44,21 @@ pub const SECOND_TABLE: &str = "${u}";
 pub struct Program {
     /// The CreateTable requests of its tables: one or two, named [`FIRST_TABLE`] and [`SECOND_TABLE`].
     pub tables: Vec<Value>,
-    /// What is called, in order.
+    /// The calls, in order.
     pub steps: Vec<ProgramStep>,
 }
 
 /// One call of a program.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ProgramStep {
-    /// The time that passes before it, in seconds; only where clocks can be moved.
+    /// The wait before the call, in seconds. Used only with movable clocks.
     #[serde(default)]
     pub gap_s: u32,
     /// The operation's name.
     pub operation: String,
     /// The request's body.
     pub body: Body,
-    /// How the answer is to be read.
+    /// Which part of the answer is compared.
     #[serde(default)]
     pub reading: Reading,
 }
@@ -68,14 +68,14 @@ pub struct ProgramStep {
 pub enum Body {
     /// JSON.
     Json(Value),
-    /// A text that may be anything.
+    /// Arbitrary text, which need not be valid JSON.
     Raw(String),
 }
 
-/// How the answer of a step is to be read.
+/// Which part of a step's answer is compared.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reading {
-    /// As it is.
+    /// The complete answer.
     #[default]
     Whole,
     /// All pages of all segments, because page boundaries depend on an unspecified order.
@@ -85,7 +85,7 @@ pub enum Reading {
 }
 
 impl ProgramStep {
-    /// A call.
+    /// A call without a preceding wait.
     pub(crate) fn new(operation: &str, body: Value) -> Self {
         Self {
             gap_s: 0,
@@ -95,7 +95,7 @@ impl ProgramStep {
         }
     }
 
-    /// Sets how the answer is read.
+    /// Sets which part of the answer is compared.
     pub(crate) fn read(mut self, reading: Reading) -> Self {
         self.reading = reading;
         self

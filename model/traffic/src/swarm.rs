@@ -41,6 +41,7 @@ impl Profile {
                 legacy_per_mille: 0,
             },
             pace: pace(draws),
+            // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
             deeds: admin_weights(draws),
             deed_pause_us: draws.pick(
                 (2_000_000, 12_000_000),
@@ -78,12 +79,12 @@ fn mix(draws: &mut Draws) -> Mix {
         if draws.chance(OFF_PER_MILLE) {
             continue;
         }
-        let times = if draws.chance(HEAVY_PER_MILLE) {
+        let factor = if draws.chance(HEAVY_PER_MILLE) {
             HEAVY
         } else {
             1
         };
-        mix.0.insert(family, balanced.weight(family) * times);
+        mix.0.insert(family, balanced.weight(family) * factor);
     }
     if !mix.0.keys().any(|family| family.writes_values()) {
         mix.0.insert(Family::Put, balanced.weight(Family::Put));
@@ -110,12 +111,12 @@ fn admin_weights(draws: &mut Draws) -> Vec<(AdminOperationKind, u32)> {
     let mut admin_weights: Vec<(AdminOperationKind, u32)> = Vec::new();
     for kind in AdminOperationKind::ALL {
         if kind == AdminOperationKind::Backup || !draws.chance(OFF_PER_MILLE) {
-            let times = if draws.chance(HEAVY_PER_MILLE) {
+            let factor = if draws.chance(HEAVY_PER_MILLE) {
                 HEAVY
             } else {
                 1
             };
-            admin_weights.push((kind, kind.usual_weight() * times));
+            admin_weights.push((kind, kind.usual_weight() * factor));
         }
     }
     admin_weights

@@ -1,4 +1,4 @@
-//! What holds for every program, and for what programs shrink to.
+//! Properties of generated item programs and of their shrinking.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -13,22 +13,22 @@ use lookback_traffic::program::tree::ValueTree;
 use lookback_traffic::program::{Body, Program, ProgramValueTree, Programs, program};
 use serde_json::{Value, json};
 
-fn drawn(seed: u64, number: u64) -> Program {
+fn generate(seed: u64, number: u64) -> Program {
     program(Programs::default(), seed, number).current()
 }
 
-/// Simplifies as long as the program shows something.
-fn shrunk(mut sapling: ProgramValueTree, shows: impl Fn(&Program) -> bool) -> Program {
-    assert!(shows(&sapling.current()));
-    let mut best = sapling.current();
-    let mut moved = sapling.simplify();
-    while moved {
-        let tried = sapling.current();
-        moved = if shows(&tried) {
-            best = tried;
-            sapling.simplify()
+/// The smallest program that still satisfies the predicate.
+fn shrunk(mut tree: ProgramValueTree, predicate: impl Fn(&Program) -> bool) -> Program {
+    assert!(predicate(&tree.current()));
+    let mut best = tree.current();
+    let mut has_candidate = tree.simplify();
+    while has_candidate {
+        let candidate = tree.current();
+        has_candidate = if predicate(&candidate) {
+            best = candidate;
+            tree.simplify()
         } else {
-            sapling.complicate()
+            tree.complicate()
         };
     }
     best
@@ -42,16 +42,16 @@ fn bodies(program: &Program) -> impl Iterator<Item = &Value> {
 }
 
 #[test]
-fn a_seed_and_a_number_are_one_program() {
+fn seed_and_number_determine_the_program() {
     for number in 0..20 {
-        assert_eq!(drawn(7, number), drawn(7, number));
+        assert_eq!(generate(7, number), generate(7, number));
     }
 }
 
 #[test]
-fn numbers_and_seeds_are_different_programs() {
+fn different_seeds_or_numbers_give_different_programs() {
     let texts: BTreeSet<String> = (0..40)
-        .map(|number| format!("{:?}", drawn(number % 2, number / 2)))
+        .map(|number| format!("{:?}", generate(number % 2, number / 2)))
         .collect();
     assert_eq!(texts.len(), 40);
 }
@@ -59,7 +59,7 @@ fn numbers_and_seeds_are_different_programs() {
 #[test]
 fn a_program_names_no_table_but_its_own() {
     for number in 0..100 {
-        for body in bodies(&drawn(3, number)) {
+        for body in bodies(&generate(3, number)) {
             let text = body.to_string();
             let named = text.matches("\"TableName\":\"").count();
             let own = text.matches("\"TableName\":\"${t}").count()
@@ -81,7 +81,7 @@ fn every_operation_is_drawn() {
     let mut operations = BTreeSet::new();
     for number in 0..300 {
         operations.extend(
-            drawn(1, number)
+            generate(1, number)
                 .steps
                 .into_iter()
                 .map(|step| step.operation),
@@ -91,7 +91,7 @@ fn every_operation_is_drawn() {
 }
 
 #[test]
-fn time_passes_only_where_it_may() {
+fn waits_are_generated_only_when_enabled() {
     let gaps = |gaps: bool| {
         let programs = Programs {
             gaps,
@@ -109,9 +109,11 @@ fn time_passes_only_where_it_may() {
 }
 
 #[test]
-fn what_shows_in_one_step_shrinks_to_one_step() {
+fn a_failure_in_one_step_shrinks_to_that_step() {
     let is_query = |program: &Program| program.steps.iter().any(|step| step.operation == "Query");
-    let number = (0..).find(|number| is_query(&drawn(5, *number))).unwrap();
+    let number = (0..)
+        .find(|number| is_query(&generate(5, *number)))
+        .unwrap();
     let small = shrunk(program(Programs::default(), 5, number), is_query);
     assert_eq!(small.steps.len(), 1);
     assert_eq!(small.steps[0].body, Body::Json(json!({})));
@@ -119,16 +121,18 @@ fn what_shows_in_one_step_shrinks_to_one_step() {
 }
 
 #[test]
-fn a_shrunk_expression_keeps_what_shows_and_its_placeholders() {
-    let shows = |program: &Program| {
+fn a_shrunk_expression_keeps_the_failing_part_and_its_placeholders() {
+    let predicate = |program: &Program| {
         bodies(program).any(|body| {
             let text = body.get("ConditionExpression").and_then(Value::as_str);
             text.is_some_and(|text| text.contains("BETWEEN"))
                 && body.get("ExpressionAttributeValues").is_some()
         })
     };
-    let number = (0..).find(|number| shows(&drawn(9, *number))).unwrap();
-    let small = shrunk(program(Programs::default(), 9, number), shows);
+    let number = (0..)
+        .find(|number| predicate(&generate(9, *number)))
+        .unwrap();
+    let small = shrunk(program(Programs::default(), 9, number), predicate);
     assert_eq!(small.steps.len(), 1);
     let body = bodies(&small).next().unwrap();
     let words = body["ExpressionAttributeValues"].as_object().unwrap();
@@ -136,10 +140,10 @@ fn a_shrunk_expression_keeps_what_shows_and_its_placeholders() {
 }
 
 #[test]
-fn a_program_that_shows_only_as_a_whole_stays_as_it_is() {
-    let whole = drawn(2, 2);
+fn an_irreducible_program_is_unchanged() {
+    let whole = generate(2, 2);
     assert_eq!(
-        shrunk(ProgramValueTree::new(whole.clone()), |tried| *tried
+        shrunk(ProgramValueTree::new(whole.clone()), |candidate| *candidate
             == whole),
         whole
     );

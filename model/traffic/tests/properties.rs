@@ -121,7 +121,7 @@ fn frequencies_follow_the_weights() {
 }
 
 #[test]
-fn over_the_seeds_every_family_is_off_somewhere_and_heavy_elsewhere() {
+fn every_operation_family_is_disabled_by_some_seed_and_boosted_by_another() {
     let profiles: Vec<Profile> = (0..200).map(Profile::drawn).collect();
     let usual = Profile::steady().mix;
     for family in Family::ALL {

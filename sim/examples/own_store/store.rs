@@ -52,14 +52,14 @@ impl KeyValueStore for BufferedStore {
         item: Option<AnswerItem>,
     ) -> Option<Option<AnswerItem>> {
         let old = self.read(table, key).await?;
-        let place = (table.to_owned(), key.to_owned());
-        self.buffer.borrow_mut().insert(place, item);
+        let buffer_key = (table.to_owned(), key.to_owned());
+        self.buffer.borrow_mut().insert(buffer_key, item);
         Some(old)
     }
 
     async fn read(&self, table: &str, key: &str) -> Option<Option<AnswerItem>> {
-        let place = (table.to_owned(), key.to_owned());
-        let buffered = self.buffer.borrow().get(&place).cloned();
+        let buffer_key = (table.to_owned(), key.to_owned());
+        let buffered = self.buffer.borrow().get(&buffer_key).cloned();
         let merged = || self.tables.borrow().get(table)?.get(key).cloned();
         Some(buffered.unwrap_or_else(merged))
     }
@@ -91,7 +91,7 @@ impl System for BufferedSystem {
         Contract::snapshot()
     }
 
-    fn start(&self, _stage: &RunContext) -> Rc<dyn Store> {
+    fn start(&self, _context: &RunContext) -> Rc<dyn Store> {
         let store = StoreAdapter::new(BufferedStore::default());
         let merging = Rc::clone(&store);
         time::spawn(async move {
@@ -104,23 +104,25 @@ impl System for BufferedSystem {
     }
 }
 
-fn found() -> Option<SearchResult> {
+fn find_bug() -> Option<SearchResult> {
     let plan = |seed| Plan::new(seed, plain::profile(seed));
     search(&BufferedSystem, plan, 1..20, 500)
 }
 
 /// Prints the finding.
 pub fn main() {
-    let told = found().map(|found| found.to_string());
-    print!("{}", told.unwrap_or("nothing was found\n".to_owned()));
+    let report = find_bug().map(|found| found.to_string());
+    print!("{}", report.unwrap_or("nothing was found\n".to_owned()));
 }
 
 #[test]
 fn the_incomplete_backup_is_found_and_shrunk() {
-    let told = found().map(|found| found.to_string()).unwrap_or_default();
+    let report = find_bug()
+        .map(|found| found.to_string())
+        .unwrap_or_default();
     // A write, and a backup before it is merged.
-    let steps: Vec<&str> = told.lines().skip(2).collect();
-    assert_eq!(steps.len(), 2, "{told}");
-    assert!(steps.iter().any(|it| it.contains("PutItem")), "{told}");
-    assert!(steps.iter().any(|it| it.contains("backup")), "{told}");
+    let steps: Vec<&str> = report.lines().skip(2).collect();
+    assert_eq!(steps.len(), 2, "{report}");
+    assert!(steps.iter().any(|it| it.contains("PutItem")), "{report}");
+    assert!(steps.iter().any(|it| it.contains("backup")), "{report}");
 }

@@ -4,7 +4,7 @@ use super::{PartitionInfo, Table};
 use crate::message::GroupId;
 use crate::partition::PartitionMeta;
 
-/// A partition that held items at a time.
+/// A partition that held the table's items at a given time.
 #[derive(Clone, Debug)]
 pub struct Source {
     /// The partition.

@@ -19,9 +19,9 @@ use crate::message::{GroupId, Lock, NodeId, Outcome};
 pub struct Prepare {
     /// The id of this attempt.
     pub id: String,
-    /// The client's token; only for the partition that decides.
+    /// The client token. Only the partition that records the commit decision receives it.
     pub token: Option<String>,
-    /// The partition that decides.
+    /// The partition that records the commit decision.
     pub decider: GroupId,
     /// The decider's replicas.
     pub replicas: Vec<NodeId>,
@@ -42,7 +42,7 @@ pub struct Action {
 /// A prepared transaction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Prepared {
-    /// The partition that decides.
+    /// The partition that records the commit decision.
     pub decider: GroupId,
     /// The decider's replicas.
     pub replicas: Vec<NodeId>,

@@ -120,13 +120,14 @@ impl Profile {
     pub fn quick(seed: u64) -> Self {
         let mut load = lookback_traffic::Profile::drawn(seed);
         for table in &mut load.tables {
-            // The specimen has no secondary indexes.
+            // The simulated store has no secondary indexes.
             *table = TableShape {
                 local_index: None,
                 global_index: None,
                 ..table.clone()
             };
         }
+        // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
         load.deed_pause_us = (300_000, 3_000_000);
         load.pace.quiet_us_max = load.pace.quiet_us_max.min(5_000_000);
         Self {

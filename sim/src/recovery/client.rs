@@ -17,7 +17,7 @@ use crate::runtime::{self, now_us, sleep_us};
 use crate::system::CallResult;
 
 const TIMEOUT_US: i64 = 8 * SECOND_US;
-/// Longer than the band, so that a late write can cross it.
+/// Longer than a backup's time tolerance, so that a delayed write can arrive outside it.
 const WRITE_DELAY_US_MAX: i64 = 90 * SECOND_US;
 /// The liveness bound: four times the longest export that the contract allows (EXPORT-FULL-018).
 const DEADLINE_US: i64 = 2 * HOUR_US;

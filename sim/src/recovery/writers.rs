@@ -1,4 +1,6 @@
-//! Concurrent clients that write at the instants where a wrong cut shows.
+//! Concurrent clients whose writes are timed to expose a snapshot of the wrong instant.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};

@@ -79,6 +79,7 @@ pub(super) fn remove_groups(search: &mut Search<'_>) {
 /// Whether a step uses a table.
 fn uses_table(step: &Step, table: &str) -> bool {
     match &step.doing {
+        // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
         Action::Deed(deed) => deed.table == table,
         Action::Call(call) => {
             let mut body = Vec::new();

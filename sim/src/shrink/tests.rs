@@ -9,6 +9,7 @@ fn plan() -> Plan {
     let steps = (0..60).map(|number: u32| Step {
         at_us: i64::from(number) * 1_000_000,
         by: Lane::Client(number % 3),
+        // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
         doing: Action::Deed(AdminStep {
             kind: AdminOperationKind::Backup,
             table: format!("sim-{}", number % 2),

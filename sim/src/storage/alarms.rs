@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_alarm_takes_the_place_of_an_earlier_one() {
+    fn a_later_alarm_replaces_an_earlier_one() {
         let mut alarms = Alarms::default();
         alarms.set(1, Some(10));
         alarms.set(1, Some(40));

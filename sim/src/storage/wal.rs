@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_end_is_as_if_it_had_never_been_written() {
+    fn a_torn_tail_is_discarded() {
         let whole = bytes_of(&file());
         for length in 0..whole.len() {
             let found = read(&whole[..length]);

@@ -53,6 +53,7 @@ pub struct AdminStats {
 impl Workload {
     /// Spawns the admin operations at their times until the load ends.
     pub async fn run_admin_lane(self: Rc<Self>) {
+        // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
         for (delay, doing) in self.script(Lane::Deeds) {
             self.wait(delay).await;
             if self.is_over() {

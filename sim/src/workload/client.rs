@@ -28,6 +28,7 @@ impl Caller {
             workload.begin(lane, &doing);
             match doing {
                 Action::Call(call) => self.pages(call).await,
+                // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
                 Action::Deed(admin_step) => workload.run_admin(&admin_step).await,
             }
             // With a store that responds instantly, virtual time would otherwise never advance.

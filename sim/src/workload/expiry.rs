@@ -65,6 +65,7 @@ pub(super) fn drawn(seed: u64) -> impl Iterator<Item = (Delay, Action)> {
 }
 
 fn admin_step(kind: AdminOperationKind, draw: u64) -> Action {
+    // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
     Action::Deed(AdminStep {
         kind,
         table: TABLE.to_owned(),

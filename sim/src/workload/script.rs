@@ -29,6 +29,7 @@ impl Workload {
             }
             Steps::Drawn => match lane {
                 Lane::Client(number) => self.paced(self.traffic.client(number)),
+                // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
                 Lane::Deeds => self.paced(self.traffic.admin_operations()),
                 Lane::Expiring => Box::new(expiry::drawn(self.context.plan.seed)),
             },

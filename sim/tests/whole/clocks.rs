@@ -1,11 +1,11 @@
-//! The specimen keeps the one-minute band exactly as long as its clock skew is below a minute.
+//! The simulated store's backups are accurate to one minute exactly as long as its clock skew is below a minute.
 
 use lookback_checker::verdict::Rule;
 use lookback_sim::{Plan, Profile, run};
 
 fn skewed(seed: u64, skew_us: i64) -> Plan {
     let mut profile = Profile::quick(seed).skewed(skew_us);
-    // Long enough for writes to lie outside the band.
+    // Long enough for writes to fall outside that tolerance.
     profile.load_us = 20_000_000;
     profile.rates = lookback_sim::Rates::default();
     Plan::new(seed, profile)
@@ -20,7 +20,7 @@ fn clocks_that_are_off_by_less_than_a_minute_break_nothing() {
 }
 
 #[test]
-fn clocks_that_are_off_by_more_than_a_minute_are_found_out() {
+fn clock_skew_above_a_minute_is_detected() {
     let broken = (1..=6).any(|seed| {
         let report = run(&skewed(seed, 300_000_000)).unwrap();
         let violations = &report.verdict.violations;

@@ -1,4 +1,4 @@
-//! End-to-end tests of the specimen.
+//! End-to-end tests of the built-in simulated store.
 #![cfg(madsim)]
 #![allow(
     clippy::unwrap_used,

@@ -47,7 +47,7 @@ fn plans_and_results_of_5d9ecff_are_read_whole() {
 }
 
 #[test]
-fn the_steps_of_a_run_listed_one_by_one_are_the_same_run() {
+fn replaying_the_listed_steps_reproduces_a_run() {
     for seed in 1..=4 {
         let drawn = plan(seed);
         let first = listed(&drawn);

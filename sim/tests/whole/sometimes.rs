@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lookback_sim::{Plan, Profile, Sometimes, run};
 
 #[test]
-fn busy_runs_meet_rare_situations() {
+fn busy_runs_reach_rare_situations() {
     let mut met: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in 1..=10 {
         let report = run(&Plan::new(seed, Profile::busy(seed))).unwrap();

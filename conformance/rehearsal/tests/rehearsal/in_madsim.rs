@@ -35,7 +35,7 @@ fn rehearsal(seed: u64) -> Rehearsal {
         .begin()
 }
 
-/// Runs a simulation on a thread of its own, as madsim's determinism wants it.
+/// Runs a simulation on a new thread, which madsim requires for determinism.
 fn simulate<T, F>(seed: u64, simulation: impl FnOnce() -> F + Send + 'static) -> T
 where
     T: Send + 'static,
@@ -84,7 +84,7 @@ fn waiters_wait_in_simulated_time() {
 }
 
 /// Clients on several simulated nodes, one of which dies, on a bad network.
-fn crowd(seed: u64) -> Vec<String> {
+fn run_clients(seed: u64) -> Vec<String> {
     simulate(seed, move || async move {
         let rehearsal = rehearsal(seed);
         notes::create(&rehearsal.client()).await;
@@ -117,8 +117,8 @@ fn crowd(seed: u64) -> Vec<String> {
 
 #[test]
 fn the_same_seed_is_the_same_run() {
-    assert_eq!(crowd(7), crowd(7));
-    assert_ne!(crowd(7), crowd(8));
+    assert_eq!(run_clients(7), run_clients(7));
+    assert_ne!(run_clients(7), run_clients(8));
 }
 
 #[test]

@@ -268,7 +268,7 @@ impl Script {
         }
     }
 
-    /// The word for a computed value; functions inside it become lines of their own.
+    /// The shell word for a computed value. Nested functions are emitted as separate lines.
     fn computed(&mut self, value: &Value, names: &NumericBindings) -> String {
         let function = value
             .as_object()

@@ -1,4 +1,4 @@
-//! One place where an answer is not what was expected.
+//! A mismatch between an answer and its expectation, at one JSON pointer.
 
 use std::fmt;
 

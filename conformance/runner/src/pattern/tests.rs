@@ -10,7 +10,7 @@ fn messages(pattern: Value, actual: Value) -> Vec<String> {
 }
 
 #[test]
-fn a_difference_names_the_place() {
+fn a_difference_has_a_json_pointer() {
     let pattern = json!({ "BackupDetails": { "BackupStatus": "CREATING" } });
     let actual = json!({ "BackupDetails": { "BackupStatus": "AVAILABLE", "BackupName": "n" } });
     assert_eq!(

@@ -1,4 +1,4 @@
-//! Failures grouped by cause, in the order in which to fix them: data first, then by the cases gained.
+//! Failures grouped by cause, in the order in which to fix them: data first, then by the number of cases that a fix repairs.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

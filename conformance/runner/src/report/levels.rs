@@ -299,11 +299,11 @@ mod tests {
 
     #[test]
     fn omitted_cases_do_not_turn_a_badge_red() {
-        let unsoaked = LevelReport {
+        let without_soak = LevelReport {
             needs_soak: true,
             ..level("survives", 9, 9, 0)
         };
-        assert!(badge(&[level("restores", 9, 9, 0), unsoaked]).contains("\"brightgreen\""));
+        assert!(badge(&[level("restores", 9, 9, 0), without_soak]).contains("\"brightgreen\""));
         let json = badge(&[level("restores", 9, 8, 0), level("rewinds", 9, 0, 0)]);
         assert!(json.contains("\"lightgrey\""), "{json}");
         assert!(json.contains("no level run in full"), "{json}");

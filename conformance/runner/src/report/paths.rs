@@ -1,4 +1,6 @@
 //! A table that shows, for each service and recovery path, whether the right data comes back.
+//!
+//! *Hard data* means the generated edge-case items: unusual keys, extreme values and large sizes.
 
 use std::collections::BTreeMap;
 

@@ -167,11 +167,11 @@ fn the_two_figures_have_one_denominator() {
 #[test]
 fn the_exit_status_says_what_happened() {
     assert_eq!(report(&known()).exit_status(), 1);
-    let mut calm = report(&known());
-    calm.cases.retain(|case| case.id != "restore/passes");
-    assert_eq!(calm.exit_status(), 3);
-    calm.cases.retain(|case| case.id != "restore/slow");
-    assert_eq!(calm.exit_status(), 0);
+    let mut filtered = report(&known());
+    filtered.cases.retain(|case| case.id != "restore/passes");
+    assert_eq!(filtered.exit_status(), 3);
+    filtered.cases.retain(|case| case.id != "restore/slow");
+    assert_eq!(filtered.exit_status(), 0);
 }
 
 #[test]

@@ -45,6 +45,7 @@ impl Options {
     fn needs_rerun(&self, run: &CaseRun) -> bool {
         let was_disturbed = run.is_server_error() || run.lost_its_connection();
         // A resumed case would take days to repeat.
+        // `keeper` is the state file of `--resume`.
         let store = self.keeper.as_ref();
         let was_continued = store.is_some_and(|store| store.was_continued(&run.id));
         // A poll that timed out would also time out alone.

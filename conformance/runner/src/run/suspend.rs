@@ -48,6 +48,7 @@ impl Session<'_> {
 
     /// Saves the resources that a request may create to the state file. Call it before sending.
     pub(super) fn record(&self, request: &Request) -> Result<(), Stop> {
+        // `keeper` is the state file of `--resume`.
         let Some(store) = &self.options.keeper else {
             return Ok(());
         };

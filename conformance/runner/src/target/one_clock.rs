@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_clock_that_moves_nothing_but_itself_is_named() {
+    async fn a_clock_that_does_not_affect_the_service_is_reported() {
         let message = fault(|_| false).await;
         assert!(
             message.contains("moves, and the service does not: "),

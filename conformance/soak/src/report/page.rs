@@ -113,6 +113,7 @@ fn unjudged_list(report: &Report) -> Markup {
     let mut all: Vec<String> = lacks
         .map(|operation| format!("The service does not offer {operation}"))
         .collect();
+    // `oddities` counts the errors that kept an operation from completing.
     let counted = notes.oddities.iter();
     all.extend(counted.map(|(reason, times)| format!("{reason} ({times} times)")));
     all.extend(report.hints());

@@ -4,12 +4,12 @@ use lookback_checker::contract::{self, Contract};
 use lookback_checker::history::Entry;
 use schemars::{Schema, schema_for};
 
-/// One line of a history, as it is checked in at `docs/history.schema.json`.
+/// The schema of one history line, checked in at `docs/history.schema.json`.
 pub fn of_an_entry() -> String {
     text(&schema_for!(Entry))
 }
 
-/// A contract, as it is checked in at `docs/contract.schema.json`.
+/// The schema of a contract, checked in at `docs/contract.schema.json`.
 pub fn of_a_contract() -> String {
     let mut schema = schema_for!(Contract);
     lookback_files::describe(schema.ensure_object(), contract::VERSION);

@@ -72,6 +72,7 @@ pub fn text(report: &Report) -> String {
     for (why, times) in &report.recorded.notes.skipped {
         line("skipped", &format!("{times} times: {why}"));
     }
+    // `oddities` counts the errors that kept an operation from completing.
     for (why, times) in &report.recorded.notes.oddities {
         line("left out", &format!("{times} times: {why}"));
     }

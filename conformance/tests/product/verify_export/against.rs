@@ -66,7 +66,7 @@ fn key(number: u32) -> Value {
 }
 
 #[test]
-fn full_and_incrementals_are_the_later_full() {
+fn a_full_export_plus_incrementals_equals_the_later_full_export() {
     let mut evening = table(250);
     evening.insert(7, 1);
     evening.remove(&8);

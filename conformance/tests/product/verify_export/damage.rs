@@ -74,7 +74,7 @@ fn a_bad_line_is_reported_with_its_position() {
 }
 
 #[test]
-fn a_key_that_is_there_twice_in_one_file_or_in_two() {
+fn duplicate_keys_are_found_within_and_across_files() {
     let (_bucket, export) = export(0);
     let again = line("a", "1") + &line("b", "1") + &line("a", "2");
     let first = name(&rewrite(&export, 0, &again, 3));
@@ -298,7 +298,7 @@ proptest! {
             let damaged = &objects[number.index(objects.len())];
             let mut bytes = fs::read(damaged).unwrap();
             match bytes.len() {
-                // _started: it can only grow.
+                // `_started` is empty, so it can only be made longer.
                 0 => bytes.push(0),
                 length if longer => bytes.extend(vec![0; 1 + kept.index(length)]),
                 // A manifest may lose its final newline.

@@ -92,7 +92,7 @@ fn write(
     bucket.join("nightly/AWSDynamoDB").join(id)
 }
 
-/// The full export of a table, so many hours after midnight.
+/// The full export of a table at the given hour.
 pub fn full(bucket: &Path, number: u32, format: Format, hour: i64, table: &Table) -> PathBuf {
     let records = table.iter();
     let records = records.map(|(key, value)| ExportRecord::Item(item(*key, *value)));
@@ -101,7 +101,7 @@ pub fn full(bucket: &Path, number: u32, format: Format, hour: i64, table: &Table
     write(bucket, number, format, own, &records)
 }
 
-/// The incremental export of the hours between two tables, as DynamoDB JSON.
+/// The incremental export between two states of a table, as DynamoDB JSON.
 pub fn incremental(
     bucket: &Path,
     number: u32,
@@ -112,7 +112,7 @@ pub fn incremental(
     incremental_as(Format::DynamoDbJson, bucket, number, view, hours, tables)
 }
 
-/// The incremental export of the hours between two tables.
+/// The incremental export between two states of a table.
 pub fn incremental_as(
     format: Format,
     bucket: &Path,
@@ -144,7 +144,7 @@ pub fn incremental_as(
     write(bucket, number, format, own, &records)
 }
 
-/// A table of so many items.
+/// A table with the given number of items.
 pub fn table(items: u32) -> Table {
     (0..items).map(|key| (key, key * 10)).collect()
 }

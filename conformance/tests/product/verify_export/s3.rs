@@ -161,7 +161,7 @@ async fn an_object_that_is_gone_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bucket_that_is_not_there_cannot_be_verified() {
+async fn a_missing_bucket_cannot_be_verified() {
     let fixture = Fixture::with_export("copies").await;
     let reported = fixture
         .verified("s3://elsewhere/nightly")

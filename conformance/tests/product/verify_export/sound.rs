@@ -54,7 +54,7 @@ fn without_a_key_the_report_says_what_was_not_checked() {
 }
 
 #[test]
-fn an_export_is_found_from_above_and_by_its_summary() {
+fn an_export_is_found_from_a_parent_folder_or_its_summary() {
     let bucket = tempdir().unwrap();
     let export = full(bucket.path(), 1, Format::DynamoDbJson, 24, &table(5));
     let above = export.parent().unwrap();

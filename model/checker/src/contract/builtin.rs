@@ -1,4 +1,6 @@
 //! The contracts that come with the checker.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
 
 mod sql;
 
@@ -100,7 +102,7 @@ impl Contract {
         contract
     }
 
-    /// A store whose artefacts are consistent snapshots at their anchors.
+    /// A store whose backups, restores and exports are consistent snapshots at their reported times.
     pub fn snapshot() -> Self {
         let exact = Promise {
             tied: Scope::Table,

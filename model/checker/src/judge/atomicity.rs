@@ -60,6 +60,7 @@ impl TransactionIndex {
     fn item(&mut self, context: &CheckContext<'_>, number: u32, item: &TracedItem) {
         let ops = context.trace.ops_of(item);
         let traced = || (0_u32..).zip(ops);
+        // `tie` identifies the atomic call, such as a transaction, that an operation belongs to; 0 means none.
         if !ops
             .iter()
             .any(|it| it.tie != 0 && writes(context, it).is_some())

@@ -107,17 +107,17 @@ fn add_reachable_states(
     let mut done = 0;
     while let Some((value, used)) = states.get(done).copied() {
         done += 1;
-        let mut nexts: Vec<(ValueId, u64)> = Vec::new();
+        let mut successors: Vec<(ValueId, u64)> = Vec::new();
         for (index, op) in unpositioned.iter().enumerate() {
             let bit = 1_u64 << index;
             if used & bit == 0
                 && let Some(next) = after(changes, op, value)
             {
-                nexts.push((next, used | bit));
+                successors.push((next, used | bit));
             }
         }
-        nexts.extend(changes.expires_us(value).map(|_| (ABSENT, used)));
-        for (next, used) in nexts {
+        successors.extend(changes.expires_us(value).map(|_| (ABSENT, used)));
+        for (next, used) in successors {
             let known = |it: &(ValueId, u64)| it.0 == next && it.1 & !used == 0;
             if !states.iter().any(known) {
                 states.push((next, used));

@@ -3,6 +3,8 @@
 //!
 //! The possible instants of all members must intersect. This condition is necessary. For a single group it is also
 //! sufficient if each value that was read comes from exactly one write.
+//!
+//! The *band* of a backup, restore or export is the interval in which it may read its items.
 
 use super::CheckContext;
 use super::Findings;

@@ -112,7 +112,7 @@ impl Scale {
 
 /// How wide each gap is.
 struct Widths {
-    least: f64,
+    width_min: f64,
     widest_linear: f64,
     us_per_unit: f64,
 }
@@ -121,7 +121,7 @@ impl Widths {
     fn of(gaps: &[u64], extent: f64, gap_min: f64) -> Self {
         let even = 1.0 / gaps.len().max(1) as f64;
         let mut widths = Self {
-            least: gap_min.min(extent * even),
+            width_min: gap_min.min(extent * even),
             widest_linear: extent * LINEAR_FRACTION_MAX.max(even),
             us_per_unit: 1.0,
         };
@@ -144,8 +144,8 @@ impl Widths {
     fn width(&self, gap: u64) -> f64 {
         let wanted = gap as f64 / self.us_per_unit;
         let excess = (wanted / self.widest_linear).max(1.0);
-        let cut = self.widest_linear * (1.0 + COMPRESSED_GROWTH * excess.ln());
-        wanted.min(cut).max(self.least)
+        let compressed = self.widest_linear * (1.0 + COMPRESSED_GROWTH * excess.ln());
+        wanted.min(compressed).max(self.width_min)
     }
 
     fn is_compressed(&self, gap: u64) -> bool {
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_gaps_are_equally_wide_and_nothing_is_cut() {
+    fn equal_gaps_are_equally_wide_and_uncompressed() {
         let scale = Scale::new((0..20).map(|step| step * 1_000), COLUMNS);
         let widths: Vec<f64> = (0..19)
             .map(|step| scale.at((step + 1) * 1_000) - scale.at(step * 1_000))
@@ -190,17 +190,25 @@ mod tests {
     }
 
     #[test]
-    fn a_long_gap_among_short_ones_is_cut_and_says_how_long_it_is() {
+    fn a_long_gap_among_short_ones_gets_a_break_with_its_duration() {
         let short = (0..8).map(|step| step * 1_000_000);
         let scale = Scale::new(short.chain([3_600_000_000]), COLUMNS);
-        let lengths: Vec<u64> = scale.breaks().iter().map(|cut| cut.length_us).collect();
+        let lengths: Vec<u64> = scale
+            .breaks()
+            .iter()
+            .map(|compressed| compressed.length_us)
+            .collect();
         assert_eq!(lengths, [3_593_000_000]);
     }
 
     #[test]
-    fn of_few_gaps_only_the_long_one_is_cut() {
+    fn among_few_gaps_only_the_long_one_is_compressed() {
         let scale = Scale::new([0, 20_000, 61_170_000, 61_250_000], COLUMNS);
-        let lengths: Vec<u64> = scale.breaks().iter().map(|cut| cut.length_us).collect();
+        let lengths: Vec<u64> = scale
+            .breaks()
+            .iter()
+            .map(|compressed| compressed.length_us)
+            .collect();
         assert_eq!(lengths, [61_150_000]);
     }
 
@@ -228,9 +236,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn coordinates_are_monotonic_and_within_the_extent(events in times(), asked in times()) {
+        fn coordinates_are_monotonic_and_within_the_extent(events in times(), queries in times()) {
             let scale = Scale::new(events.iter().copied(), COLUMNS);
-            let mut all: Vec<i64> = events.into_iter().chain(asked).collect();
+            let mut all: Vec<i64> = events.into_iter().chain(queries).collect();
             all.sort_unstable();
             let coordinates: Vec<f64> = all.iter().map(|time| scale.at(*time)).collect();
             prop_assert!(coordinates.is_sorted(), "{coordinates:?}");

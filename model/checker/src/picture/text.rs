@@ -1,4 +1,7 @@
 //! The picture for a terminal.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! A *cut* is an instant at which an item may have been read.
 
 mod frame;
 mod line;

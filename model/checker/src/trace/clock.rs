@@ -99,8 +99,8 @@ mod tests {
     #[test]
     fn an_estimate_that_may_lie_on_either_side_bounds_nothing_alone() {
         // The second estimate alone would map 1,005 on the target's clock to 935..=1,025.
-        let unsure = clock(&[(0, 90, 100), (1_000, -20, 70), (2_000, 110, 120)]);
-        assert_eq!(unsure.on_recorder_us(1_005), (885, 1_025));
+        let uncertain = clock(&[(0, 90, 100), (1_000, -20, 70), (2_000, 110, 120)]);
+        assert_eq!(uncertain.on_recorder_us(1_005), (885, 1_025));
     }
 
     /// Estimates in the order of time, each around the true offset; between them the offset drifts evenly.

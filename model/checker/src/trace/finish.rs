@@ -280,6 +280,7 @@ impl Resolver {
                         must,
                     },
                     source: raw.source,
+                    // `tie` identifies the atomic call, such as a transaction, that an operation belongs to; 0 means none.
                     tie: if ambiguous { 0 } else { raw.tie },
                 },
             });

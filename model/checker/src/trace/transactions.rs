@@ -81,6 +81,7 @@ impl Builder {
                 let same_tables = first.incarnations == incarnations;
                 if same_tables {
                     // It took effect in one of the attempts.
+                    // `tie` identifies the atomic call, such as a transaction, that an operation belongs to; 0 means none.
                     self.merge_retry(completed, first.tie, must);
                 }
                 let by_us = if must {

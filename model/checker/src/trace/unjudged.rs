@@ -71,11 +71,12 @@ impl Builder {
                 .is_some_and(|it: BTreeMap<String, IgnoredAny>| it.is_empty()) => {}
             _ => {
                 let mut all = Operation::ALL.iter().map(|known| known.name());
-                let meant = all.find(|known| known.eq_ignore_ascii_case(name));
-                let meant = meant.map_or_else(String::new, |it| format!("; did you mean {it}?"));
+                let suggestion = all.find(|known| known.eq_ignore_ascii_case(name));
+                let suggestion =
+                    suggestion.map_or_else(String::new, |it| format!("; did you mean {it}?"));
                 self.unjudged_call(
                     completed,
-                    &format!("there is no operation of this name{meant}"),
+                    &format!("there is no operation of this name{suggestion}"),
                 );
             }
         }

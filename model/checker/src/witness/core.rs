@@ -85,15 +85,15 @@ pub(crate) fn minimise(
         minimiser.keep_nearest(&reads, &writes);
         return minimiser.core(false, Some(candidates.len()));
     }
-    let mut unsure = Vec::new();
+    let mut undecided = Vec::new();
     for index in 0..candidates.len() {
         if minimiser.try_omit(index) == Order::Unknown {
-            unsure.push(index);
+            undecided.push(index);
         }
     }
     // Undecided operations may be decidable now that fewer remain.
-    unsure.retain(|index| minimiser.try_omit(*index) == Order::Unknown);
-    minimiser.core(unsure.is_empty(), None)
+    undecided.retain(|index| minimiser.try_omit(*index) == Order::Unknown);
+    minimiser.core(undecided.is_empty(), None)
 }
 
 impl Minimiser<'_, '_, '_> {

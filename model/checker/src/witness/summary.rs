@@ -1,4 +1,6 @@
 //! Describes a contradiction about one item.
+//!
+//! The *band* of a backup, restore or export is the interval in which it may read its items.
 
 use super::{Candidate, Core, context, fact, is_read, item_name, seconds, time, value_name};
 use crate::judge::Band;
@@ -108,10 +110,11 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
     }
     if let Some(all) = core.truncated_from {
         let others = candidates.iter().filter(|it| it.op != *main_read.op);
-        let though = neighbour(trace, bands, item, main_read.op, others);
-        let though = though.map_or_else(String::new, |neighbour| format!(", though {neighbour}"));
+        let contrast = neighbour(trace, bands, item, main_read.op, others);
+        let contrast =
+            contrast.map_or_else(String::new, |neighbour| format!(", though {neighbour}"));
         return format!(
-            "No order of the operations explains what {short_subject} shows. {subject} shows {value} for {name}{though}. No order \
+            "No order of the operations explains what {short_subject} shows. {subject} shows {value} for {name}{contrast}. No order \
              of its {all} operations explains that; the {count} nearest are below."
         );
     }

@@ -165,6 +165,7 @@ fn tight(kind: &str) -> lookback_checker::Contract {
     let mut contract = lookback_checker::Contract::dynamodb();
     let promise = contract.artefacts.get_mut(kind).unwrap();
     promise.band_us = lookback_checker::contract::TimeMargins::both(1_000_000);
+    // `sure_us` is the documented interval, which may be narrower than the enforced one.
     promise.sure_us = None;
     contract
 }

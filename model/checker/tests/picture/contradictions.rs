@@ -1,4 +1,7 @@
 //! The highlights and arrows for each kind of contradiction.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! A *cut* is an instant at which an item may have been read.
 
 use lookback_checker::Violation;
 use lookback_checker::picture::{self, Glyphs};

@@ -46,7 +46,7 @@ fn a_terminal_gets_no_control_characters() {
 }
 
 #[test]
-fn ascii_is_ascii() {
+fn ascii_mode_prints_only_ascii() {
     let mut violation = lost_write();
     violation.witness.facts[0].item = Some("tr-ä 日本".into());
     violation.witness.facts[0].words = "tr-ä 日本".into();

@@ -66,7 +66,7 @@ fn missing_metadata_is_omitted() {
 
 /// To regenerate: `cargo run -p lookback-checker --example picture lost-write svg > docs/lost-write.svg`.
 #[test]
-fn the_picture_in_the_documents_is_what_is_drawn_today() {
+fn the_checked_in_picture_is_current() {
     let drawn = picture::svg(&lost_write());
     assert!(
         drawn == include_str!("../../../../docs/lost-write.svg"),

@@ -18,12 +18,12 @@ pub fn composed_key<'c, V: Clone + PartialEq + 'c>(
     whole: Option<&'c ImageChange<V>>,
 ) -> Vec<Mismatch<V>> {
     let mut mismatches = Vec::new();
-    let mut old_image = |change: usize, expected: Option<&V>, told: Option<&V>| {
-        if expected != told {
+    let mut old_image = |change: usize, expected: Option<&V>, recorded: Option<&V>| {
+        if expected != recorded {
             mismatches.push(Mismatch::OldImage {
                 change,
                 expected: expected.cloned(),
-                told: told.cloned(),
+                told: recorded.cloned(),
             });
         }
     };

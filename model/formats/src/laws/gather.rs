@@ -106,7 +106,7 @@ pub fn table_of(
     records: impl IntoIterator<Item = ExportRecord>,
     key: &KeyNames,
 ) -> KeyedRecords<Table<String, Arc<Item>>> {
-    gather(records, |record| match record {
+    index_by_key(records, |record| match record {
         ExportRecord::Item(item) => Some((key.of_item(&item).ok()?, item)),
         ExportRecord::Change(_) => None,
     })
@@ -117,7 +117,7 @@ pub fn changes_of(
     records: impl IntoIterator<Item = ExportRecord>,
     view: View,
 ) -> KeyedRecords<Changes<String, Arc<Item>>> {
-    let gathered = gather(records, |record| match record {
+    let indexed = index_by_key(records, |record| match record {
         ExportRecord::Item(_) => None,
         ExportRecord::Change(change) => {
             let images = ImageChange {
@@ -130,31 +130,31 @@ pub fn changes_of(
     KeyedRecords {
         found: Changes {
             view,
-            records: gathered.found,
+            records: indexed.found,
         },
-        duplicates: gathered.duplicates,
-        strangers: gathered.strangers,
+        duplicates: indexed.duplicates,
+        strangers: indexed.strangers,
     }
 }
 
-fn gather<T>(
+fn index_by_key<T>(
     records: impl IntoIterator<Item = ExportRecord>,
     keyed: impl Fn(ExportRecord) -> Option<(Item, T)>,
 ) -> KeyedRecords<BTreeMap<String, T>> {
-    let mut gathered = KeyedRecords {
+    let mut indexed = KeyedRecords {
         found: BTreeMap::new(),
         duplicates: Vec::new(),
         strangers: 0,
     };
     for record in records {
         let Some((key, content)) = keyed(record) else {
-            gathered.strangers += 1;
+            indexed.strangers += 1;
             continue;
         };
-        match gathered.found.entry(key_text(&key)) {
-            Entry::Occupied(first) => gathered.duplicates.push(first.key().clone()),
+        match indexed.found.entry(key_text(&key)) {
+            Entry::Occupied(first) => indexed.duplicates.push(first.key().clone()),
             Entry::Vacant(entry) => drop(entry.insert(content)),
         }
     }
-    gathered
+    indexed
 }

@@ -1,4 +1,4 @@
-//! Export, then import: the same items, and the counts add up.
+//! Importing an export must give the same items and consistent counts.
 
 use super::{Difference, Table, same_items};
 

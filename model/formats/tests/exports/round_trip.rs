@@ -79,7 +79,7 @@ fn a_record() -> impl Strategy<Value = ExportRecord> {
 
 proptest! {
     #[test]
-    fn a_record_comes_back_from_both_formats(record in a_record()) {
+    fn a_record_round_trips_through_both_formats(record in a_record()) {
         for format in [Format::DynamoDbJson, Format::Ion] {
             let mut line = Vec::new();
             format.write_record(&record, &mut line);
@@ -98,7 +98,7 @@ proptest! {
         prop_assert_eq!(item_from_wire(ion_oracle::item(&line)), Ok(item));
     }
 
-    /// The law of formats: the JSON and the Ion export of one instant hold the same items.
+    /// The JSON and the Ion export of one instant hold the same items.
     #[test]
     fn both_formats_hold_the_same_items(items in vec(item(), 0..20)) {
         let records: Vec<ExportRecord> = items

@@ -44,16 +44,17 @@ fn key_names_are_inferred_from_a_record() {
 fn items_are_indexed_by_key_and_duplicates_reported() {
     let one = |n: &str| ExportRecord::Item(item(json!({"pk": {"S": "a"}, "n": {"N": n}})));
     let keyless = ExportRecord::Item(item(json!({"n": {"N": "1"}})));
-    let gathered = table_of([one("1"), one("2"), keyless], &"pk".parse().unwrap());
+    let indexed = table_of([one("1"), one("2"), keyless], &"pk".parse().unwrap());
     let key = r#"{"pk":{"S":"a"}}"#;
-    assert_eq!(gathered.duplicates, [key]);
-    assert_eq!(gathered.strangers, 1);
-    assert_eq!(gathered.found.len(), 1);
-    assert_eq!(ExportRecord::Item(gathered.found[key].clone()), one("1"));
+    assert_eq!(indexed.duplicates, [key]);
+    // `strangers` counts skipped records.
+    assert_eq!(indexed.strangers, 1);
+    assert_eq!(indexed.found.len(), 1);
+    assert_eq!(ExportRecord::Item(indexed.found[key].clone()), one("1"));
 }
 
 #[test]
-fn changes_are_gathered_by_their_keys() {
+fn changes_are_indexed_by_key() {
     let new_image = item(json!({"pk": {"S": "a"}, "n": {"N": "1"}}));
     let change = ExportRecord::Change(Change {
         write_timestamp_us: 1,
@@ -62,9 +63,9 @@ fn changes_are_gathered_by_their_keys() {
         new_image: Some(new_image.clone()),
     });
     let wrong_type = ExportRecord::Item(new_image.clone());
-    let gathered = changes_of([change, wrong_type], View::NewImage);
-    assert_eq!(gathered.strangers, 1);
-    let record = &gathered.found.records[r#"{"pk":{"S":"a"}}"#];
+    let indexed = changes_of([change, wrong_type], View::NewImage);
+    assert_eq!(indexed.strangers, 1);
+    let record = &indexed.found.records[r#"{"pk":{"S":"a"}}"#];
     assert_eq!(record.new, Some(new_image));
     assert_eq!(record.old, None);
 }

@@ -1,4 +1,4 @@
-//! Conditions: the tree, and how it is read from the text (ITEM-014).
+//! The syntax tree and the parser of conditions (ITEM-014).
 //!
 //! ```text
 //! condition := term (AND term)* (OR ...)        AND binds closer than OR, NOT closer than AND

@@ -102,7 +102,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         self.current.kind == TokenKind::Punctuation(punctuation)
     }
 
-    /// Steps over the punctuation if it is there.
+    /// Consumes the punctuation if it is the current token.
     pub(super) fn eat(&mut self, punctuation: u8) -> bool {
         let there = self.at(punctuation);
         if there {
@@ -119,7 +119,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         }
     }
 
-    /// Whether the current token is this keyword, in any case of its letters.
+    /// Whether the current token is this keyword, ignoring case.
     pub(super) fn at_keyword(&self, keyword: &str) -> bool {
         self.current.kind == TokenKind::Word && self.word().eq_ignore_ascii_case(keyword)
     }

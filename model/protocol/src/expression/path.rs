@@ -24,7 +24,7 @@ pub struct Path<'a> {
     pub steps: Vec<Step<'a>>,
 }
 
-/// How two paths of one expression can exclude each other.
+/// How two paths of one expression conflict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Clash {
     /// One path equals the other or is a prefix of it.

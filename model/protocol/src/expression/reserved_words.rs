@@ -1,6 +1,6 @@
 //! The words that expressions may not use as attribute names (Developer Guide, "Reserved words").
 
-/// Whether the word is reserved, in any case of its letters.
+/// Whether the word is reserved, ignoring case.
 pub fn is_reserved(word: &str) -> bool {
     let letter = match word.as_bytes().first() {
         Some(first) if first.is_ascii_alphabetic() => {
@@ -18,7 +18,7 @@ pub fn is_reserved(word: &str) -> bool {
         .any(|reserved| reserved.eq_ignore_ascii_case(word))
 }
 
-/// Where the words of each letter begin, and at the end how many words there are.
+/// The index of the first word for each initial letter, followed by the number of words.
 #[expect(
     clippy::indexing_slicing,
     reason = "evaluated by the compiler, which refuses a wrong index"
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn leaves_other_words_alone() {
+    fn other_words_are_not_reserved() {
         for word in [
             "pk",
             "",

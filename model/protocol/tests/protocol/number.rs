@@ -209,7 +209,7 @@ fn text() -> impl Strategy<Value = String> {
     )
 }
 
-/// Numbers near each other, so that orders and sums meet in every digit.
+/// Numbers that are close together, so that comparisons and sums depend on every digit.
 fn near() -> impl Strategy<Value = String> {
     ("-?", 0u32..1200, -3i32..3)
         .prop_map(|(sign, digits, exponent)| format!("{sign}{digits}e{exponent}"))

@@ -13,9 +13,9 @@ use crate::storage::{Cut, Pin, Store};
 /// The data that an export covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Content {
-    /// A full export: the items at a cut.
+    /// A full export: the items of one snapshot.
     State(Cut),
-    /// An incremental export: what was written from one cut up to another.
+    /// An incremental export: the changes between two snapshots.
     Changes(Changes),
 }
 

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn dates_are_written_as_http_wants_them() {
+    fn dates_have_the_http_format() {
         assert_eq!(
             date(784_111_777_999_999).unwrap(),
             "Sun, 06 Nov 1994 08:49:37 GMT"

@@ -130,7 +130,7 @@ impl Period {
 }
 
 impl AdmittedPeriod {
-    /// Converts the period to cuts. It must start inside the recovery window (EXPORT-INCR-008).
+    /// Converts the period to its two snapshots. It must start inside the recovery window (EXPORT-INCR-008).
     pub fn of_window(
         self,
         window: &Window,

@@ -136,7 +136,7 @@ pub(crate) fn export_table_to_point_in_time(
     described(service, call, &arn)
 }
 
-/// The export that the same request made before, if its token is still known (EXPORT-API-001..005).
+/// The export of an earlier identical request, if its client token has not expired (EXPORT-API-001..005).
 fn replayed(
     service: &mut Service,
     call: &Call<'_>,

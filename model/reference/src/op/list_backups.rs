@@ -83,7 +83,7 @@ fn cursor(input: &ListBackupsInput, call: &Call<'_>) -> Result<Option<BackupKey>
     Ok(Some(address.key))
 }
 
-/// The kinds that the BackupType filter shows: USER unless asked otherwise (LIST-BACKUPS-002, -003).
+/// The kinds that the BackupType filter selects. The default is USER (LIST-BACKUPS-002, -003).
 fn kinds(filter: Option<&str>) -> &'static [BackupKind] {
     match filter {
         None | Some("USER") => &[BackupKind::User],

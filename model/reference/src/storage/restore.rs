@@ -11,7 +11,7 @@ use super::{Cut, Pin, Position, Storage, StoreId};
 /// Items copied per step, which takes under a millisecond. Unit tests use 1 so that small tables need several steps.
 const ITEMS_PER_STEP: usize = if cfg!(test) { 1 } else { 1_000 };
 
-/// A copy of a source store, at a cut, into a new store.
+/// Copies a snapshot ([`Cut`]) of a source store into a new store.
 #[derive(Debug)]
 pub(crate) struct Restore {
     /// The new table, which is not readable yet.

@@ -1,5 +1,7 @@
 //! Tests that unreachable data is freed incrementally, and that corruption is detected. The property tests in
 //! `tests/service` check that reachable data is kept.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use std::sync::Arc;
 

@@ -1,4 +1,6 @@
 //! The point-in-time recovery window of one table (PITR-CFG-014, -015; record 3.4).
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use lookback_protocol::time::{DAY_US, SECOND_US};
 

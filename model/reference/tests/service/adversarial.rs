@@ -110,7 +110,7 @@ fn a_later_write_can_be_in_without_an_earlier_one() {
 }
 
 #[test]
-fn items_made_or_deleted_inside_the_band_are_there_or_not() {
+fn items_created_or_deleted_inside_the_band_are_optional() {
     let mut aws = World::adversarial(3);
     aws.table("music");
     aws.advance_s(3_600);

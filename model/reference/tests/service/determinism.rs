@@ -129,7 +129,7 @@ proptest! {
 
 /// Covers statistics, delayed descriptions and identifiers.
 #[test]
-fn what_adversarial_draws_depends_on_the_seed_and_the_requests_only() {
+fn adversarial_choices_depend_only_on_the_seed_and_the_requests() {
     let responses = |seed: u64, start_us: i64| {
         let settings = Settings {
             choices: Choices::adversarial(seed),

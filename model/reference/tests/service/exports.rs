@@ -168,7 +168,7 @@ fn an_unchanged_rewrite_may_or_may_not_be_exported() {
     assert!(counts.contains(&0) && counts.contains(&1), "{counts:?}");
 }
 
-/// Conflict C8: one source saw them accepted.
+/// Sources disagree (conflict C8): one observed that such times are accepted.
 #[test]
 fn an_export_time_in_the_last_five_minutes_may_be_accepted() {
     let is_accepted = |seed: &u64| {

@@ -21,12 +21,12 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 /// A table with writes, and three instants in its recovery window that are between 15 minutes and a day apart.
-struct Written {
+struct Fixture {
     aws: World,
     instants_us: [i64; 3],
 }
 
-fn write(choices: Choices, steps: &[Step], starts: (u16, u16)) -> Written {
+fn write(choices: Choices, steps: &[Step], starts: (u16, u16)) -> Fixture {
     let mut aws = World::served(choices);
     aws.recoverable_table(TABLE);
     let start_us = aws.window_us(TABLE).0;
@@ -58,7 +58,7 @@ fn write(choices: Choices, steps: &[Step], starts: (u16, u16)) -> Written {
     let b = between(a + quarter_us, last_b_us.max(a + quarter_us), starts.1);
     let c = between(b + quarter_us, b + quarter_us, 0);
     aws.now_us = end_us.max(c) + 2_000 * SECOND_US;
-    Written {
+    Fixture {
         aws,
         instants_us: [a, b, c],
     }
@@ -87,8 +87,8 @@ fn new_images(from_us: i64, to_us: i64) -> Value {
     members
 }
 
-fn full_and_incremental_are_the_later_full(written: Written) {
-    let Written {
+fn full_and_incremental_are_the_later_full(written: Fixture) {
+    let Fixture {
         mut aws,
         instants_us: [a, b, _],
     } = written;
@@ -108,8 +108,8 @@ fn full_and_incremental_are_the_later_full(written: Written) {
     }
 }
 
-fn a_restore_is_the_full_export_of_its_instant(written: Written) {
-    let Written {
+fn a_restore_is_the_full_export_of_its_instant(written: Fixture) {
+    let Fixture {
         mut aws,
         instants_us,
     } = written;
@@ -121,8 +121,8 @@ fn a_restore_is_the_full_export_of_its_instant(written: Written) {
     }
 }
 
-fn incremental_exports_compose(written: Written) {
-    let Written {
+fn incremental_exports_compose(written: Fixture) {
+    let Fixture {
         mut aws,
         instants_us: [a, b, c],
     } = written;
@@ -142,9 +142,9 @@ fn incremental_exports_compose(written: Written) {
 }
 
 /// Without writes within a minute of a backup, it equals a restore to any instant in that time.
-fn a_quiet_backup_is_a_restore_to_its_band(written: Written, part: u8) {
+fn a_quiet_backup_is_a_restore_to_its_band(written: Fixture, part: u8) {
     const BAND_US: i64 = 60 * SECOND_US;
-    let Written { mut aws, .. } = written;
+    let Fixture { mut aws, .. } = written;
     aws.now_us += BAND_US;
     let created_us = aws.now_us;
     let arn = aws.backup(TABLE);
@@ -211,7 +211,7 @@ proptest! {
 #[test]
 fn the_generated_periods_contain_changes() {
     let steps: Vec<Step> = (0..40).map(|n| (n % 6, n % 5, 100)).collect();
-    let Written {
+    let Fixture {
         mut aws,
         instants_us: [a, b, c],
     } = write(Choices::exact(), &steps, (20_000, 20_000));

@@ -23,7 +23,7 @@ fn counts(description: &Value) -> [i64; 3] {
         .map(|name| description[name].as_i64().unwrap())
 }
 
-/// IMPORT-011: and the table stays CREATING, however long reading takes.
+/// IMPORT-011. The table stays CREATING for as long as the source is being read.
 #[test]
 fn nothing_is_reported_before_the_end() {
     let mut aws = world();
@@ -91,7 +91,7 @@ fn rejected_items_are_returned_with_their_errors() {
 
 /// IMPORT-047.
 #[test]
-fn a_source_that_breaks_off_leaves_what_was_read() {
+fn a_truncated_source_keeps_the_items_already_read() {
     let mut aws = world();
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
     aws.until_import_due();

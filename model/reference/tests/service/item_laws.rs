@@ -46,7 +46,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
-    fn pages_joined_are_one_read(
+    fn concatenated_pages_equal_an_unpaged_read(
         genres in proptest::collection::vec(0..4_u8, 0..24),
         limit in 1..9_u32,
         forward in any::<bool>(),
@@ -83,7 +83,7 @@ proptest! {
     }
 
     #[test]
-    fn segments_joined_are_one_scan(genres in proptest::collection::vec(0..4_u8, 0..24), total in 1..6_u32) {
+    fn concatenated_segments_equal_a_full_scan(genres in proptest::collection::vec(0..4_u8, 0..24), total in 1..6_u32) {
         let mut aws = table_with_genres(&genres);
         for index in [Value::Null, json!("by-genre")] {
             let scan = merged(json!({"TableName": "music", "IndexName": index}), json!({}));
@@ -101,7 +101,7 @@ proptest! {
     }
 
     #[test]
-    fn a_transaction_is_done_wholly_or_not_at_all(
+    fn a_transaction_is_atomic(
         transactions in proptest::collection::vec(
             proptest::collection::btree_map(0..6_u8, (0..4_u8, 0..3_u8), 1..5), 1..12,
         ),

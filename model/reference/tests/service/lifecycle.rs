@@ -77,7 +77,7 @@ fn the_delay_of_typical_restores_can_be_set() {
 }
 
 #[test]
-fn statuses_do_not_depend_on_being_looked_at() {
+fn statuses_do_not_depend_on_polling() {
     let looked_at = |often: bool| {
         let mut aws = World::typical();
         aws.table("music");

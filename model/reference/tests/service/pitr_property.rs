@@ -31,7 +31,7 @@ proptest! {
         run(Choices::typical(), &program);
     }
 
-    /// In adversarial mode each item of a backup is a version inside its band (CONSISTENCY-001, -005).
+    /// In adversarial mode each item of a backup is a version from within a minute of the request (CONSISTENCY-001, -005).
     #[test]
     fn restores_match_the_oracle_in_adversarial_mode(
         program in program(),

@@ -1,4 +1,4 @@
-//! Quotas that are only documented, or only observed: enforced when asked for.
+//! Quotas that are documented but not observed, or the reverse. The model enforces them only in the matching mode.
 
 use lookback_reference::Throttling;
 use serde_json::{Value, json};
@@ -101,14 +101,14 @@ fn updates_deletions_restores_and_time_to_live_count_too() {
 }
 
 #[test]
-fn the_quota_is_of_one_account_in_one_region() {
+fn the_quota_is_per_account_and_region() {
     let mut aws = busy();
     aws.caller.region = "eu-west-1".to_owned();
     create(&mut aws, 0, json!({})).unwrap();
 }
 
 #[test]
-fn two_thousand_five_hundred_tables_are_the_most() {
+fn the_table_quota_is_2500() {
     let mut aws = World::throttled(Throttling::Documented);
     for hundreds in 0..25 {
         for number in 0..100 {

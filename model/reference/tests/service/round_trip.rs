@@ -68,7 +68,7 @@ fn import_from(prefix: &str, format: &str, compression: &str) -> Value {
     })
 }
 
-/// A table with so many items, exported in this format, and the folder of the export.
+/// Creates a table with the given number of items and exports it. The result includes the export's folder.
 fn exported(items: usize, format: &str) -> (World, Bucket, Value, String) {
     let mut aws = World::served(Choices::exact());
     aws.recoverable_table("music");
@@ -118,10 +118,11 @@ fn read_back(bucket: &Bucket, format: &str) -> Table<String, Arc<Item>> {
     let format = Format::from_name(format).unwrap();
     let files = bucket.0.iter().filter(|(key, _)| key.ends_with(".gz"));
     let records = files.flat_map(|(_, bytes)| RecordReader::new(&**bytes, format));
-    let gathered = table_of(records.map(Result::unwrap), &"pk".parse().unwrap());
-    assert_eq!(gathered.duplicates, Vec::<String>::new());
-    assert_eq!(gathered.strangers, 0);
-    gathered.found
+    let indexed = table_of(records.map(Result::unwrap), &"pk".parse().unwrap());
+    assert_eq!(indexed.duplicates, Vec::<String>::new());
+    // `strangers` counts skipped records.
+    assert_eq!(indexed.strangers, 0);
+    indexed.found
 }
 
 #[test]
@@ -207,7 +208,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn any_table_comes_back(items in prop::collection::btree_map("[a-z]{1,4}", any::<i64>(), 0..30)) {
+    fn any_table_survives_export_and_import(items in prop::collection::btree_map("[a-z]{1,4}", any::<i64>(), 0..30)) {
         for format in ["DYNAMODB_JSON", "ION"] {
             let mut aws = World::served(Choices::exact());
             aws.recoverable_table("music");

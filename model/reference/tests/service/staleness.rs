@@ -6,7 +6,7 @@ use crate::world::{DAY_US, SECOND_US, START_US, World, merged, refusal, table_in
 
 const SEEDS: u64 = 40;
 
-/// TABLE-002: tolerated for a few seconds, and not for a table that can be written to.
+/// DescribeTable may miss a new table for a few seconds, but not once it is writable (TABLE-002).
 #[test]
 fn a_new_table_may_be_unknown_to_describe_for_three_seconds() {
     let mut late = 0;
@@ -22,7 +22,7 @@ fn a_new_table_may_be_unknown_to_describe_for_three_seconds() {
             aws.advance_ms(100);
         }
         late += i32::from(hidden_ms > 1_000);
-        // From then on it stays known.
+        // Once described, the table stays visible.
         aws.advance_ms(100);
         aws.describe("music");
     }
@@ -256,7 +256,7 @@ fn adversarial_mode_omits_the_undocumented_window_member() {
     assert_eq!(recovery.get("PointInTimeRecoveryWindowDays"), None);
 }
 
-/// TAG-001: a change that follows closely adds to the one before.
+/// A second tag change builds on the first, even before that is visible (TAG-001).
 #[test]
 fn readers_see_old_tags_until_a_change_propagates() {
     let mut aws = World::typical();

@@ -85,7 +85,7 @@ fn a_backup_records_the_lagging_statistics() {
 }
 
 #[test]
-fn a_restored_table_counts_nothing_for_six_hours() {
+fn a_restored_table_reports_zero_items_for_six_hours() {
     let mut aws = with_item();
     let arn = aws.backup("music");
     aws.now_us = START_US + SIX_HOURS_US;

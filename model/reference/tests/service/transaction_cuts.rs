@@ -80,7 +80,7 @@ fn two_commits(mut aws: World) -> (World, [i64; 2]) {
 
 /// Every microsecond is requested, although the service rounds to milliseconds.
 #[test]
-fn a_restore_at_any_microsecond_around_two_commits_is_whole_and_right() {
+fn a_restore_at_any_microsecond_around_two_commits_splits_no_transaction() {
     let (mut aws, [first_us, second_us]) = two_commits(World::exact());
     let instants: Vec<i64> = (first_us - 1_100..=second_us + 1_100).collect();
     let seen = restored(&mut aws, &["red"], &instants);
@@ -120,7 +120,7 @@ fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
 
 /// A transaction at exactly that instant may be included or not, but never in part.
 #[test]
-fn a_restore_to_the_very_instant_is_whole() {
+fn a_restore_to_the_commit_instant_splits_no_transaction() {
     let mut aws = World::exact();
     aws.recoverable_table("red");
     let mut instants = Vec::new();
@@ -138,7 +138,7 @@ fn a_restore_to_the_very_instant_is_whole() {
 }
 
 #[test]
-fn several_transactions_of_one_instant_are_one_after_the_other_and_whole() {
+fn transactions_of_one_instant_are_ordered_and_atomic() {
     let mut aws = World::exact();
     aws.recoverable_table("red");
     aws.now_us = START_US + 10 * SECOND_US + 500;
@@ -155,7 +155,7 @@ fn several_transactions_of_one_instant_are_one_after_the_other_and_whole() {
 
 /// Covers the latest restorable time, SYSTEM backups, and on-demand backups in exact mode.
 #[test]
-fn latest_restores_and_backups_are_whole_too() {
+fn latest_restores_and_backups_split_no_transaction() {
     let mut aws = World::exact();
     aws.recoverable_table("red");
     for v in 0..30 {

@@ -177,7 +177,7 @@ impl World {
         }
     }
 
-    /// The present as it is on the wire: whole seconds without a fraction.
+    /// The current time in wire format. Whole seconds have no fraction.
     pub fn now_s(&self) -> Value {
         let ms = self.now_us / 1_000;
         if ms % 1_000 == 0 {

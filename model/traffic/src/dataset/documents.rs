@@ -63,7 +63,7 @@ pub(super) fn items(schema: &Schema, draws: &mut Draws, count: usize) -> Vec<(Ke
     bodies.extend(vec![attributes([(VALUE, text("twin"))]); 4]);
     bodies.extend((0..count).map(|_| values::mixed_attributes(draws)));
 
-    // Hard partition keys in a table without a sort key.
+    // Edge-case partition keys in a table without a sort key.
     let keys = values::texts()
         .into_iter()
         .chain((0..).map(|it| format!("document{it}")));

@@ -16,7 +16,7 @@ use crate::draws::Draws;
 
 /// The attributes that are written. Some are index keys or projected, and some look like paths or like each other.
 const NAMES: [&str; 9] = [GROUP, RANK, "n", "m", "l", "tags", "m.x", "Value", "é #"];
-/// The first plain key of the items that are written only once.
+/// The first key number of the items that are written only once.
 const LASTING_KEYS: usize = 1_000;
 
 /// The writes of a round, given the items before it.
@@ -48,7 +48,7 @@ pub(super) fn writes(dataset: &Dataset, before: &Contents, round: usize) -> Vec<
     writes
 }
 
-/// Hard keys. Where there is a sort key, they share partitions.
+/// Keys with edge-case values. If the table has a sort key, several share a partition.
 fn keys(schema: &Schema, draws: &mut Draws, count: usize) -> Vec<Key> {
     let mut hash = values::scalar(schema.type_of(schema.hash), draws);
     let keys = (0..count).map(|_| {
@@ -70,7 +70,7 @@ struct Generator<'a> {
     before: &'a Contents,
     written: BTreeMap<Key, Option<Arc<Item>>>,
     draws: Draws,
-    /// Differs for each guarded update.
+    /// A counter that makes each conditional update apply at most once.
     stamp: usize,
 }
 

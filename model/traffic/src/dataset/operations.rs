@@ -179,7 +179,7 @@ impl<'a> Operations<'a> {
         }
     }
 
-    /// Every operation and update action. `hard` is the value that they write.
+    /// Every operation and update action. `hard` is the edge-case value that they write.
     pub fn accepted(&mut self, hard: &AttributeValue) -> Vec<Write> {
         let once =
             |write: Write, condition| guarded(write, condition).expecting(Expected::AcceptedOnce);

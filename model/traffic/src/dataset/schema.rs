@@ -13,7 +13,7 @@ use crate::draws::Draws;
 pub(super) const GROUP: &str = "group";
 /// Index key with many distinct values.
 pub(super) const RANK: &str = "rank";
-/// The attribute that carries most hard values.
+/// The attribute that carries most edge-case values.
 pub(super) const VALUE: &str = "value";
 
 /// The value of a key attribute, in DynamoDB's sort order.
@@ -264,7 +264,7 @@ impl Schema {
         all.any(|(hash, range)| hash == name || range == Some(name))
     }
 
-    /// An ordinary value for the key attribute `name`, distinct for each number and from all hard values.
+    /// An ordinary value for the key attribute `name`, distinct for each number and from all edge-case values.
     pub(super) fn plain(&self, name: &str, number: usize) -> Scalar {
         match self.type_of(name) {
             "N" => Scalar::N(Number::from(70_000_000 + number as u64)),

@@ -79,7 +79,7 @@ pub fn bytes() -> Vec<Vec<u8>> {
     listed.chain([(0..=u8::MAX).collect()]).collect()
 }
 
-/// A few small attributes with hard names and values, in DynamoDB JSON. Each name starts with `hard`.
+/// A few small attributes with edge-case names and values, in DynamoDB JSON. Each name starts with `hard`.
 pub fn hard_attributes(seed: u64) -> Map<String, Value> {
     let attributes = mixed_attributes(&mut Draws::new(seed, 0)).into_iter();
     attributes.map(|(name, it)| (name, json!(it))).collect()
@@ -105,7 +105,7 @@ pub(super) fn mixed_attributes(draws: &mut Draws) -> Item {
     ])
 }
 
-/// A hard value of a key type.
+/// An edge-case value of a key type.
 pub(super) fn scalar(descriptor: &str, draws: &mut Draws) -> Scalar {
     match descriptor {
         "N" => Scalar::N(listed_number(draws)),

@@ -10,11 +10,11 @@ use super::tables::{TablePlan, set};
 impl Generator<'_> {
     pub fn batch_get(&mut self, tables: &[TablePlan]) -> ProgramStep {
         let mut items = Map::new();
-        for table in self.some(tables) {
-            let keys = self.different(table, 1, 5);
-            let mut one = json!({ "Keys": keys });
-            self.get_options(&mut one);
-            items.insert(table.name.to_owned(), one);
+        for table in self.some_tables(tables) {
+            let keys = self.distinct_keys(table, 1, 5);
+            let mut request = json!({ "Keys": keys });
+            self.get_options(&mut request);
+            items.insert(table.name.to_owned(), request);
         }
         if self.malformed() {
             items.insert(
@@ -29,11 +29,11 @@ impl Generator<'_> {
 
     pub fn batch_write(&mut self, tables: &[TablePlan]) -> ProgramStep {
         let mut items = Map::new();
-        for table in self.some(tables) {
+        for table in self.some_tables(tables) {
             let keys = if self.malformed() {
-                self.different(table, 0, 30)
+                self.distinct_keys(table, 0, 30)
             } else {
-                self.different(table, 1, 5)
+                self.distinct_keys(table, 1, 5)
             };
             let mut requests = Vec::new();
             for key in keys {
@@ -64,8 +64,8 @@ impl Generator<'_> {
 
     pub fn transact_get(&mut self, tables: &[TablePlan]) -> ProgramStep {
         let mut items = Vec::new();
-        for table in self.some(tables) {
-            for key in self.different(table, 1, 3) {
+        for table in self.some_tables(tables) {
+            for key in self.distinct_keys(table, 1, 3) {
                 let mut get = json!({ "TableName": table.name, "Key": key });
                 if self.chance(300) {
                     let mut placeholders = Placeholders::default();
@@ -89,8 +89,8 @@ impl Generator<'_> {
 
     pub fn transact_write(&mut self, tables: &[TablePlan]) -> ProgramStep {
         let mut items = Vec::new();
-        for table in self.some(tables) {
-            for key in self.different(table, 1, 3) {
+        for table in self.some_tables(tables) {
+            for key in self.distinct_keys(table, 1, 3) {
                 let action = self.action(table, key);
                 items.push(action);
             }
@@ -119,20 +119,20 @@ impl Generator<'_> {
     /// Put, Update, Delete or ConditionCheck of one key.
     fn action(&mut self, table: &TablePlan, key: Value) -> Value {
         let mut placeholders = Placeholders::default();
-        let mut one = json!({ "TableName": table.name });
+        let mut request = json!({ "TableName": table.name });
         let kind = self.pick("Put", &["Update", "Delete", "ConditionCheck"]);
         if kind == "Put" {
             let mut item = self.item(table);
             if let Value::Object(key) = key {
                 item.extend(key);
             }
-            set(&mut one, "Item", item);
+            set(&mut request, "Item", item);
         } else {
-            set(&mut one, "Key", key);
+            set(&mut request, "Key", key);
         }
         if kind == "Update" {
             set(
-                &mut one,
+                &mut request,
                 "UpdateExpression",
                 self.update(&mut placeholders, table),
             );
@@ -147,21 +147,21 @@ impl Generator<'_> {
             } else {
                 self.condition(&mut placeholders, 1)
             };
-            set(&mut one, "ConditionExpression", text);
+            set(&mut request, "ConditionExpression", text);
             if self.chance(300) {
                 set(
-                    &mut one,
+                    &mut request,
                     "ReturnValuesOnConditionCheckFailure",
                     self.pick("ALL_OLD", &["NONE"]),
                 );
             }
         }
-        placeholders.finish(self, &mut one);
-        json!({ kind: one })
+        placeholders.finish(self, &mut request);
+        json!({ kind: request })
     }
 
     /// One table, or both.
-    fn some<'t>(&mut self, tables: &'t [TablePlan]) -> Vec<&'t TablePlan> {
+    fn some_tables<'t>(&mut self, tables: &'t [TablePlan]) -> Vec<&'t TablePlan> {
         let count = tables.len() as u64;
         if self.chance(400) {
             return tables.iter().collect();
@@ -171,15 +171,15 @@ impl Generator<'_> {
     }
 
     /// Different keys, unless malformed.
-    fn different(&mut self, table: &TablePlan, least: u64, most: u64) -> Vec<Value> {
+    fn distinct_keys(&mut self, table: &TablePlan, count_min: u64, count_max: u64) -> Vec<Value> {
         let mut keys: Vec<Value> = Vec::new();
-        for _ in 0..self.between(least, most) {
+        for _ in 0..self.between(count_min, count_max) {
             let key = Value::Object(self.key(table));
             // 100 and 1e2 are one number.
-            let twin = key.to_string().replace("1e2", "100");
+            let normalised = key.to_string().replace("1e2", "100");
             if !keys
                 .iter()
-                .any(|known| known.to_string().replace("1e2", "100") == twin)
+                .any(|known| known.to_string().replace("1e2", "100") == normalised)
                 || self.malformed()
             {
                 keys.push(key);

@@ -26,7 +26,7 @@ impl Generator<'_> {
             3 if depth > 0 => format!("({})", self.condition(placeholders, depth - 1)),
             4 => {
                 let (path, kind) = self.path(placeholders);
-                let (low, high) = self.two(kind);
+                let (low, high) = self.between_bounds(kind);
                 format!(
                     "{path} BETWEEN {} AND {}",
                     placeholders.value(low),
@@ -103,8 +103,8 @@ impl Generator<'_> {
         }
     }
 
-    /// Two values of one type, the lower one first where that is easy to see.
-    fn two(&mut self, kind: Type) -> (Value, Value) {
+    /// The bounds of a BETWEEN, in ascending order unless malformed.
+    fn between_bounds(&mut self, kind: Type) -> (Value, Value) {
         match kind {
             Type::N if !self.malformed() => (
                 json!({ "N": "-1" }),
@@ -186,7 +186,7 @@ impl Generator<'_> {
             let value = placeholders.value(self.key_value(kind, 7));
             let term = match self.between(0, 8) {
                 0 => {
-                    let (low, high) = self.two(kind);
+                    let (low, high) = self.between_bounds(kind);
                     format!(
                         "{name} BETWEEN {} AND {}",
                         placeholders.value(low),
@@ -246,7 +246,7 @@ impl Generator<'_> {
             );
             return text.to_owned();
         }
-        let mut tops: Vec<&str> = Vec::new();
+        let mut top_level_names: Vec<&str> = Vec::new();
         let mut paths = Vec::new();
         for _ in 0..self.between(1, 4) {
             let (name, kind) = if self.chance(200) {
@@ -254,10 +254,10 @@ impl Generator<'_> {
             } else {
                 self.attribute()
             };
-            if tops.contains(&name) {
+            if top_level_names.contains(&name) {
                 continue;
             }
-            tops.push(name);
+            top_level_names.push(name);
             let top = self.name(name, placeholders);
             paths.push(match kind {
                 Type::L if self.chance(600) => format!("{top}[{}]", self.between(0, 2)),

@@ -7,7 +7,7 @@ use super::generator::Generator;
 use super::tables::{TablePlan, set};
 
 impl Generator<'_> {
-    /// A call that is about a table as a whole.
+    /// A random control-plane call.
     pub fn control(&mut self, table: &TablePlan) -> ProgramStep {
         let name = if self.malformed() {
             self.pick("${t}-none", &["", "ab", "a b", "${t}!"])
@@ -31,7 +31,7 @@ impl Generator<'_> {
         match self.between(0, 15) {
             0..=2 => ProgramStep::new("DescribeTable", named),
             3..=4 => self.update_table(table, named),
-            5 => ProgramStep::new("CreateTable", self.create_again(table)),
+            5 => ProgramStep::new("CreateTable", self.invalid_create_table(table)),
             6 => ProgramStep::new("DescribeTimeToLive", named),
             7 => {
                 let mut body = named;
@@ -102,7 +102,7 @@ impl Generator<'_> {
             }
             3 => set(&mut body, "BillingMode", "PAY_PER_REQUEST"),
             4 => {
-                // On-demand tables have no throughput to change: the mode is changed along with it.
+                // Setting throughput on an on-demand table also requires a change of the billing mode.
                 if table.create.get("ProvisionedThroughput").is_none() && !self.malformed() {
                     set(&mut body, "BillingMode", "PROVISIONED");
                 }
@@ -129,7 +129,7 @@ impl Generator<'_> {
     }
 
     /// A CreateTable request for an existing name or with an invalid definition.
-    fn create_again(&mut self, table: &TablePlan) -> Value {
+    fn invalid_create_table(&mut self, table: &TablePlan) -> Value {
         let mut body = table.create.clone();
         if self.chance(150) {
             return body;

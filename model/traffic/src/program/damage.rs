@@ -6,7 +6,7 @@ use super::generator::Generator;
 use super::{Body, ProgramStep, Reading};
 
 impl Generator<'_> {
-    /// The same call, damaged in one place.
+    /// Applies one random corruption to the request.
     pub fn damage(&mut self, mut step: ProgramStep) -> ProgramStep {
         if step.reading == Reading::Pages {
             step.reading = Reading::Outcome;
@@ -15,14 +15,14 @@ impl Generator<'_> {
             return step;
         };
         if self.chance(120) {
-            let text = self.broken(&body.to_string());
+            let text = self.invalid_json(&body.to_string());
             step.body = Body::Raw(text);
             return step;
         }
-        let mut places = Vec::new();
-        pointers(body, String::new(), &mut places);
-        let position = self.between(0, (places.len() as u64).saturating_sub(1)) as usize;
-        let Some(pointer) = places.get(position) else {
+        let mut paths = Vec::new();
+        pointers(body, String::new(), &mut paths);
+        let position = self.between(0, (paths.len() as u64).saturating_sub(1)) as usize;
+        let Some(pointer) = paths.get(position) else {
             return step;
         };
         if self.chance(350) {
@@ -54,7 +54,7 @@ impl Generator<'_> {
     }
 
     /// A body that is not valid JSON, or has trailing text.
-    fn broken(&mut self, text: &str) -> String {
+    fn invalid_json(&mut self, text: &str) -> String {
         let cut = self.between(0, text.len() as u64) as usize;
         match self.between(0, 5) {
             0..=1 => text.chars().take(cut).collect(),
@@ -68,7 +68,7 @@ impl Generator<'_> {
     }
 }
 
-/// The pointers of everything inside a value.
+/// Collects the JSON pointers of all nested values.
 pub(super) fn pointers(value: &Value, at: String, found: &mut Vec<String>) {
     match value {
         Value::Object(members) => {

@@ -29,12 +29,12 @@ impl Generator<'_> {
         self.draws.chance(per_mille)
     }
 
-    /// One of these.
+    /// A uniform choice among the arguments.
     pub fn pick<T: Copy>(&mut self, first: T, others: &[T]) -> T {
         self.draws.pick(first, others)
     }
 
-    /// A number of `low..=high`.
+    /// A random number in `low..=high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         self.draws.between(low, high)
     }

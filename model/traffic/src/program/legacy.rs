@@ -61,7 +61,7 @@ impl Generator<'_> {
         }
     }
 
-    /// What attributes must be before a write: Expected.
+    /// The preconditions of a write, as the parameter Expected.
     pub fn expected(&mut self) -> Value {
         let mut expected = Map::new();
         for _ in 0..self.between(1, 2) {

@@ -19,7 +19,7 @@ pub(super) struct Placeholders {
 }
 
 impl Placeholders {
-    /// A placeholder for a name: the same for the same name.
+    /// The placeholder for a name. A repeated name reuses its placeholder.
     pub fn name(&mut self, name: &str) -> String {
         let known = self.names.iter().find(|(_, known)| *known == name);
         if let Some((placeholder, _)) = known {
@@ -73,7 +73,7 @@ impl Placeholders {
 }
 
 impl Generator<'_> {
-    /// A path, and the type that is usually there.
+    /// A random document path and the usual type of its value.
     pub fn path(&mut self, placeholders: &mut Placeholders) -> (String, Type) {
         if self.malformed() {
             return (self.malformed_path(), Type::S);
@@ -103,7 +103,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A name as it may stand in an expression.
+    /// An attribute name for an expression: literal, or as a placeholder.
     pub fn name(&mut self, name: &str, placeholders: &mut Placeholders) -> String {
         let plain =
             name.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !RESERVED.contains(&name);

@@ -41,7 +41,7 @@ impl Generator<'_> {
         if self.chance(400) {
             set(&mut body, "ScanIndexForward", self.chance(400));
         }
-        self.page(&mut body, table, index.as_ref(), placeholders);
+        self.add_read_options(&mut body, table, index.as_ref(), placeholders);
         let reading = match &index {
             Some(_) if body.get("ExclusiveStartKey").is_some() => Reading::Outcome,
             Some(_) if body.get("Limit").is_some() => Reading::Pages,
@@ -69,7 +69,7 @@ impl Generator<'_> {
                 self.condition(&mut placeholders, 2),
             );
         }
-        self.page(&mut body, table, index.as_ref(), placeholders);
+        self.add_read_options(&mut body, table, index.as_ref(), placeholders);
         if self.chance(150) {
             let total = if self.malformed() {
                 self.pick(0, &[-1, 1_000_001])
@@ -114,8 +114,8 @@ impl Generator<'_> {
         Some(index)
     }
 
-    /// What Query and Scan have in common.
-    fn page(
+    /// Adds the parameters that Query and Scan share.
+    fn add_read_options(
         &mut self,
         body: &mut Value,
         table: &TablePlan,

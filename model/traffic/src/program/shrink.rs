@@ -13,8 +13,8 @@ pub struct ProgramValueTree {
     best: Program,
     /// The current candidate.
     current: Program,
-    /// The moves from `best`, and the next one to try.
-    moves: Option<Vec<Move>>,
+    /// The simplifications of `best`, computed lazily. `next` is the index of the next one to try.
+    simplifications: Option<Vec<Simplification>>,
     next: usize,
     /// Whether the current pass over the moves has found a smaller program.
     progress: bool,
@@ -22,17 +22,17 @@ pub struct ProgramValueTree {
 
 /// One simplification.
 #[derive(Clone, Debug)]
-enum Move {
+enum Simplification {
     /// Removes a range of steps.
     Steps(usize, usize),
-    /// Leaves out the second table.
+    /// Removes the second table.
     Table,
-    /// Leaves out what is at a pointer of a step's body, or of a table's request.
-    Without(Location, String),
-    /// Puts something simpler there.
-    Simpler(Location, String, Value),
-    /// Lets no time pass before a step.
-    AtOnce(usize),
+    /// Removes the value at a JSON pointer of a request.
+    Remove(Location, String),
+    /// Replaces the value at a JSON pointer with a simpler one.
+    Replace(Location, String, Value),
+    /// Removes the wait before a step.
+    NoWait(usize),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -47,26 +47,28 @@ impl ProgramValueTree {
         Self {
             best: program.clone(),
             current: program,
-            moves: None,
+            simplifications: None,
             next: 0,
             progress: false,
         }
     }
 
-    /// Makes the next move from the best program; false if there is none.
+    /// Moves to the next candidate. Returns `false` if there is none.
     fn advance(&mut self) -> bool {
         loop {
             let best = &self.best;
-            let moves = self.moves.get_or_insert_with(|| moves(best));
-            if let Some(next) = moves.get(self.next) {
-                let tried = next.apply(best);
-                if tried != *best {
-                    self.current = tried;
+            let simplifications = self
+                .simplifications
+                .get_or_insert_with(|| simplifications(best));
+            if let Some(next) = simplifications.get(self.next) {
+                let candidate = next.apply(best);
+                if candidate != *best {
+                    self.current = candidate;
                     return true;
                 }
                 self.next += 1;
             } else if self.progress {
-                (self.moves, self.next, self.progress) = (None, 0, false);
+                (self.simplifications, self.next, self.progress) = (None, 0, false);
             } else {
                 self.current = self.best.clone();
                 return false;
@@ -82,13 +84,13 @@ impl ValueTree for ProgramValueTree {
         self.current.clone()
     }
 
-    /// Keeps what was tried, and tries something simpler.
+    /// Accepts the candidate, and tries a simpler one.
     fn simplify(&mut self) -> bool {
         if self.current != self.best {
             self.best = self.current.clone();
             self.progress = true;
             // Removing a part shifts the positions of later ones.
-            self.moves = None;
+            self.simplifications = None;
         }
         self.advance()
     }
@@ -100,36 +102,36 @@ impl ValueTree for ProgramValueTree {
     }
 }
 
-impl Move {
+impl Simplification {
     fn apply(&self, program: &Program) -> Program {
-        let mut tried = program.clone();
+        let mut candidate = program.clone();
         match self {
             Self::Steps(from, count) => {
-                let until = (from + count).min(tried.steps.len());
-                tried.steps.drain((*from).min(until)..until);
+                let until = (from + count).min(candidate.steps.len());
+                candidate.steps.drain((*from).min(until)..until);
             }
-            Self::Table => tried.tables.truncate(1),
-            Self::Without(position, pointer) => {
-                if let Some(body) = body(&mut tried, *position) {
+            Self::Table => candidate.tables.truncate(1),
+            Self::Remove(position, pointer) => {
+                if let Some(body) = body(&mut candidate, *position) {
                     remove(body, pointer);
                     prune(body);
                 }
             }
-            Self::Simpler(position, pointer, value) => {
-                if let Some(body) = body(&mut tried, *position) {
+            Self::Replace(position, pointer, value) => {
+                if let Some(body) = body(&mut candidate, *position) {
                     if let Some(old) = body.pointer_mut(pointer) {
                         *old = value.clone();
                     }
                     prune(body);
                 }
             }
-            Self::AtOnce(position) => {
-                if let Some(step) = tried.steps.get_mut(*position) {
+            Self::NoWait(position) => {
+                if let Some(step) = candidate.steps.get_mut(*position) {
                     step.gap_s = 0;
                 }
             }
         }
-        tried
+        candidate
     }
 }
 
@@ -147,49 +149,49 @@ fn body(program: &mut Program, position: Location) -> Option<&mut Value> {
 }
 
 /// All simplifications, the largest first.
-fn moves(program: &Program) -> Vec<Move> {
-    let mut moves = Vec::new();
+fn simplifications(program: &Program) -> Vec<Simplification> {
+    let mut simplifications = Vec::new();
     let mut count = program.steps.len();
     while count > 0 {
         // The last step shows the difference, so the steps before it are removed first.
-        moves.extend(
+        simplifications.extend(
             (0..program.steps.len())
                 .step_by(count)
-                .map(|from| Move::Steps(from, count)),
+                .map(|from| Simplification::Steps(from, count)),
         );
         count /= 2;
     }
-    moves.push(Move::Table);
+    simplifications.push(Simplification::Table);
     for (position, step) in program.steps.iter().enumerate() {
         if step.gap_s > 0 {
-            moves.push(Move::AtOnce(position));
+            simplifications.push(Simplification::NoWait(position));
         }
     }
     for (position, table) in program.tables.iter().enumerate() {
-        within(Location::Table(position), table, &mut moves);
+        simplify_body(Location::Table(position), table, &mut simplifications);
     }
     for (position, step) in program.steps.iter().enumerate() {
         if let Body::Json(body) = &step.body {
-            within(Location::Step(position), body, &mut moves);
+            simplify_body(Location::Step(position), body, &mut simplifications);
         }
     }
-    moves
+    simplifications
 }
 
-fn within(position: Location, body: &Value, moves: &mut Vec<Move>) {
-    let mut places = Vec::new();
-    pointers(body, String::new(), &mut places);
-    moves.extend(
-        places
+fn simplify_body(position: Location, body: &Value, simplifications: &mut Vec<Simplification>) {
+    let mut paths = Vec::new();
+    pointers(body, String::new(), &mut paths);
+    simplifications.extend(
+        paths
             .iter()
-            .map(|pointer| Move::Without(position, pointer.clone())),
+            .map(|pointer| Simplification::Remove(position, pointer.clone())),
     );
-    for pointer in places {
+    for pointer in paths {
         let Some(value) = body.pointer(&pointer) else {
             continue;
         };
         for simpler in simpler(&pointer, value) {
-            moves.push(Move::Simpler(position, pointer.clone(), simpler));
+            simplifications.push(Simplification::Replace(position, pointer.clone(), simpler));
         }
     }
 }
@@ -199,7 +201,7 @@ fn simpler(pointer: &str, value: &Value) -> Vec<Value> {
     let name = pointer.rsplit('/').next().unwrap_or_default();
     match value {
         Value::String(text) if name.ends_with("Expression") => {
-            cuts(text).into_iter().map(Value::from).collect()
+            subexpressions(text).into_iter().map(Value::from).collect()
         }
         Value::String(text) if name == "N" && text != "1" => vec![json!("1"), json!("0")],
         Value::String(text) if name == "S" && text != "a" && !text.is_empty() => {
@@ -222,7 +224,7 @@ fn is_value(members: &serde_json::Map<String, Value>) -> bool {
 }
 
 /// Parts of an expression.
-fn cuts(text: &str) -> Vec<String> {
+fn subexpressions(text: &str) -> Vec<String> {
     let mut parts = Vec::new();
     for word in [
         " AND ", " OR ", ", ", ",", " SET ", " REMOVE ", " ADD ", " DELETE ",
@@ -237,7 +239,7 @@ fn cuts(text: &str) -> Vec<String> {
                     .trim_start_matches("OR ")
                     .to_owned(),
             );
-            // In a list of actions the first word stays: SET a, b becomes SET b.
+            // Keep the keyword of a list of actions: `SET a, b` becomes `SET b`.
             if let (Some((first, _)), true) = (before.split_once(' '), word.starts_with(',')) {
                 parts.push(format!("{first} {}", after.trim_start_matches([',', ' '])));
             }

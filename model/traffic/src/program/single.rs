@@ -10,15 +10,15 @@ use super::tables::{TablePlan, set};
 impl Generator<'_> {
     pub fn put(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name, "Item": self.item(table) });
-        self.guard(&mut body, Placeholders::default());
-        self.returned(&mut body, &["ALL_OLD", "NONE"]);
+        self.add_condition(&mut body, Placeholders::default());
+        self.add_return_options(&mut body, &["ALL_OLD", "NONE"]);
         ProgramStep::new("PutItem", body)
     }
 
     pub fn delete(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name, "Key": self.key(table) });
-        self.guard(&mut body, Placeholders::default());
-        self.returned(&mut body, &["ALL_OLD", "NONE"]);
+        self.add_condition(&mut body, Placeholders::default());
+        self.add_return_options(&mut body, &["ALL_OLD", "NONE"]);
         ProgramStep::new("DeleteItem", body)
     }
 
@@ -28,7 +28,7 @@ impl Generator<'_> {
         if self.legacy() {
             set(&mut body, "AttributeUpdates", self.attribute_updates());
             if self.chance(300) {
-                self.expect(&mut body);
+                self.add_expected(&mut body);
             }
             if self.malformed() {
                 set(&mut body, "UpdateExpression", "REMOVE n");
@@ -41,9 +41,9 @@ impl Generator<'_> {
                     self.update(&mut placeholders, table),
                 );
             }
-            self.guard(&mut body, placeholders);
+            self.add_condition(&mut body, placeholders);
         }
-        self.returned(
+        self.add_return_options(
             &mut body,
             &["ALL_OLD", "NONE", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"],
         );
@@ -57,7 +57,7 @@ impl Generator<'_> {
         ProgramStep::new("GetItem", body)
     }
 
-    /// ConsistentRead and what is projected.
+    /// Randomly adds ConsistentRead and a projection.
     pub fn get_options(&mut self, body: &mut Value) {
         if self.chance(500) {
             set(body, "ConsistentRead", self.chance(700));
@@ -82,10 +82,10 @@ impl Generator<'_> {
     }
 
     /// Adds a condition and its placeholders to a write.
-    fn guard(&mut self, body: &mut Value, mut placeholders: Placeholders) {
+    fn add_condition(&mut self, body: &mut Value, mut placeholders: Placeholders) {
         let has_expression = body.get("UpdateExpression").is_some();
         if !has_expression && self.legacy() {
-            self.expect(body);
+            self.add_expected(body);
             if !self.malformed() {
                 return;
             }
@@ -99,13 +99,17 @@ impl Generator<'_> {
         }
         placeholders.finish(self, body);
         if self.chance(200) {
-            let when = self.pick("ALL_OLD", &["NONE"]);
-            let when = if self.malformed() { "ALL_NEW" } else { when };
-            set(body, "ReturnValuesOnConditionCheckFailure", when);
+            let on_failure = self.pick("ALL_OLD", &["NONE"]);
+            let on_failure = if self.malformed() {
+                "ALL_NEW"
+            } else {
+                on_failure
+            };
+            set(body, "ReturnValuesOnConditionCheckFailure", on_failure);
         }
     }
 
-    fn expect(&mut self, body: &mut Value) {
+    fn add_expected(&mut self, body: &mut Value) {
         set(body, "Expected", self.expected());
         if self.chance(300) {
             self.conditional_operator(body);
@@ -122,7 +126,7 @@ impl Generator<'_> {
         set(body, "ConditionalOperator", word);
     }
 
-    fn returned(&mut self, body: &mut Value, usual: &[&'static str]) {
+    fn add_return_options(&mut self, body: &mut Value, usual: &[&'static str]) {
         if self.chance(500) {
             let name = self.pick("ALL_OLD", usual);
             let name = if self.malformed() {
@@ -136,7 +140,7 @@ impl Generator<'_> {
         self.metrics(body);
     }
 
-    /// ReturnConsumedCapacity.
+    /// Randomly adds ReturnConsumedCapacity.
     pub fn capacity(&mut self, body: &mut Value) {
         if self.chance(150) {
             let name = self.pick("TOTAL", &["INDEXES", "NONE"]);
@@ -145,7 +149,7 @@ impl Generator<'_> {
         }
     }
 
-    /// ReturnItemCollectionMetrics.
+    /// Randomly adds ReturnItemCollectionMetrics.
     pub fn metrics(&mut self, body: &mut Value) {
         if self.chance(80) {
             let name = self.pick("SIZE", &["NONE"]);

@@ -11,7 +11,7 @@ use super::tables::TablePlan;
 use super::{FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use crate::draws::Draws;
 
-/// The stream that programs are drawn from.
+/// The id of the random stream for programs.
 const STREAM: u64 = u64::MAX - 3;
 /// The chance that a program omits a family of operations.
 const OFF_PER_MILLE: u32 = 200;
@@ -21,9 +21,9 @@ const HEAVY_PER_MILLE: u32 = 200;
 /// Random programs.
 #[derive(Clone, Copy, Debug)]
 pub struct Programs {
-    /// The most calls of a program, without those that read everything at its end. At least 1.
+    /// The maximum number of calls, excluding the final Scans. At least 1.
     pub steps_max: u32,
-    /// Whether time passes between calls: only for services whose clocks can be moved.
+    /// Whether to generate waits between calls. This needs a movable clock.
     pub gaps: bool,
 }
 
@@ -36,7 +36,7 @@ impl Default for Programs {
     }
 }
 
-/// The program of this seed and number, with what it shrinks to: the same on every machine.
+/// The shrinkable program for this seed and number. It is the same on every machine.
 pub fn program(programs: Programs, seed: u64, number: u64) -> ProgramValueTree {
     let mut bytes = [0; 32];
     for (part, number) in bytes.chunks_exact_mut(8).zip([seed, number]) {

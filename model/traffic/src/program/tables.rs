@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 use super::generator::Generator;
 use super::value::Type;
 
-/// An index as the grammar knows it.
+/// The name and key schema of a generated index.
 #[derive(Clone, Debug)]
 pub(super) struct IndexPlan {
     pub name: &'static str,
@@ -14,7 +14,7 @@ pub(super) struct IndexPlan {
     pub range: Option<(&'static str, Type)>,
 }
 
-/// A table as the grammar knows it.
+/// The definition of a generated table.
 #[derive(Clone, Debug)]
 pub(super) struct TablePlan {
     /// The placeholder of its name.
@@ -27,7 +27,7 @@ pub(super) struct TablePlan {
 }
 
 impl Generator<'_> {
-    /// A table: every key type, local and global indexes with every projection.
+    /// A table with random key types, indexes and projections.
     pub fn table(&mut self, name: &'static str) -> TablePlan {
         let hash = self.key_type();
         let range = self.chance(650).then(|| self.key_type());
@@ -190,14 +190,16 @@ impl Generator<'_> {
         key
     }
 
-    /// One of `different` values of a key attribute.
-    pub fn key_value(&mut self, kind: Type, different: u64) -> Value {
-        let number = self.between(0, different.saturating_sub(1)) as usize;
-        let of = |texts: [&'static str; 7]| texts.get(number).copied().unwrap_or("1");
+    /// A key value from a pool of `distinct_keys` values.
+    pub fn key_value(&mut self, kind: Type, pool_size: u64) -> Value {
+        let number = self.between(0, pool_size.saturating_sub(1)) as usize;
+        let select = |texts: [&'static str; 7]| texts.get(number).copied().unwrap_or("1");
         match kind {
-            Type::N => json!({ "N": of(["1", "0", "-1", "0.5", "100", "1e2", "-20"]) }),
-            Type::B => json!({ "B": of(["YQ==", "AA==", "/w==", "AAE=", "YWI=", "gA==", "YWE="]) }),
-            _ => json!({ "S": of(["a", "b", "é", "ab", "B", "aa", "1"]) }),
+            Type::N => json!({ "N": select(["1", "0", "-1", "0.5", "100", "1e2", "-20"]) }),
+            Type::B => {
+                json!({ "B": select(["YQ==", "AA==", "/w==", "AAE=", "YWI=", "gA==", "YWE="]) })
+            }
+            _ => json!({ "S": select(["a", "b", "é", "ab", "B", "aa", "1"]) }),
         }
     }
 
@@ -211,7 +213,7 @@ impl Generator<'_> {
         }
     }
 
-    /// An item: its key, a few attributes, seldom one that an index cannot hold.
+    /// A random item. Occasionally an index key attribute has an invalid value.
     pub fn item(&mut self, table: &TablePlan) -> Map<String, Value> {
         let mut item = self.key(table);
         for _ in 0..self.between(0, 6) {

@@ -13,7 +13,7 @@ impl Generator<'_> {
         if self.malformed() {
             return self.malformed_update(placeholders, table);
         }
-        let mut tops: Vec<String> = Vec::new();
+        let mut top_level_names: Vec<String> = Vec::new();
         let (mut set, mut remove, mut add, mut delete) =
             (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for _ in 0..self.between(1, 4) {
@@ -22,10 +22,10 @@ impl Generator<'_> {
                 .chars()
                 .take_while(|letter| !matches!(letter, '.' | '['))
                 .collect();
-            if tops.contains(&top) {
+            if top_level_names.contains(&top) {
                 continue;
             }
-            tops.push(top);
+            top_level_names.push(top);
             let nested = path.contains(['.', '[']);
             match (self.between(0, 9), kind) {
                 (0..=1, _) => remove.push(path),
@@ -38,7 +38,7 @@ impl Generator<'_> {
                     delete.push(format!("{path} {}", placeholders.value(value)));
                 }
                 _ => {
-                    let operand = self.assigned(placeholders, &path, kind);
+                    let operand = self.set_operand(placeholders, &path, kind);
                     set.push(format!("{path} = {operand}"));
                 }
             }
@@ -60,8 +60,8 @@ impl Generator<'_> {
         parts.join(" ")
     }
 
-    /// What stands on the right of `=`.
-    fn assigned(&mut self, placeholders: &mut Placeholders, path: &str, kind: Type) -> String {
+    /// The right-hand side of a SET action.
+    fn set_operand(&mut self, placeholders: &mut Placeholders, path: &str, kind: Type) -> String {
         let value = placeholders.value(self.value(kind));
         match (self.between(0, 9), kind) {
             (0, Type::N) => format!("{path} + {value}"),

@@ -90,18 +90,18 @@ impl Generator<'_> {
         self.pick(Type::S, &TYPES)
     }
 
-    /// A value of a type, seldom of another.
+    /// A random value that usually has this type.
     pub fn value(&mut self, kind: Type) -> Value {
         let kind = if self.chance(25) {
             self.any_type()
         } else {
             kind
         };
-        self.exactly(kind, 2)
+        self.value_of_type(kind, 2)
     }
 
     /// A value of this type, with at most `depth` levels of nesting.
-    pub fn exactly(&mut self, kind: Type, depth: u32) -> Value {
+    pub fn value_of_type(&mut self, kind: Type, depth: u32) -> Value {
         if self.malformed() {
             return self.malformed_value();
         }
@@ -116,14 +116,14 @@ impl Generator<'_> {
             Type::Bs => json!({ "BS": self.members(Self::bytes) }),
             Type::L => {
                 let length = self.between(0, 3);
-                let elements: Vec<Value> = (0..length).map(|_| self.inside(depth)).collect();
+                let elements: Vec<Value> = (0..length).map(|_| self.nested_value(depth)).collect();
                 json!({ "L": elements })
             }
             Type::M => {
                 let mut members = Map::new();
                 for _ in 0..self.between(0, 3) {
                     let name = self.pick("k", &["n", "s", "l", "name"]);
-                    let value = self.inside(depth);
+                    let value = self.nested_value(depth);
                     members.insert(name.to_owned(), value);
                 }
                 json!({ "M": members })
@@ -131,11 +131,11 @@ impl Generator<'_> {
         }
     }
 
-    fn inside(&mut self, depth: u32) -> Value {
+    fn nested_value(&mut self, depth: u32) -> Value {
         let kind = self.any_type();
         match (kind, depth) {
             (Type::L | Type::M, 0) => json!({ "N": self.number() }),
-            _ => self.exactly(kind, depth.saturating_sub(1)),
+            _ => self.value_of_type(kind, depth.saturating_sub(1)),
         }
     }
 

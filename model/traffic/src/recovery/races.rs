@@ -7,7 +7,7 @@ use proptest::prelude::*;
 
 use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 
-/// First time passes, then something is done. Both shrink, each by itself.
+/// A wait followed by an action. The two shrink independently.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 #[expect(
@@ -26,8 +26,8 @@ impl Step {
     }
 }
 
-/// What a step does. Tables, backups and commits are numbers that are taken modulo what there is, so that any part
-/// of a program is a program.
+/// The action of a step. Tables, backups and commits are indexes modulo the number that exist, so any subsequence of a
+/// program is valid.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 #[expect(
@@ -41,10 +41,10 @@ pub enum Action {
         table: usize,
         key: u8,
         value: u8,
-        /// So many seconds from now the item expires.
+        /// The item's time to live, in seconds from now.
         expires_s: Option<i64>,
     },
-    /// Sets one attribute, and makes the item when there is none.
+    /// Sets one attribute, creating the item if necessary.
     Update {
         table: usize,
         key: u8,
@@ -54,12 +54,12 @@ pub enum Action {
         table: usize,
         key: u8,
     },
-    /// A put for each value, a deletion for each absence.
+    /// A batch write: `Some` puts an item and `None` deletes it.
     Batch {
         table: usize,
         writes: Vec<(u8, Option<u8>)>,
     },
-    /// The same in several tables; `fails`: with a condition that does not hold.
+    /// A transaction across tables. With `fails`, it includes a false condition.
     Transact {
         writes: Vec<(usize, u8, Option<u8>)>,
         fails: bool,
@@ -103,7 +103,7 @@ pub enum Action {
     },
 }
 
-/// To which time a restore goes.
+/// The target time of a restore.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 #[expect(
@@ -113,20 +113,20 @@ pub enum Action {
 pub enum When {
     Latest,
     Earliest,
-    /// So many 65,536ths into the window.
+    /// A position in the recovery window, from 0 (its start) to `u16::MAX` (its end).
     Inside(u16),
-    /// So many milliseconds after a commit.
+    /// An offset from a commit, in milliseconds.
     NearCommit {
         commit: usize,
         after_ms: i64,
     },
-    /// So long before the window.
+    /// This many microseconds before the window.
     TooEarly(i64),
-    /// So long after the present.
+    /// This many microseconds in the future.
     Future(i64),
 }
 
-/// From microseconds to weeks; the short ones first, because those are tried first when a program shrinks.
+/// Waits from microseconds to weeks. Short ones come first, because shrinking prefers earlier alternatives.
 fn gap_us() -> impl Strategy<Value = i64> {
     prop_oneof![
         4 => 0_i64..50,

@@ -5,7 +5,7 @@
 
 pub const HOUR_S: u64 = 3_600;
 pub const DAY_S: u64 = 24 * HOUR_S;
-/// Just over the band of a backup or an export (CONSISTENCY-001).
+/// Just over the time tolerance (*band*) of a backup or an export (CONSISTENCY-001).
 pub const BAND_S: u64 = 61;
 /// The band of a point in time: its resolution (PITR-RESTORE-011) and the error of the estimated clock.
 pub const INSTANT_S: u64 = 5;

@@ -99,6 +99,7 @@ fn text(report: &Report, real_s: f64) -> String {
         text,
         "  {} calls, {} of {} admin operations finished, {} artefacts, {} faults, {} messages, {} groups",
         stats.calls,
+        // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
         stats.deeds.ended,
         stats.deeds.begun,
         stats.artefacts,
@@ -106,6 +107,7 @@ fn text(report: &Report, real_s: f64) -> String {
         stats.messages,
         stats.groups,
     );
+    // `oddities` counts the errors that kept an operation from completing.
     for (what, times) in &stats.deeds.oddities {
         let _ = writeln!(text, "  {times} times {what}");
     }

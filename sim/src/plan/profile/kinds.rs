@@ -105,6 +105,7 @@ impl Profile {
         }
         load.pace.pause_us = (1_000, 120_000);
         load.pace.quiet_per_mille = 0;
+        // "Deed" is the released name for an admin operation: a backup, restore, export or deletion.
         load.deed_pause_us = (100_000, 1_200_000);
         load.deeds = vec![
             (AdminOperationKind::Backup, 6),
@@ -153,7 +154,7 @@ impl Profile {
         }
     }
 
-    /// Long enough for a re-created table to outlive the band, with too little skew to excuse a lost last write.
+    /// Long enough for a re-created table to outlive a backup's time tolerance, with too little skew to excuse a lost last write.
     fn recreated(seed: u64) -> Self {
         let mut profile = Self::stalled(seed);
         let load = &mut profile.load;

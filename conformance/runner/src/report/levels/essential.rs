@@ -1,4 +1,6 @@
 //! What counts for a level: data and essential behaviour, never wording.
+//!
+//! *Hard data* means the generated edge-case items: unusual keys, extreme values and large sizes.
 
 use super::Level;
 use crate::case::Case;

@@ -20,7 +20,7 @@ pub fn name(target: &TargetReport) -> String {
     }
 }
 
-/// The target, and four figures.
+/// The page header: the target and four summary figures.
 pub fn header(
     report: &Report,
     outcome: &Outcome,

@@ -1,4 +1,4 @@
-//! The versions that an artefact may hold of items that were written inside its band (CONSISTENCY-005).
+//! The versions that a backup or export may hold of items written within its time tolerance, the *band* (CONSISTENCY-005).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

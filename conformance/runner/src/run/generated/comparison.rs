@@ -26,10 +26,10 @@ pub enum Mismatch {
 
 /// The mismatches of each kind.
 #[derive(Default)]
-pub struct Tally(BTreeMap<Mismatch, Counted>);
+pub struct Tally(BTreeMap<Mismatch, MismatchCount>);
 
 #[derive(Default)]
-struct Counted {
+struct MismatchCount {
     count: usize,
     /// The example is that of the smallest key, so that a report does not depend on the order of a Scan.
     key: Option<Key>,
@@ -85,7 +85,7 @@ impl Tally {
         let differences = self.0.into_iter().map(
             |(
                 mismatch,
-                Counted {
+                MismatchCount {
                     count,
                     example: (expected, found),
                     ..

@@ -44,7 +44,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn is_a_set(ids in prop::collection::vec(prop_oneof![0_u64..24, u64::MAX - 3..=u64::MAX], 0..60)) {
+        fn behaves_like_a_set(ids in prop::collection::vec(prop_oneof![0_u64..24, u64::MAX - 3..=u64::MAX], 0..60)) {
             let (mut ours, mut set) = (IdSet::default(), BTreeSet::new());
             for id in ids {
                 prop_assert_eq!(ours.contains(id), set.contains(&id));

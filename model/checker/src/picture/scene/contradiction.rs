@@ -1,4 +1,7 @@
 //! Chooses the facts to highlight and the arrows to draw.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! A *cut* is an instant at which an item may have been read.
 
 use super::{Cuts, Lane, Row, Span};
 use crate::picture::wording::duration;

@@ -1,4 +1,7 @@
 //! The axis and the legend below the lanes.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! A *cut* is an instant at which an item may have been read.
 
 use super::line::Line;
 use super::{Drawing, paragraph};

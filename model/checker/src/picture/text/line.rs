@@ -1,4 +1,7 @@
 //! One line of characters, and the characters that lines are drawn with.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! A *cut* is an instant at which an item may have been read.
 
 use textwrap::core::display_width;
 

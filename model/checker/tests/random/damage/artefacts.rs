@@ -1,4 +1,6 @@
 //! Corruptions of the content of backups, restores and exports.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
 
 use super::facts::{
     ended_before, is_exact, is_impossible, is_never_replaced, keys, parts, sources, states, writers,
@@ -305,8 +307,8 @@ fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, State)>> {
         }
     }
     log.sort_unstable();
-    let sure = writers(scenario, key).iter().all(|it| it.must);
-    sure.then_some(log)
+    let is_certain = writers(scenario, key).iter().all(|it| it.must);
+    is_certain.then_some(log)
 }
 
 fn by_position(scenario: &mut Scenario, rng: &mut Rng, beyond: bool) -> Option<()> {

@@ -58,7 +58,7 @@ fn gather(scenario: &Scenario, key: Key) -> Vec<Writer> {
                 Action::Check => continue,
             };
             let lo_us = first_attempt_us(scenario, call);
-            let unsure = Writer {
+            let uncertain = Writer {
                 lo_us,
                 hi_us: i64::MAX,
                 must: false,
@@ -70,12 +70,12 @@ fn gather(scenario: &Scenario, key: Key) -> Vec<Writer> {
                     writers.push(Writer {
                         hi_us: call.to_us,
                         must: true,
-                        ..unsure
+                        ..uncertain
                     });
-                    writers.extend(call.duplicated.then_some(unsure));
+                    writers.extend(call.duplicated.then_some(uncertain));
                 }
-                Outcome::Done | Outcome::Unanswered => writers.push(unsure),
-                _ => writers.extend(call.duplicated.then_some(unsure)),
+                Outcome::Done | Outcome::Unanswered => writers.push(uncertain),
+                _ => writers.extend(call.duplicated.then_some(uncertain)),
             }
         }
     }

@@ -21,13 +21,14 @@ fn replace_result(
     while !candidates.is_empty() {
         let (index, item_index) = candidates.swap_remove(rng.below(candidates.len()));
         let call = &scenario.calls[index];
-        let (key, saw) = call.seen[item_index];
+        let (key, observed) = call.seen[item_index];
         if !is_never_replaced(scenario, key.table) || key.sk >= 90 {
             continue;
         }
-        let mut others = others(scenario, call, key, saw);
-        others
-            .retain(|it| *it != saw && is_impossible(scenario, key, *it, call.from_us, call.to_us));
+        let mut others = others(scenario, call, key, observed);
+        others.retain(|it| {
+            *it != observed && is_impossible(scenario, key, *it, call.from_us, call.to_us)
+        });
         if let Some(other) = pick(rng, &others) {
             scenario.calls[index].seen[item_index].1 = other;
             return Some(());

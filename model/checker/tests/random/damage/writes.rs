@@ -22,11 +22,11 @@ pub fn get(scenario: &mut Scenario, from_us: i64, to_us: i64, key: Key, state: S
 
 /// The sum that was certainly added to a counter before an instant.
 fn surely_added(scenario: &Scenario, key: Key, at_us: i64) -> i64 {
-    let sure = scenario
+    let certain = scenario
         .calls
         .iter()
         .filter(|call| call.to_us < at_us && happened_once(scenario, call));
-    let parts = sure.flat_map(parts).filter(|part| part.key == key);
+    let parts = certain.flat_map(parts).filter(|part| part.key == key);
     parts
         .map(|part| {
             if let Action::Add(by) = part.action {
@@ -140,7 +140,7 @@ pub fn wrong_all_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 
 /// The puts with the condition that the item does not exist.
 fn puts_if_absent(scenario: &Scenario) -> Vec<(usize, Key, Body)> {
-    let claims = scenario
+    let puts = scenario
         .calls
         .iter()
         .enumerate()
@@ -158,7 +158,7 @@ fn puts_if_absent(scenario: &Scenario) -> Vec<(usize, Key, Body)> {
             }
             _ => None,
         });
-    claims.collect()
+    puts.collect()
 }
 
 pub fn two_winners(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
@@ -186,20 +186,20 @@ pub fn failed_without_reason(scenario: &mut Scenario, rng: &mut Rng) -> Option<(
                 .copied()
                 .filter(move |it| !own(it.lo_us, it.hi_us))
         };
-        let makes = |value: Option<State>| value != Some(None);
-        let gone = |over: super::facts::Writer| {
-            over.must
-                && over.value == Some(None)
-                && over.hi_us < call.from_us
+        let may_create = |value: Option<State>| value != Some(None);
+        let proves_absence = |deletion: super::facts::Writer| {
+            deletion.must
+                && deletion.value == Some(None)
+                && deletion.hi_us < call.from_us
                 && others()
-                    .filter(|it| makes(it.value))
-                    .all(|it| it.hi_us < over.lo_us || it.lo_us > call.to_us)
+                    .filter(|it| may_create(it.value))
+                    .all(|it| it.hi_us < deletion.lo_us || it.lo_us > call.to_us)
         };
         // An item that has never existed is absent without a deletion.
-        let never = others()
-            .filter(|it| makes(it.value))
+        let never_existed = others()
+            .filter(|it| may_create(it.value))
             .all(|it| it.lo_us > call.to_us);
-        call.is_answered() && (never || others().any(gone))
+        call.is_answered() && (never_existed || others().any(proves_absence))
     });
     let (index, ..) = pick(rng, &winners)?;
     scenario.calls[index].outcome = Outcome::Cancelled(vec![(None, false)]);
@@ -209,10 +209,10 @@ pub fn failed_without_reason(scenario: &mut Scenario, rng: &mut Rng) -> Option<(
 pub fn visible_rejected_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for call in &scenario.calls {
-        let refused = matches!(call.outcome, Outcome::Cancelled(_)) && !call.duplicated;
+        let is_rejected = matches!(call.outcome, Outcome::Cancelled(_)) && !call.duplicated;
         for part in parts(call)
             .iter()
-            .filter(|part| refused && is_never_replaced(scenario, part.key.table))
+            .filter(|part| is_rejected && is_never_replaced(scenario, part.key.table))
         {
             if let Action::Put(body) = part.action
                 && sources(scenario, part.key, Some(body)).is_empty()
@@ -254,7 +254,7 @@ pub fn lost_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let (key, body, before) = pick(rng, &candidates)?;
     let end_us = scenario.end_us;
     for call in &mut scenario.calls {
-        forget(call, key, body, before);
+        hide_write(call, key, body, before);
     }
     for artefact in &mut scenario.artefacts {
         if artefact.items.get(&key) == Some(&body) {
@@ -266,7 +266,7 @@ pub fn lost_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     Some(())
 }
 
-fn forget(call: &mut RecordedCall, key: Key, body: Body, before: State) {
+fn hide_write(call: &mut RecordedCall, key: Key, body: Body, before: State) {
     for (seen, state) in &mut call.seen {
         if *seen == key && *state == Some(body) {
             *state = before;

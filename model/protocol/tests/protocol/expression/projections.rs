@@ -45,7 +45,7 @@ fn kept_list_elements_close_the_gaps_in_the_order_of_the_list() {
 }
 
 #[test]
-fn a_path_that_leads_nowhere_leaves_nothing() {
+fn a_missing_path_projects_nothing() {
     for text in [
         "nowhere",
         "num.a",

@@ -170,8 +170,8 @@ fn an_expression_has_at_most_300_operators() {
 
 #[test]
 fn deep_nesting_ends_in_an_error_not_in_a_crash() {
-    let nots = format!("{}num = :one", "NOT ".repeat(1000));
-    assert!(refused(&nots).contains("too many operators"));
+    let negations = format!("{}num = :one", "NOT ".repeat(1000));
+    assert!(refused(&negations).contains("too many operators"));
     let parentheses = format!("{}num = :one{}", "(".repeat(2000), ")".repeat(2000));
     assert!(refused(&parentheses).contains("redundant parentheses"));
     let alternating = format!("{}num = :one{}", "(NOT ".repeat(600), ")".repeat(600));

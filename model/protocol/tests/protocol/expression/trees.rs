@@ -12,9 +12,9 @@ const NUMBERS: [&str; 4] = [":n0", ":n1", ":n2", ":n3"];
 const TEXTS: [&str; 4] = [":t0", ":t1", ":t2", ":t3"];
 const WORDS: [&str; 4] = ["", "x", "xy", "y"];
 
-/// A value as plain Rust sees it.
+/// An attribute value for the naive evaluator.
 #[derive(Clone, Debug, PartialEq)]
-enum Plain {
+enum NaiveValue {
     Number(i64),
     Text(&'static str),
 }
@@ -59,23 +59,23 @@ impl Operand {
         }
     }
 
-    fn value(self, world: &[Option<Plain>]) -> Option<Plain> {
+    fn value(self, world: &[Option<NaiveValue>]) -> Option<NaiveValue> {
         match self {
             Self::Attribute(name) => world[name].clone(),
             Self::Size(name) => match world[name] {
-                Some(Plain::Text(text)) => Some(Plain::Number(text.len() as i64)),
+                Some(NaiveValue::Text(text)) => Some(NaiveValue::Number(text.len() as i64)),
                 _ => None,
             },
-            Self::Number(number) => Some(Plain::Number(number as i64)),
-            Self::Text(text) => Some(Plain::Text(WORDS[text])),
+            Self::Number(number) => Some(NaiveValue::Number(number as i64)),
+            Self::Text(text) => Some(NaiveValue::Text(WORDS[text])),
         }
     }
 }
 
-fn order(left: &Option<Plain>, right: &Option<Plain>) -> Option<std::cmp::Ordering> {
+fn order(left: &Option<NaiveValue>, right: &Option<NaiveValue>) -> Option<std::cmp::Ordering> {
     match (left, right) {
-        (Some(Plain::Number(left)), Some(Plain::Number(right))) => Some(left.cmp(right)),
-        (Some(Plain::Text(left)), Some(Plain::Text(right))) => Some(left.cmp(right)),
+        (Some(NaiveValue::Number(left)), Some(NaiveValue::Number(right))) => Some(left.cmp(right)),
+        (Some(NaiveValue::Text(left)), Some(NaiveValue::Text(right))) => Some(left.cmp(right)),
         _ => None,
     }
 }
@@ -154,9 +154,9 @@ impl Tree {
         }
     }
 
-    fn holds(&self, world: &[Option<Plain>]) -> bool {
+    fn holds(&self, world: &[Option<NaiveValue>]) -> bool {
         let text = |name: usize| match world[name] {
-            Some(Plain::Text(text)) => Some(text),
+            Some(NaiveValue::Text(text)) => Some(text),
             _ => None,
         };
         match self {
@@ -176,7 +176,7 @@ impl Tree {
                 }
             }
             Self::Between(operand, lower, upper) => match operand.value(world) {
-                Some(Plain::Number(value)) => (*lower as i64..=*upper as i64).contains(&value),
+                Some(NaiveValue::Number(value)) => (*lower as i64..=*upper as i64).contains(&value),
                 _ => false,
             },
             Self::In(operand, list) => {
@@ -249,22 +249,22 @@ fn tree() -> impl Strategy<Value = Tree> {
     })
 }
 
-fn world() -> impl Strategy<Value = Vec<Option<Plain>>> {
+fn world() -> impl Strategy<Value = Vec<Option<NaiveValue>>> {
     let value = prop_oneof![
         Just(None),
-        (0..4_i64).prop_map(|number| Some(Plain::Number(number))),
-        (0..4_usize).prop_map(|word| Some(Plain::Text(WORDS[word]))),
+        (0..4_i64).prop_map(|number| Some(NaiveValue::Number(number))),
+        (0..4_usize).prop_map(|word| Some(NaiveValue::Text(WORDS[word]))),
     ];
     proptest::collection::vec(value, 4)
 }
 
-fn item_of(world: &[Option<Plain>]) -> Item {
+fn item_of(world: &[Option<NaiveValue>]) -> Item {
     let named = NAMES.iter().zip(world);
     named
         .filter_map(|(name, value)| {
             let value = match value.as_ref()? {
-                Plain::Number(number) => n(&number.to_string()),
-                Plain::Text(text) => s(text),
+                NaiveValue::Number(number) => n(&number.to_string()),
+                NaiveValue::Text(text) => s(text),
             };
             Some(((*name).to_owned(), value))
         })
@@ -284,7 +284,7 @@ fn constants() -> Request {
 
 proptest! {
     #[test]
-    fn what_is_printed_is_read_back(tree in tree()) {
+    fn printing_and_parsing_round_trip(tree in tree()) {
         let request = constants();
         let text = tree.text();
         let read = Condition::parse(ExpressionKind::Condition, &text, &mut request.placeholders());

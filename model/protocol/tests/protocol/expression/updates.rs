@@ -196,7 +196,7 @@ fn a_sum_out_of_range_is_rejected() {
 }
 
 #[test]
-fn an_update_knows_what_it_touches() {
+fn an_update_reports_the_attributes_it_writes() {
     let request = request();
     let update = Update::parse(
         "SET a.b = :one REMOVE c[1] ADD #num :one",

@@ -1,4 +1,4 @@
-//! The net change of each key between two cuts (EXPORT-INCR-011).
+//! The net change of each key between two snapshots, or *cuts* (EXPORT-INCR-011).
 
 use std::collections::BTreeMap;
 use std::ops::RangeBounds as _;

@@ -47,7 +47,7 @@ impl Cut {
         }
     }
 
-    /// The earliest and the latest of all keys' edges.
+    /// The earliest and the latest position at which any key is read.
     pub fn edges(&self) -> (Position, Position) {
         match *self {
             Self::Before { first_excluded } => (first_excluded, first_excluded),

@@ -3,6 +3,8 @@
 //! An item's lifetime is the number of commits from its creation to its deletion. Items with similar lifetimes share a
 //! level, ordered by deletion. To find the items that existed at a cut, each level is scanned only from the cut up to
 //! its maximum lifetime.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -71,7 +71,7 @@ impl Store {
         }
     }
 
-    /// Releases a pinned cut.
+    /// Releases a pinned snapshot.
     ///
     /// Only versions that this cut could have kept are examined again. If each release restarted the whole scan,
     /// frequent restores and backups would starve collection.

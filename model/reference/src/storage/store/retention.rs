@@ -1,4 +1,7 @@
 //! Decides which versions garbage collection must keep.
+//!
+//! A *cut* is a snapshot: it selects one version of each key. A cut with a *band* reads each key at its own instant
+//! within that distance of a nominal time, the *anchor*.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -1,4 +1,4 @@
-//! Finds the version at a cut for many keys.
+//! Finds the versions of many keys in one snapshot ([`Cut`]).
 //!
 //! Cache misses dominate the cost. The binary searches of a batch of keys are therefore interleaved, and the items
 //! found are prefetched, so that the misses overlap.

@@ -1,3 +1,8 @@
+//! Unit tests of the version store.
+//!
+//! A *cut* is a snapshot: it selects one version of each key. A cut with a *band* reads each key at its own instant
+//! within that distance of a nominal time, the *anchor*.
+
 use lookback_protocol::key::{KeyAttribute, KeySchema, KeyType};
 use lookback_protocol::time::DAY_US;
 use lookback_protocol::value::AttributeValue;

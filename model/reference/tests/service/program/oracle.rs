@@ -1,5 +1,5 @@
-//! The naive observer: for each incarnation of a table a list of instants and full copies, and the rules of the
-//! window as they are written down. It knows nothing of logs and cuts.
+//! The test oracle: a full snapshot of the table after every write, and the documented rules of the recovery window.
+//! It shares no logic with the model's version storage.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +7,9 @@ use serde_json::Value;
 
 use crate::world::{DAY_US, Items, SECOND_US};
 
-/// What a table held, from some instant between `first_us` and `last_us` on. Both are the same, except for
-/// expired items: that they were deleted is seen some time later.
-struct Copy {
+/// A table state that began between `first_us` and `last_us`. The two differ only for TTL deletions, which are observed
+/// after they happen.
+struct Snapshot {
     first_us: i64,
     last_us: i64,
     items: Items,
@@ -32,7 +32,7 @@ impl Window {
         }
     }
 
-    /// What was out of reach once stays out of reach.
+    /// Changes the recovery period. A longer period does not bring back history that has left the window.
     pub fn change_period(&mut self, now_us: i64, days: Option<u8>) {
         self.floor_us = self.floor_us.max(now_us - self.period_us);
         self.period_us = days.map_or(self.period_us, |days| i64::from(days) * DAY_US);
@@ -61,70 +61,70 @@ pub enum Lag {
     AtMost(i64),
 }
 
-/// One incarnation of a table.
+/// A table from its creation to its deletion. A reused name starts a new incarnation.
 pub struct Incarnation {
-    copies: Vec<Copy>,
-    /// When each item that is there was written.
+    snapshots: Vec<Snapshot>,
+    /// The time of each key's last write.
     written_us: BTreeMap<String, i64>,
     pub window: Option<Window>,
-    /// Since when time to live is on.
-    pub expires_since_us: Option<i64>,
-    /// DeleteTable.
+    /// When time to live was enabled.
+    pub ttl_enabled_us: Option<i64>,
+    /// When DeleteTable was called.
     pub deleted_us: Option<i64>,
-    /// What it held then: writes go on until it is gone.
+    /// The items at that time. A DELETING table still accepts writes.
     last_state: Option<Items>,
 }
 
 impl Incarnation {
-    /// A table that comes up with these items.
+    /// A new table with these items.
     pub fn new(items: Items) -> Self {
         let written_us = items.keys().map(|key| (key.clone(), i64::MIN)).collect();
-        let first = Copy {
+        let first = Snapshot {
             first_us: i64::MIN,
             last_us: i64::MIN,
             items,
         };
         Self {
-            copies: vec![first],
+            snapshots: vec![first],
             written_us,
             window: None,
-            expires_since_us: None,
+            ttl_enabled_us: None,
             deleted_us: None,
             last_state: None,
         }
     }
 
-    /// DeleteTable is called.
+    /// Records a DeleteTable call.
     pub fn delete(&mut self, now_us: i64) {
         self.deleted_us = Some(now_us);
         self.last_state = Some(self.items().clone());
     }
 
-    /// What it held at DeleteTable.
+    /// The items at the time of DeleteTable.
     pub fn last_state(&self) -> &Items {
         self.last_state.as_ref().unwrap()
     }
 
-    /// What it holds now.
+    /// The current items.
     pub fn items(&self) -> &Items {
-        &self.copies.last().unwrap().items
+        &self.snapshots.last().unwrap().items
     }
 
-    /// How many copies there are.
-    pub fn copies(&self) -> usize {
-        self.copies.len()
+    /// The number of snapshots.
+    pub fn snapshots(&self) -> usize {
+        self.snapshots.len()
     }
 
-    /// When the copies were taken.
+    /// The times of the snapshots.
     pub fn commits_us(&self) -> Vec<i64> {
-        self.copies
+        self.snapshots
             .iter()
             .skip(1)
-            .map(|copy| copy.last_us)
+            .map(|snapshot| snapshot.last_us)
             .collect()
     }
 
-    /// Writes that are acknowledged at one instant, all at once.
+    /// Applies writes atomically.
     pub fn write(&mut self, now_us: i64, writes: Vec<(String, Option<Value>)>) {
         let mut items = self.items().clone();
         for (key, item) in writes {
@@ -138,21 +138,21 @@ impl Incarnation {
     }
 
     fn push(&mut self, first_us: i64, last_us: i64, items: Items) {
-        self.copies.push(Copy {
+        self.snapshots.push(Snapshot {
             first_us,
             last_us,
             items,
         });
     }
 
-    /// From which instant on an item counts as expired (TTL-005): `None` for never.
+    /// When an item expires (TTL-005), or `None` if it never does.
     fn expiry_us(&self, key: &str, item: &Value) -> Option<i64> {
         let expires_us = item.get("ttl")?.as_i64()? * SECOND_US;
-        let from_us = self.expires_since_us?.max(self.written_us[key]);
+        let from_us = self.ttl_enabled_us?.max(self.written_us[key]);
         (expires_us >= from_us - 5 * 365 * DAY_US).then(|| expires_us.max(from_us))
     }
 
-    /// Deletes what is due by now, item by item at the instant at which it was due; gives how many.
+    /// Deletes each expired item at its expiry plus the lag, up to now. Returns the number of deletions.
     pub fn expire(&mut self, now_us: i64, lag_us: i64) -> usize {
         let mut expired = 0;
         loop {
@@ -172,8 +172,8 @@ impl Incarnation {
         }
     }
 
-    /// Takes note of what was deleted since `before_us`: only expired items may be gone, and of those none that has
-    /// been due for longer than the lag may be left. Gives how many are gone.
+    /// Records the TTL deletions since `before_us` and returns their number. Asserts that only expired items were deleted,
+    /// and that no item outlived its expiry by more than the lag.
     pub fn observe(&mut self, before_us: i64, now_us: i64, lag_us: i64, observed: Items) -> usize {
         let mut gone = 0;
         for (key, item) in self.items() {
@@ -198,23 +198,23 @@ impl Incarnation {
         gone
     }
 
-    /// Whether a restore to an instant may show these items, when `copies` copies had been taken before it was
-    /// requested. On a commit's very instant both sides are right.
-    pub fn may_show(&self, at_us: i64, copies: usize, observed: &Items) -> bool {
-        let copies = &self.copies[..copies];
-        copies.iter().enumerate().any(|(number, copy)| {
-            if copy.first_us > at_us {
+    /// Whether a restore to `at_us` may return these items. `snapshots` is the snapshot count at the time of the request.
+    /// At the exact time of a commit, the states before and after it are both valid.
+    pub fn allows_at(&self, at_us: i64, snapshots: usize, observed: &Items) -> bool {
+        let snapshots = &self.snapshots[..snapshots];
+        snapshots.iter().enumerate().any(|(number, snapshot)| {
+            if snapshot.first_us > at_us {
                 return false;
             }
-            let Some(next) = copies.get(number + 1) else {
-                return observed == &copy.items;
+            let Some(next) = snapshots.get(number + 1) else {
+                return observed == &snapshot.items;
             };
             if next.last_us < at_us {
                 return false;
             }
-            // Between two copies expired items were deleted one by one, in an order that nobody saw.
+            // TTL deletions between two snapshots have an unknown order, so any subset of them may have happened.
             let between = next.first_us <= at_us && next.first_us < next.last_us;
-            observed == &copy.items
+            observed == &snapshot.items
                 || between
                     && next
                         .items
@@ -222,32 +222,40 @@ impl Incarnation {
                         .all(|(key, item)| observed.get(key) == Some(item))
                     && observed
                         .iter()
-                        .all(|(key, item)| copy.items.get(key) == Some(item))
+                        .all(|(key, item)| snapshot.items.get(key) == Some(item))
         })
     }
 
-    /// Whether every item is one that its key had, and every missing item one that its key lacked, at some instant of
-    /// a band: not one instant for all, each has its own (CONSISTENCY-001, -005).
-    pub fn may_show_in_band(&self, from_us: i64, to_us: i64, observed: &Items) -> bool {
-        let ends = self.copies.iter().skip(1).map(|copy| copy.last_us);
-        let in_band: Vec<&Items> = self
-            .copies
+    /// Whether each key had its observed state, present or absent, at some time in the interval. That time may differ from
+    /// key to key (CONSISTENCY-001, -005).
+    pub fn allows_between(&self, from_us: i64, to_us: i64, observed: &Items) -> bool {
+        let ends = self
+            .snapshots
+            .iter()
+            .skip(1)
+            .map(|snapshot| snapshot.last_us);
+        let candidates: Vec<&Items> = self
+            .snapshots
             .iter()
             .zip(ends.chain([i64::MAX]))
-            .filter(|(copy, end_us)| copy.first_us <= to_us && from_us <= *end_us)
-            .map(|(copy, _)| &copy.items)
+            .filter(|(snapshot, end_us)| snapshot.first_us <= to_us && from_us <= *end_us)
+            .map(|(snapshot, _)| &snapshot.items)
             .collect();
-        let keys = in_band.iter().flat_map(|items| items.keys());
+        let keys = candidates.iter().flat_map(|items| items.keys());
         let mut keys = keys.chain(observed.keys());
         keys.all(|key| {
-            let mut states = in_band.iter().map(|items| items.get(key));
+            let mut states = candidates.iter().map(|items| items.get(key));
             states.any(|state| state == observed.get(key))
         })
     }
 
-    /// The copy to which a restore at this instant should come closest, for messages.
-    pub fn copy_at(&self, at_us: i64) -> &Items {
-        let copy = self.copies.iter().rev().find(|copy| copy.last_us <= at_us);
-        &copy.unwrap().items
+    /// The last snapshot at or before this time, for failure messages.
+    pub fn snapshot_at(&self, at_us: i64) -> &Items {
+        let snapshot = self
+            .snapshots
+            .iter()
+            .rev()
+            .find(|snapshot| snapshot.last_us <= at_us);
+        &snapshot.unwrap().items
     }
 }

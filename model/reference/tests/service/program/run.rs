@@ -21,21 +21,21 @@ use lookback_traffic::recovery::races::{Action, Step, When};
 /// Restored tables beyond this number are compared and deleted.
 const TABLES_MAX: usize = 6;
 
-/// A restore that is on its way.
-struct Pending {
+/// A restore in progress.
+struct PendingRestore {
     target: String,
     source: usize,
-    shows: Shows,
+    content: Content,
 }
 
-/// What a restore must show.
+/// The expected content of a restored table.
 #[derive(Clone, Copy)]
-enum Shows {
-    /// The state at an instant, as far as copies had been taken when it was requested.
-    At { at_us: i64, copies: usize },
+enum Content {
+    /// The state at `at_us`. `snapshots` is the snapshot count at the time of the request.
+    At { at_us: i64, snapshots: usize },
     /// The last state of a deleted table.
     Last,
-    /// What a backup on demand holds, by its number.
+    /// The content of the on-demand backup with this index.
     Backup(usize),
 }
 
@@ -43,22 +43,22 @@ pub struct Run {
     pub world: World,
     pub tally: Tally,
     lag: Lag,
-    /// The names that steps mean, in the order in which they appeared.
+    /// The table names that steps refer to by index.
     tables: Vec<String>,
     incarnations: Vec<Incarnation>,
     current: BTreeMap<String, usize>,
     /// The deleted incarnations and their names.
     deleted: Vec<(String, usize)>,
     backups: Vec<Backup>,
-    /// How far from its request a backup may have an item's cut, in microseconds.
+    /// The maximum distance between a backup's request and the time at which it reads an item.
     band_us: i64,
-    pending: Vec<Pending>,
+    pending: Vec<PendingRestore>,
     targets: usize,
     observed_us: i64,
 }
 
 impl Run {
-    /// Two tables, recovery on for both; a third name.
+    /// Starts with two tables that have point-in-time recovery enabled, and one unused name.
     pub fn new(settings: Settings, start_us: i64) -> Self {
         let lag = match settings.choices.mode {
             Mode::Exact => Lag::Fixed(600 * SECOND_US),
@@ -90,7 +90,7 @@ impl Run {
         run
     }
 
-    /// Does all steps, then restores every table that is left to many instants of its window.
+    /// Runs all steps, then restores each remaining table to several times in its recovery window.
     pub fn run(mut self, program: &[Step]) -> Self {
         for step in program {
             self.world.advance_us(step.gap_us);
@@ -142,15 +142,15 @@ impl Run {
         }
     }
 
-    // --- what happens by itself
+    // --- background changes
 
-    /// Time to live, and restores that have ended.
+    /// Checks TTL deletions and completed restores.
     fn observe(&mut self) {
         let (before_us, now_us) = (self.observed_us, self.world.now_us);
         self.observed_us = now_us;
         for (name, number) in self.current.clone() {
             let incarnation = &self.incarnations[number];
-            if incarnation.deleted_us.is_some() || incarnation.expires_since_us.is_none() {
+            if incarnation.deleted_us.is_some() || incarnation.ttl_enabled_us.is_none() {
                 continue;
             }
             let observed = self.world.items(&name);
@@ -177,27 +177,27 @@ impl Run {
         }
     }
 
-    fn check_restored(&mut self, pending: &Pending) {
+    fn check_restored(&mut self, pending: &PendingRestore) {
         let observed = self.world.items(&pending.target);
         let source = &self.incarnations[pending.source];
-        match pending.shows {
-            Shows::At { at_us, copies } => {
-                let right = source.may_show(at_us, copies, &observed);
-                let expected = source.copy_at(at_us);
-                assert!(right, "at {at_us}: {observed:?}, not about {expected:?}");
+        match pending.content {
+            Content::At { at_us, snapshots } => {
+                let is_valid = source.allows_at(at_us, snapshots, &observed);
+                let expected = source.snapshot_at(at_us);
+                assert!(is_valid, "at {at_us}: {observed:?}, not about {expected:?}");
                 self.tally.restores_to_another_state += usize::from(&observed != source.items());
             }
-            Shows::Last => {
+            Content::Last => {
                 assert_eq!(&observed, source.last_state());
                 self.tally.system_backups_restored += 1;
             }
-            Shows::Backup(number) => self.check_backup(number, &observed),
+            Content::Backup(number) => self.check_backup(number, &observed),
         }
         self.tally.restores += 1;
         let with_v = |(_, item): &(String, Value)| item.get("v").is_some();
         let indexed: Items = observed.clone().into_iter().filter(with_v).collect();
         assert_eq!(self.world.entries(&pending.target, "by-v"), indexed);
-        self.incarnate(&pending.target, Incarnation::new(observed));
+        self.add_incarnation(&pending.target, Incarnation::new(observed));
         if self.tables.contains(&pending.target) {
             return;
         }
@@ -208,7 +208,7 @@ impl Run {
         }
     }
 
-    // --- what a step does
+    // --- steps
 
     fn act(&mut self, action: &Action) {
         match action {
@@ -270,7 +270,7 @@ impl Run {
                 backup,
                 into_original,
             } => self.restore_backup(*backup, *into_original),
-            Action::Rebirth { backup } => self.rebirth(*backup),
+            Action::Rebirth { backup } => self.replace_table_from_backup(*backup),
             other => panic!("the oracle does not know {other:?}"),
         }
     }
@@ -288,10 +288,10 @@ impl Run {
             "GlobalSecondaryIndexes": [global_index("by-v", "v", "ALL", None)],
         });
         self.world.ok("CreateTable", table_input(name, indexed));
-        self.incarnate(name, Incarnation::new(Items::new()));
+        self.add_incarnation(name, Incarnation::new(Items::new()));
     }
 
-    fn incarnate(&mut self, name: &str, incarnation: Incarnation) {
+    fn add_incarnation(&mut self, name: &str, incarnation: Incarnation) {
         self.current
             .insert(name.to_owned(), self.incarnations.len());
         self.incarnations.push(incarnation);

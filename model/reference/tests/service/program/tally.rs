@@ -1,4 +1,4 @@
-//! How often what happened: a campaign in which nothing happens proves nothing.
+//! Event counts, with which tests assert that the random programs exercise every feature.
 
 /// Counts of one run, or of several.
 #[derive(Clone, Copy, Debug, Default)]
@@ -8,7 +8,7 @@ pub struct Tally {
     pub cancelled_transactions: usize,
     pub expired_items: usize,
     pub restores: usize,
-    /// Restores that did not show what the table held when they were requested.
+    /// Point-in-time restores whose items differ from the source table's current ones.
     pub restores_to_another_state: usize,
     pub refused_times: usize,
     pub restores_without_recovery: usize,
@@ -17,9 +17,9 @@ pub struct Tally {
     pub windows_that_slid: usize,
     pub shortened_windows: usize,
     pub backups_restored: usize,
-    /// Restores of backups that did not show what the table held at the request.
+    /// Restored backups whose items differ from the table's at the time of CreateBackup.
     pub backups_unlike_their_request: usize,
-    /// Calls refused because a backup was not ready, or fed a restore.
+    /// Calls rejected because a backup was CREATING or being restored.
     pub backups_in_use: usize,
     pub deleted_backups: usize,
     pub restores_into_original: usize,

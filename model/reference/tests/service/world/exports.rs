@@ -125,14 +125,14 @@ impl World {
         self.ok("DescribeExport", json!({"ExportArn": arn}))["ExportDescription"].take()
     }
 
-    /// Exports, and waits until the export is over; its description.
+    /// Runs an export to its end and returns its description.
     pub fn export(&mut self, table: &str, members: Value) -> Value {
         let description = self.start_export(table, members);
         let arn = text(&description["ExportArn"]);
         self.until_exported(&arn)
     }
 
-    /// Moves the clock until an export is over; its description.
+    /// Advances the clock until an export has ended. Returns its description.
     pub fn until_exported(&mut self, arn: &str) -> Value {
         loop {
             let description = self.describe_export(arn);

@@ -55,7 +55,7 @@ impl World {
         self.ok("DescribeImport", json!({"ImportArn": arn}))["ImportTableDescription"].take()
     }
 
-    /// Moves the clock until an import is over; its description.
+    /// Advances the clock until an import has ended. Returns its description.
     pub fn until_imported(&mut self, arn: &str) -> Value {
         loop {
             let description = self.describe_import(arn);
@@ -76,7 +76,7 @@ impl World {
         }
     }
 
-    /// Imports these items, and waits until the import is over; its description.
+    /// Runs an import of these items to its end and returns its description.
     pub fn imported(
         &mut self,
         table: &str,

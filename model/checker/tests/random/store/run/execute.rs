@@ -1,4 +1,6 @@
 //! Executes the events in time order.
+//!
+//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
 
 use super::{Commit, Event, Run};
 use crate::store::{
@@ -20,8 +22,8 @@ impl Run {
                     version,
                     from_us,
                 } => {
-                    let there = self.live.get(&key).is_some_and(|(_, it)| *it == version);
-                    if there && self.current[usize::from(key.table)] == Some(span) {
+                    let is_unchanged = self.live.get(&key).is_some_and(|(_, it)| *it == version);
+                    if is_unchanged && self.current[usize::from(key.table)] == Some(span) {
                         self.commit(at_us, from_us, &[(key, None)]);
                     }
                 }
@@ -106,12 +108,12 @@ impl Run {
             _ => unreachable!("a write"),
         };
         let is_answered = !is_duplicate && self.calls[call].outcome != Outcome::Unanswered;
-        let tables = parts
+        let tables_exist = parts
             .iter()
             .all(|part| self.current[usize::from(part.key.table)].is_some());
         if matches!(operation, Operation::Batch { .. }) && is_answered {
             let found = self.found.entry(call).or_default();
-            found.push(tables);
+            found.push(tables_exist);
             let (any, all) = (found.contains(&true), !found.contains(&false));
             if !all {
                 // A partly applied batch has an unknown outcome.
@@ -120,13 +122,13 @@ impl Run {
                     false => Outcome::Rejected("ResourceNotFoundException"),
                 };
             }
-        } else if !tables {
+        } else if !tables_exist {
             if is_answered {
                 self.calls[call].outcome = Outcome::Rejected("ResourceNotFoundException");
             }
             return;
         }
-        if !tables || token.is_some_and(|token| self.tokens.contains(&token)) {
+        if !tables_exist || token.is_some_and(|token| self.tokens.contains(&token)) {
             return;
         }
         let before = |part: &ItemWrite| self.live.get(&part.key).map(|(body, _)| *body);
@@ -156,10 +158,10 @@ impl Run {
         if is_answered {
             self.calls[call].change =
                 Some((found[0].0, changes.first().and_then(|(_, after)| *after)));
-            let one = !matches!(operation, Operation::Batch { .. });
+            let is_atomic = !matches!(operation, Operation::Batch { .. });
             let position = self.commit_times.len() as u64 + 1;
             self.calls[call].position =
-                (one && self.store_kind == StoreKind::Position).then_some(position);
+                (is_atomic && self.store_kind == StoreKind::Position).then_some(position);
         }
         if let Some(token) = token {
             self.tokens.insert(token);

@@ -1,5 +1,8 @@
 //! Property tests that compare the store with an oracle, a list of every write. Readable data must match, and
 //! everything else must eventually be freed.
+//!
+//! A *cut* is a snapshot: it selects one version of each key. A cut with a *band* reads each key at its own instant
+//! within that distance of a nominal time, the *anchor*.
 
 use lookback_protocol::time::{DAY_US, HOUR_US};
 
@@ -10,7 +13,7 @@ const BAND_US: i64 = 2 * HOUR_US;
 const NAMES: u8 = 5;
 
 /// A version in the oracle, with the interval in which it was current.
-struct Written {
+struct OracleVersion {
     pk: String,
     at: Position,
     until: Option<Position>,
@@ -20,7 +23,7 @@ struct Written {
 /// The store, the oracle and the pinned cuts.
 struct StoreAndOracle {
     log: Log,
-    list: Vec<Written>,
+    list: Vec<OracleVersion>,
     held: Vec<Cut>,
 }
 
@@ -52,7 +55,7 @@ impl StoreAndOracle {
             }
         }
         if let Some(item) = item.clone() {
-            self.list.push(Written {
+            self.list.push(OracleVersion {
                 pk: pk.to_owned(),
                 at,
                 until: None,
@@ -89,7 +92,7 @@ impl StoreAndOracle {
     }
 
     /// The oracle's changes between two cuts.
-    fn listed_between(&self, from: &Cut, to: &Cut) -> Vec<Between> {
+    fn listed_between(&self, from: &Cut, to: &Cut) -> Vec<ChangeRecord> {
         let (from, to) = (from.edges().0, to.edges().0);
         let mut keys: Vec<&str> = self.list.iter().map(|version| &*version.pk).collect();
         keys.sort_unstable();
@@ -108,16 +111,17 @@ impl StoreAndOracle {
             let instants = versions.flat_map(|version| [Some(version.at), version.until]);
             let within = instants.flatten().filter(|at| (from..to).contains(at));
             let last_us = within.max()?.instant_us;
-            let copy = |version: Option<&Written>| version.map(|version| (*version.item).clone());
+            let copy =
+                |version: Option<&OracleVersion>| version.map(|version| (*version.item).clone());
             Some((key(pk), last_us, copy(before), copy(after)))
         };
-        let mut found: Vec<Between> = keys.into_iter().filter_map(of_key).collect();
+        let mut found: Vec<ChangeRecord> = keys.into_iter().filter_map(of_key).collect();
         found.sort_by(|(one, ..), (other, ..)| one.cmp(other));
         found
     }
 
     /// The store's changes between two cuts, read with the smallest page size.
-    fn seen_between(&self, from: &Cut, to: &Cut) -> Vec<Between> {
+    fn seen_between(&self, from: &Cut, to: &Cut) -> Vec<ChangeRecord> {
         let copy = |item: Option<&Arc<Item>>| item.map(|item| (**item).clone());
         let (mut seen, mut after) = (Vec::new(), None);
         loop {
@@ -137,7 +141,7 @@ impl StoreAndOracle {
     /// The number of versions still needed once the window has passed all writes. `end` is the table's deletion; a
     /// later cut still contains the final items.
     fn reachable(&self, end: Option<Position>) -> usize {
-        let needed = |version: &&Written| {
+        let needed = |version: &&OracleVersion| {
             let retention = &self.log.store.retention;
             let until = version.until.or(end);
             until.is_none_or(|until| retention.needs(i64::MAX, version.at, until))
@@ -146,8 +150,8 @@ impl StoreAndOracle {
     }
 }
 
-/// A key, when it was last written, its item before and after.
-type Between = (Key, i64, Option<Item>, Option<Item>);
+/// A key, the time of its last write, and its old and new item.
+type ChangeRecord = (Key, i64, Option<Item>, Option<Item>);
 
 fn program() -> impl Strategy<Value = Vec<(u8, u8, i64)>> {
     let gap_us = prop_oneof![

@@ -1,18 +1,18 @@
-//! Backups on demand: what each may hold, beside recovery, transactions and time to live.
+//! Creates, deletes and restores on-demand backups, and checks their content against the oracle.
 
 use serde_json::json;
 
-use super::{Pending, Run, Shows};
+use super::{Content, PendingRestore, Run};
 use crate::world::{Items, restore_input, text};
 
-/// A backup that was asked for.
+/// An accepted CreateBackup request.
 pub(super) struct Backup {
     arn: String,
     table: String,
     source: usize,
     requested_us: i64,
-    /// What the table held at the request.
-    copy: Items,
+    /// The table's items at the time of the request.
+    snapshot: Items,
     deleted: bool,
 }
 
@@ -27,15 +27,15 @@ impl Run {
                     table: name.to_owned(),
                     source,
                     requested_us: self.world.now_us,
-                    copy: self.incarnations[source].items().clone(),
+                    snapshot: self.incarnations[source].items().clone(),
                     deleted: false,
                 });
             }
-            Err(refusal) if refusal.code == "ContinuousBackupsUnavailableException" => {
+            Err(error) if error.code == "ContinuousBackupsUnavailableException" => {
                 assert_eq!(self.world.status(name), "ACTIVE");
             }
-            Err(refusal) => {
-                assert_eq!(refusal.code, "TableNotFoundException");
+            Err(error) => {
+                assert_eq!(error.code, "TableNotFoundException");
                 assert_ne!(self.world.status(name), "ACTIVE");
             }
         }
@@ -51,22 +51,21 @@ impl Run {
                 self.backups[number].deleted = true;
                 self.tally.deleted_backups += 1;
             }
-            Err(refusal) => self.check_refused_backup(number, &refusal.code),
+            Err(error) => self.check_backup_rejection(number, &error.code),
         }
     }
 
-    /// A backup is refused because it is gone, or not ready, or feeds a restore.
-    fn check_refused_backup(&mut self, number: usize, code: &str) {
+    /// Asserts that a rejection is justified: the backup is deleted, still CREATING, or being restored.
+    fn check_backup_rejection(&mut self, number: usize, code: &str) {
         let backup = &self.backups[number];
         if backup.deleted {
             assert_eq!(code, "BackupNotFoundException");
             return;
         }
         assert_eq!(code, "BackupInUseException");
-        let feeds =
-            |pending: &Pending| matches!(pending.shows, Shows::Backup(fed) if fed == number);
-        let fed = self.pending.iter().any(feeds);
-        assert!(fed || self.world.backup_status(&backup.arn) == "CREATING");
+        let restores_backup = |pending: &PendingRestore| matches!(pending.content, Content::Backup(source) if source == number);
+        let is_being_restored = self.pending.iter().any(restores_backup);
+        assert!(is_being_restored || self.world.backup_status(&backup.arn) == "CREATING");
         self.tally.backups_in_use += 1;
     }
 
@@ -82,24 +81,24 @@ impl Run {
         match self.world.call("RestoreTableFromBackup", input) {
             Ok(_) => {
                 self.tally.restores_into_original += usize::from(into_original);
-                self.pending.push(Pending {
+                self.pending.push(PendingRestore {
                     target,
                     source: self.backups[number].source,
-                    shows: Shows::Backup(number),
+                    content: Content::Backup(number),
                 });
             }
-            Err(refusal) => match &*refusal.code {
+            Err(error) => match &*error.code {
                 "LimitExceededException" => assert!(self.pending.len() >= 50),
                 "TableAlreadyExistsException" => assert_ne!(self.world.status(&target), "gone"),
                 "TableInUseException" => {
                     assert!(self.pending.iter().any(|pending| pending.target == target));
                 }
-                code => self.check_refused_backup(number, code),
+                code => self.check_backup_rejection(number, code),
             },
         }
     }
 
-    pub(super) fn rebirth(&mut self, backup: usize) {
+    pub(super) fn replace_table_from_backup(&mut self, backup: usize) {
         let Some(number) = backup.checked_rem(self.backups.len()) else {
             return;
         };
@@ -114,25 +113,25 @@ impl Run {
 
     pub(super) fn check_backup(&mut self, number: usize, observed: &Items) {
         let backup = &self.backups[number];
-        let unlike = observed != &backup.copy;
+        let differs = observed != &backup.snapshot;
         if self.band_us == 0 {
             assert!(
-                !unlike,
+                !differs,
                 "{}: {observed:?}, not {:?}",
-                backup.arn, backup.copy
+                backup.arn, backup.snapshot
             );
         } else {
             let from_us = backup.requested_us - self.band_us;
             let to_us = backup.requested_us + self.band_us;
             let source = &self.incarnations[backup.source];
-            let right = source.may_show_in_band(from_us, to_us, observed);
+            let is_valid = source.allows_between(from_us, to_us, observed);
             assert!(
-                right,
+                is_valid,
                 "{}: {observed:?}, at the request {:?}",
-                backup.arn, backup.copy
+                backup.arn, backup.snapshot
             );
         }
         self.tally.backups_restored += 1;
-        self.tally.backups_unlike_their_request += usize::from(unlike);
+        self.tally.backups_unlike_their_request += usize::from(differs);
     }
 }

@@ -1,14 +1,14 @@
-//! Restores to an instant and from SYSTEM backups: which are refused, and what the others must show.
+//! Point-in-time restores and restores of SYSTEM backups, with their expected errors and content.
 
 use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use super::{Pending, Run, Shows};
+use super::{Content, PendingRestore, Run};
 use crate::program::When;
 use crate::world::{DAY_US, SECOND_US, merged, micros, restore_input};
 
-/// The longest that a deletion lasts until its SYSTEM backup is listed.
+/// The maximum delay between DeleteTable and the listing of its SYSTEM backup.
 const SYSTEM_BACKUP_US_MAX: i64 = 10 * SECOND_US;
 
 impl Run {
@@ -55,7 +55,7 @@ impl Run {
         };
         let input = json!({"SourceTableName": name, "TargetTableName": target});
         let in_window = wanted_us.is_none_or(|us| (earliest_us..=now_us).contains(&us));
-        let refused = match &*status {
+        let expected_error = match &*status {
             "CREATING" | "gone" => Some("TableNotFoundException"),
             _ if window.is_none() => Some("PointInTimeRecoveryUnavailableException"),
             _ if !in_window => Some("InvalidRestoreTimeException"),
@@ -67,36 +67,36 @@ impl Run {
             .call("RestoreTableToPointInTime", merged(input, time));
         let body = match answer {
             Ok(body) => body,
-            Err(refusal) => {
-                // A table that is being deleted is known for a moment only.
-                let forgotten = status == "DELETING" && refusal.code == "TableNotFoundException";
-                let right = forgotten || refused == Some(&*refusal.code);
-                assert!(right, "{when:?}: {refusal:?}, not {refused:?}");
+            Err(error) => {
+                // A DELETING table can be restored only briefly.
+                let is_gone = status == "DELETING" && error.code == "TableNotFoundException";
+                let is_valid = is_gone || expected_error == Some(&*error.code);
+                assert!(is_valid, "{when:?}: {error:?}, not {expected_error:?}");
                 self.tally.refused_times += usize::from(window.is_some() && !in_window);
                 self.tally.restores_without_recovery +=
-                    usize::from(refusal.code == "PointInTimeRecoveryUnavailableException");
+                    usize::from(error.code == "PointInTimeRecoveryUnavailableException");
                 return;
             }
         };
-        assert_eq!(refused, None, "{when:?} was admitted");
+        assert_eq!(expected_error, None, "{when:?} was admitted");
         let echoed = &body["TableDescription"]["RestoreSummary"]["RestoreDateTime"];
         let restored_us = micros(echoed);
         for expected_us in [wanted_us, latest_us].into_iter().flatten() {
             assert_eq!(restored_us, expected_us);
         }
         let source = source.unwrap();
-        self.pending.push(Pending {
+        self.pending.push(PendingRestore {
             target,
             source,
-            shows: Shows::At {
-                // The window begins with the second of the switch, and with the state at the switch.
+            content: Content::At {
+                // The window's start is rounded down to a second. Times before recovery was enabled give the state at enabling.
                 at_us: restored_us.max(window.unwrap().enabled_us),
-                copies: self.incarnations[source].copies(),
+                snapshots: self.incarnations[source].snapshots(),
             },
         });
     }
 
-    /// The SYSTEM backups that are listed: those of the tables that were deleted with recovery on, for 35 days.
+    /// Lists the SYSTEM backups. Asserts that each table deleted with recovery enabled has one, for 35 days.
     pub(super) fn system_backups(&mut self) -> Vec<(String, usize)> {
         let now_us = self.world.now_us;
         let body = self
@@ -144,12 +144,12 @@ impl Run {
         };
         let input = restore_input(&arn, &target, json!({}));
         match self.world.call("RestoreTableFromBackup", input) {
-            Ok(_) => self.pending.push(Pending {
+            Ok(_) => self.pending.push(PendingRestore {
                 target,
                 source,
-                shows: Shows::Last,
+                content: Content::Last,
             }),
-            Err(refusal) => match &*refusal.code {
+            Err(error) => match &*error.code {
                 "TableAlreadyExistsException" => assert_ne!(self.world.status(&target), "gone"),
                 "TableInUseException" => {
                     assert!(self.pending.iter().any(|pending| pending.target == target));

@@ -1,4 +1,4 @@
-//! The recovery switch, and what is told of the window.
+//! Enables and disables point-in-time recovery, and checks the reported recovery window.
 
 use serde_json::json;
 
@@ -29,17 +29,17 @@ impl Run {
                 }
                 self.check_window(name);
             }
-            Err(refusal) if refusal.code == "ContinuousBackupsUnavailableException" => {
+            Err(error) if error.code == "ContinuousBackupsUnavailableException" => {
                 assert_eq!(self.world.status(name), "ACTIVE");
             }
-            Err(refusal) => {
-                assert_eq!(refusal.code, "TableNotFoundException");
+            Err(error) => {
+                assert_eq!(error.code, "TableNotFoundException");
                 assert_ne!(self.world.status(name), "ACTIVE");
             }
         }
     }
 
-    /// DescribeContinuousBackups tells the oracle's window; gives the latest restorable time.
+    /// Asserts that DescribeContinuousBackups reports the oracle's window. Returns the latest restorable time.
     pub(super) fn check_window(&mut self, name: &str) -> i64 {
         let now_us = self.world.now_us;
         let body = self

@@ -1,4 +1,4 @@
-//! What changes a table: writes, transactions, time to live.
+//! Steps that change items: writes, transactions and time to live.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use super::{Run, name_of};
 use crate::world::{Items, wire_item};
 
 impl Run {
-    /// A call that writes to one table: accepted exactly while the table can be written to.
+    /// Sends a write and applies it to the oracle. It may be rejected only if the table is not ACTIVE.
     pub(super) fn write(
         &mut self,
         name: &str,
@@ -23,14 +23,14 @@ impl Run {
                 incarnation.write(self.world.now_us, writes);
                 self.tally.writes += 1;
             }
-            Err(refusal) => {
-                assert_eq!(refusal.code, "ResourceNotFoundException");
+            Err(error) => {
+                assert_eq!(error.code, "ResourceNotFoundException");
                 assert_ne!(self.world.status(name), "ACTIVE");
             }
         }
     }
 
-    /// What the service left unprocessed was not written.
+    /// Sends a BatchWriteItem. The oracle skips the unprocessed items.
     pub(super) fn batch(&mut self, name: &str, writes: &[(u8, Option<u8>)]) {
         let requests: Vec<Value> = writes
             .iter()
@@ -88,12 +88,12 @@ impl Run {
                 }
                 self.tally.transactions += 1;
             }
-            Err(refusal) if refusal.code == "TransactionCanceledException" => {
-                assert!(fails, "{refusal:?}");
+            Err(error) if error.code == "TransactionCanceledException" => {
+                assert!(fails, "{error:?}");
                 self.tally.cancelled_transactions += 1;
             }
-            Err(refusal) => {
-                assert_eq!(refusal.code, "ResourceNotFoundException");
+            Err(error) => {
+                assert_eq!(error.code, "ResourceNotFoundException");
                 let statuses: Vec<String> = tables
                     .into_iter()
                     .map(|table| self.world.status(table))
@@ -111,7 +111,7 @@ impl Run {
         let input = json!({"TableName": name, "TimeToLiveSpecification": specification});
         if self.world.call("UpdateTimeToLive", input).is_ok() {
             let since_us = on.then_some(self.world.now_us);
-            self.incarnations[self.current[name]].expires_since_us = since_us;
+            self.incarnations[self.current[name]].ttl_enabled_us = since_us;
         }
     }
 }
