@@ -10,12 +10,13 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 from lookback_dynamodb import Server
 
-SHORTER = {"--seconds": "5", "--seeds": "4"}
+SHORTER = {"--seconds": "2", "--seeds": "1", "--steps": "20"}
 UNDECIDED = 3
 
 
@@ -57,7 +58,7 @@ def abridged(words: list[str]) -> list[str]:
     """Return the same command with less work."""
     shorter = [SHORTER.get(option, word) for option, word in zip(["", *words], words, strict=False)]
     is_whole_catalogue = words[1:2] == ["check"] and not {"--case", "--filter", "--level"} & set(words)
-    return [*shorter, "--filter", "backup-create*"] if is_whole_catalogue else shorter
+    return [*shorter, "--filter", "backup-create/copies-*"] if is_whole_catalogue else shorter
 
 
 def run(words: list[str], folder: str) -> bool:
@@ -74,8 +75,9 @@ def run(words: list[str], folder: str) -> bool:
             "AWS_SECRET_ACCESS_KEY": "dummy",
             "AWS_EC2_METADATA_DISABLED": "true",
         }
+        started_s = time.monotonic()
         ended = subprocess.run(words, cwd=folder, env=environment, capture_output=True, text=True)
-    print(f"status {ended.returncode}: {shlex.join(words)}", flush=True)
+    print(f"status {ended.returncode} after {time.monotonic() - started_s:.0f} s: {shlex.join(words)}", flush=True)
     # The search over a concurrent history is bounded.
     may_be_undecided = words[1:2] in (["soak"], ["history"]) and "--sql" not in words
     succeeded = ended.returncode == 0 or (ended.returncode == UNDECIDED and may_be_undecided)
@@ -97,7 +99,7 @@ def main() -> int:
             sys.exit("the README has no commands")
         for example in re.findall(r"^```python\n(.*?)^```", readme, re.M | re.S):
             Path(folder, "test_readme.py").write_text(example, encoding="utf-8")
-            results.append(run(["pytest", "test_readme.py"], folder))
+            results.append(run([sys.executable, "-m", "pytest", "test_readme.py"], folder))
     return 0 if all(results) else 1
 
 

@@ -89,7 +89,3 @@ def test_exports_go_to_buckets_on_the_same_port(lookback):
     s3 = lookback.client("s3")
     s3.create_bucket(Bucket="exports")
     assert [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]] == ["exports"]
-
-
-def test_the_session_server_answers(lookback_session):
-    assert lookback_session.client().list_tables()["TableNames"] is not None

@@ -3,32 +3,53 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
-from .server import Server
+from . import _redirect
+from .server import ACCOUNT, Server
+
+_SESSION_ROUTE = pytest.StashKey[_redirect.Route]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Make the marker known."""
+    """Register the marker."""
     config.addinivalue_line(
         "markers",
-        "lookback(**options): options of the test's own server, such as choices='adversarial', seed=7",
+        "lookback(**options): options of the test's own server, such as sync_clock=True, choices='adversarial', seed=7",
     )
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Leave moto its DynamoDB and S3 in tests that merely run after one with `lookback_session`."""
+    if route := item.config.stash.get(_SESSION_ROUTE, None):
+        route.yields_to_moto = "lookback_session" not in getattr(item, "fixturenames", ())
+
+
+@pytest.fixture(scope="session")
+def lookback_options() -> dict[str, Any]:
+    """Return the default options of `lookback` and `lookback_session`. Override this fixture in conftest.py."""
+    return {}
+
+
 @pytest.fixture
-def lookback(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
-    """Run a server of the test's own, empty at its begin; clients made without an endpoint reach it, too."""
+def lookback(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, lookback_options: dict[str, Any]
+) -> Iterator[Server]:
+    """Run an empty server for this test. DynamoDB and S3 clients without an explicit endpoint reach it."""
     marker = request.node.get_closest_marker("lookback")
-    with Server(**(marker.kwargs if marker else {})) as server:
-        for name, value in server.environment.items():
-            monkeypatch.setenv(name, value)
+    options = {"account": ACCOUNT, **lookback_options, **(marker.kwargs if marker else {})}
+    # The test may change the same variables, and only one shared monkeypatch undoes that in the right order.
+    with Server(**options) as server, server.activate(monkeypatch.setenv):
         yield server
 
 
 @pytest.fixture(scope="session")
-def lookback_session() -> Iterator[Server]:
-    """Run one server for all tests; with pytest-xdist one for each worker."""
-    with Server() as server:
+def lookback_session(pytestconfig: pytest.Config, lookback_options: dict[str, Any]) -> Iterator[Server]:
+    """Like `lookback`, with one server for all tests; with pytest-xdist one for each worker."""
+    options = {"account": ACCOUNT, **lookback_options}
+    with Server(**options) as server, server.activate():
+        pytestconfig.stash[_SESSION_ROUTE] = _redirect.routes[-1]
         yield server

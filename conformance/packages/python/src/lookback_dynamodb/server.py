@@ -1,16 +1,23 @@
-"""A reference server as a process of its own, and clients for it."""
+"""A reference server in a child process, and clients for it."""
 
 from __future__ import annotations
 
+import functools
 import json
 import os
-import shutil
-import subprocess
-import sysconfig
+import threading
 import urllib.error
 import urllib.request
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal
+from urllib.parse import urlsplit
+
+from . import _redirect
+from ._clock import ApplicationClock
+from ._process import Process, rehearsal_endpoint
+from ._process import program as program
 
 Choices = Literal["exact", "typical", "adversarial"]
 """How the model decides what DynamoDB's documentation leaves open."""
@@ -22,130 +29,215 @@ you add; `manual`: moves only when you move it."""
 ACCOUNT = "111122223333"
 REGION = "us-east-1"
 
+# At import, to see how the application creates its clients.
+_redirect.install()
+_session_lock = threading.Lock()
 
-def program() -> str:
-    """Give the path of the command `lookback` that belongs to this package."""
-    name = "lookback.exe" if os.name == "nt" else "lookback"
-    beside = os.path.join(sysconfig.get_path("scripts"), name)
-    found = beside if os.path.isfile(beside) else shutil.which(name)
-    if found is None:
-        raise FileNotFoundError("the command `lookback` is neither beside this Python nor on the PATH")
-    return found
+
+@functools.cache
+def _session(account: str, region: str) -> Any:
+    """Return a shared session: loading the API models takes longer than most tests."""
+    try:
+        import boto3
+    except ImportError as error:
+        raise ImportError("clients need boto3: pip install boto3") from error
+    return boto3.session.Session(account, "lookback", region_name=region)
+
+
+@functools.cache
+def _direct_opener() -> urllib.request.OpenerDirector:
+    return urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Server:
     """A reference server on a free loopback port: everything is in memory, and gone at the end."""
 
-    def __init__(self, *, choices: Choices = "exact", seed: int = 0, clock: Clock = "auto", port: int = 0) -> None:
-        """Start the server; `seed` is what adversarial choices are drawn from."""
-        self._clock = clock
-        self._process: subprocess.Popen[str] | None = None
-        self.endpoint_url = ""
-        """Where the server listens."""
-        self._start(choices, seed, port)
+    def __init__(
+        self,
+        *,
+        choices: Choices | None = None,
+        seed: int | None = None,
+        clock: Clock | None = None,
+        port: int | None = None,
+        faults: Iterable[Mapping[str, object]] = (),
+        sync_clock: bool = False,
+        region: str = REGION,
+        **options: object,
+    ) -> None:
+        """Start a server, or use the one that `lookback rehearse` provides.
 
-    def _start(self, choices: Choices, seed: int, port: int) -> None:
-        words = [program(), "serve", "--until-eof", "--port", str(port), "--clock", self._clock]
-        words += ["--choices", choices, "--seed", str(seed)]
-        self._process = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        assert self._process.stdout is not None
-        greeting = self._process.stdout.readline()
-        _, _, url = greeting.strip().rpartition(" ")
-        if not url.startswith("http"):
+        Every option of `lookback serve` is a keyword, such as `restore_ms=0` or `replay="seed-7.json"`. The clock is
+        `auto` by default. `faults` are passed to `add_faults`. With `sync_clock`, the application's clock follows the
+        server's while the server is active. `region` is the default of new clients.
+        """
+        self._options = {"choices": choices, "seed": seed, "clock": clock, "port": port, **options}
+        self._account = str(options.get("account") or ACCOUNT)
+        self._region = region
+        self._faults = [faults] if isinstance(faults, Mapping) else list(faults)
+        self._syncs_clock = sync_clock
+        self._application_clock: ApplicationClock | None = None
+        self._process: Process | None = None
+        self.endpoint_url = rehearsal_endpoint() or ""
+        """Where the server listens."""
+        self._is_rehearsal = bool(self.endpoint_url)
+        self._start()
+
+    def _start(self) -> None:
+        if not self._is_rehearsal:
+            options = {name: value for name, value in self._options.items() if value is not None}
+            if "listen" not in options:
+                options.setdefault("port", 0)
+            if "replay" not in options and options.setdefault("clock", "auto") != "real":
+                # A whole second, so that timestamps are rounded alike in every run.
+                options.setdefault("start", datetime.now(timezone.utc))
+            self._process = Process(options)
+            self.endpoint_url = self._process.url
+        try:
+            if self._faults:
+                self.add_faults(*self._faults)
+        except BaseException:
             self.stop()
-            raise RuntimeError("the reference server did not start; its error stands on standard error")
-        self.endpoint_url = url
+            raise
 
     def stop(self) -> None:
-        """End the server."""
+        """Stop the server, unless it belongs to `lookback rehearse`."""
+        if self._application_clock:
+            self._application_clock.detach()
         process, self._process = self._process, None
-        if process is None:
-            return
-        process.terminate()
-        try:
-            process.wait(10)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
-        for pipe in (process.stdin, process.stdout):
-            if pipe is not None:
-                pipe.close()
+        if process:
+            process.stop()
 
     def __enter__(self) -> Server:
-        """Give the server itself."""
+        """Return the server itself."""
         return self
 
     def __exit__(self, *_: object) -> None:
-        """End the server."""
+        """Stop the server."""
         self.stop()
+
+    @contextmanager
+    def activate(self, setenv: Callable[[str, str], None] | None = None) -> Iterator[Server]:
+        """Send DynamoDB and S3 calls without an explicit endpoint to this server, also those of existing clients.
+
+        Also sets `environment` until the block ends. A caller that passes `setenv` restores the variables itself.
+        """
+        if error := _redirect.install():
+            raise RuntimeError(error)
+        shares_account = bool(self._options.get("account") or self._options.get("single_account"))
+        route = _redirect.Route(self.endpoint_url, self._account, shares_account, dict(os.environ), self._sync)
+        with ExitStack() as stack:
+            for name, value in self.environment.items():
+                if setenv:
+                    setenv(name, value)
+                else:
+                    stack.callback(_set_variable, name, os.environ.get(name))
+                    _set_variable(name, value)
+            _redirect.routes.append(route)
+            stack.callback(_redirect.routes.remove, route)
+            if self._syncs_clock:
+                stack.callback(setattr, self, "_application_clock", self._application_clock)
+                self._application_clock = ApplicationClock(self._move_clock)
+                ticks = self._options["clock"] == "real" and not self._is_rehearsal
+                stack.enter_context(self._application_clock.installed(ticks=ticks))
+            yield self
 
     @property
     def environment(self) -> dict[str, str]:
         """The variables by which any AWS SDK or the AWS CLI reaches this server."""
         direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or ""
         if direct != "*":
-            direct = f"{direct},127.0.0.1".lstrip(",")
+            direct = f"{direct},{urlsplit(self.endpoint_url).hostname}".lstrip(",")
         return {
             "NO_PROXY": direct,
             "no_proxy": direct,
             "AWS_ENDPOINT_URL": self.endpoint_url,
-            # A service's own endpoint counts before the common one: a developer's shell may have another.
+            # A service's own endpoint takes precedence, and a developer's shell may have one.
             "AWS_ENDPOINT_URL_DYNAMODB": self.endpoint_url,
+            "AWS_ENDPOINT_URL_DYNAMODB_STREAMS": self.endpoint_url,
             "AWS_ENDPOINT_URL_S3": self.endpoint_url,
             "AWS_ENDPOINT_URL_STS": self.endpoint_url,
             "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS": "false",
-            "AWS_ACCESS_KEY_ID": ACCOUNT,
+            "AWS_ACCESS_KEY_ID": self._account,
             "AWS_SECRET_ACCESS_KEY": "lookback",
-            "AWS_DEFAULT_REGION": REGION,
-            "AWS_REGION": REGION,
+            "AWS_DEFAULT_REGION": self._region,
+            "AWS_REGION": self._region,
             "AWS_EC2_METADATA_DISABLED": "true",
         }
 
     def client(self, service: str = "dynamodb", **options: Any) -> Any:
-        """Make a client of boto3 for this server; `options` are those of `boto3.client`."""
-        return self._session().client(service, **self._options(options))
+        """Create a boto3 client for this server; `options` are those of `boto3.client`."""
+        with _session_lock:
+            return _session(self._account, self._region).client(service, **self._client_options(options))
 
     def resource(self, service: str = "dynamodb", **options: Any) -> Any:
-        """Make a resource of boto3 for this server; `options` are those of `boto3.resource`."""
-        return self._session().resource(service, **self._options(options))
+        """Create a boto3 resource for this server; `options` are those of `boto3.resource`."""
+        with _session_lock:
+            return _session(self._account, self._region).resource(service, **self._client_options(options))
 
-    def _session(self) -> Any:
-        import boto3
-
-        return boto3.session.Session(ACCOUNT, "lookback", region_name=REGION)
-
-    def _options(self, options: dict[str, Any]) -> dict[str, Any]:
+    def _client_options(self, options: dict[str, Any]) -> dict[str, Any]:
         from botocore.config import Config
 
-        # Buckets are in the path: names of the form bucket.127.0.0.1 lead nowhere.
+        # Names of the form bucket.127.0.0.1 do not resolve.
         paths = Config(s3={"addressing_style": "path"}, proxies={})
         given = options.get("config")
         return {"endpoint_url": self.endpoint_url, **options, "config": paths.merge(given) if given else paths}
 
     def now(self) -> datetime:
-        """Read the server's clock."""
-        return self._ask(None)
+        """Return the server's time as a whole second that is after all earlier writes and before all later ones.
+
+        If the current second has seen a call, the clock moves to the next one.
+        """
+        instant = self._move_clock({"mark": "second"})
+        self._sync()
+        return datetime.fromtimestamp(instant, timezone.utc)
 
     def advance(self, delta: timedelta | None = None, **time: float) -> datetime:
-        """Let time pass on the server's clock: `advance(days=34)`; give what it shows then."""
-        passed = (delta or timedelta()) + timedelta(**time)
-        return self._ask({"advance_s": passed.total_seconds()})
+        """Let time pass, as in `advance(days=34)`. Return `now()`, or the exact time after less than a second."""
+        seconds = ((delta or timedelta()) + timedelta(**time)).total_seconds()
+        instant = self._move_clock({"advance_s": seconds})
+        if seconds >= 1:
+            return self.now()
+        self._sync()
+        return datetime.fromtimestamp(instant, timezone.utc)
+
+    def add_faults(self, *faults: Mapping[str, object]) -> None:
+        """Make calls fail: `add_faults({"operation": "PutItem", "nth": 1, "kind": "lose_answer"})`."""
+        self._control("POST", "faults", [dict(fault) for fault in faults])
+
+    def clear_faults(self) -> None:
+        """Remove all pending faults."""
+        self._control("DELETE", "faults", None)
 
     def set_choices(self, choices: Choices, seed: int = 0) -> None:
         """Restart the server on the same port, empty, with other choices."""
-        port = int(self.endpoint_url.rpartition(":")[2])
+        if self._is_rehearsal or self._application_clock:
+            raise RuntimeError("the server cannot restart under `lookback rehearse` or sync_clock: pass `choices`")
         self.stop()
-        self._start(choices, seed, port)
+        self._options.update(choices=choices, seed=seed, port=None, listen=urlsplit(self.endpoint_url).netloc)
+        self._start()
 
-    def _ask(self, move: dict[str, float] | None) -> datetime:
-        body = None if move is None else json.dumps(move).encode()
-        request = urllib.request.Request(f"{self.endpoint_url}/_lookback/clock", data=body)
-        # No proxy stands between a test and its own machine.
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    def _sync(self) -> None:
+        if self._application_clock:
+            self._application_clock.sync()
+
+    def _move_clock(self, move: dict[str, Any]) -> float:
+        return float(self._control("POST", "clock", move)["now"])
+
+    def _control(self, method: str, route: str, body: object) -> Any:
+        data = None if body is None else json.dumps(body).encode()
+        request = urllib.request.Request(f"{self.endpoint_url}/_lookback/{route}", data=data, method=method)
         try:
-            with opener.open(request, timeout=30) as answer:
-                return datetime.fromtimestamp(json.load(answer)["now"], timezone.utc)
+            # A move of the clock waits up to 50 seconds for exports that become due.
+            with _direct_opener().open(request, timeout=60) as response:
+                return json.load(response)
         except urllib.error.HTTPError as error:
-            # The answer says why the clock does not move; "Bad Request" alone does not.
+            # "Bad Request" alone does not say what is wrong.
             error.msg = json.load(error)["error"]
             raise
+
+
+def _set_variable(name: str, value: str | None) -> None:
+    if value is None:
+        os.environ.pop(name, None)
+    else:
+        os.environ[name] = value

@@ -1,0 +1,54 @@
+// The fixture, independent of the test runner.
+import type { Timers } from "./clock";
+import { ACCOUNT, type Options } from "./options";
+import { Server } from "./server";
+
+export interface FixtureOptions extends Options {
+  /** `Date` and the server's clock move together. */
+  syncClock?: boolean;
+  /** `test` (default): an empty server for each test; `suite`: one for the enclosing file or `describe` block. */
+  scope?: "test" | "suite";
+}
+
+export interface Runner extends Record<`${"before" | "after"}${"All" | "Each"}`, (hook: () => unknown) => void> {
+  timers: Timers;
+  afterStop?(server: Server): void;
+}
+
+/** Registers the hooks, and returns a view of whichever server is current. */
+export function fixture(runner: Runner, { syncClock, scope = "test", ...options }: FixtureOptions): Server {
+  if (scope !== "test" && scope !== "suite") throw new TypeError(`unknown scope "${scope}": use "test" or "suite"`);
+  let server: Server | undefined;
+  let deactivate: (() => void) | undefined;
+  let running = 0;
+
+  // A server stays active until the next one is, so that no call escapes between tests.
+  async function renew() {
+    await server?.stop();
+    server = await Server.start({ account: ACCOUNT, ...options });
+    const previous = deactivate;
+    deactivate = await server.activate(syncClock ? runner.timers : undefined);
+    previous?.();
+  }
+
+  runner.beforeAll(renew);
+  if (scope === "test") {
+    runner.beforeEach(async () => {
+      if (running++ > 0) throw new Error('concurrent tests cannot each have a server: pass scope: "suite"');
+      await renew();
+    });
+    runner.afterEach(() => void (running = Math.max(0, running - 1)));
+  }
+  runner.afterAll(async () => {
+    await server?.stop();
+    deactivate?.();
+    if (server) runner.afterStop?.(server);
+  });
+  return new Proxy(Object.create(Server.prototype), {
+    get(_, name) {
+      if (!server) throw new Error("the server has not started yet: use it inside a test or a hook");
+      const member = Reflect.get(server, name);
+      return typeof member === "function" ? member.bind(server) : member;
+    },
+  });
+}

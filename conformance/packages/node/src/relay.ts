@@ -1,0 +1,45 @@
+// Forwards redirected calls to the server. The extra hop lets the clocks agree before the client sees a response.
+import { once } from "node:events";
+import http from "node:http";
+import type { AddressInfo } from "node:net";
+import { pipeline } from "node:stream";
+
+import type { ApplicationClock } from "./clock";
+
+/** Its requests are never redirected. */
+export const directAgent = new http.Agent();
+
+export interface Target {
+  endpoint: string;
+  clock?: ApplicationClock;
+  /** The access key that the server gets instead of a client's. */
+  accessKey(key: string): string;
+}
+
+export interface Relay {
+  port: number;
+  close(): void;
+}
+
+/** `bucketOf` returns the bucket that a virtual host names. */
+export async function startRelay(target: Target, bucketOf: (host: string) => string | undefined): Promise<Relay> {
+  async function forward(request: http.IncomingMessage, response: http.ServerResponse) {
+    await target.clock?.push();
+    const bucket = bucketOf(request.headers.host ?? "");
+    // A client with a proxy sends an absolute URL.
+    const path = (bucket ? `/${bucket}` : "") + request.url?.replace(/^https?:\/\/[^/]*/, "");
+    const headers = { ...request.headers, host: new URL(target.endpoint).host, connection: "close" };
+    headers.authorization &&= headers.authorization.replace(/(?<=Credential=)[^/]+/, target.accessKey);
+    const upstream = http.request(target.endpoint, { method: request.method, path, headers, agent: directAgent });
+    // The server may reject a request and close the connection before the body is sent.
+    upstream.on("error", () => request.resume());
+    request.on("error", () => upstream.destroy()).pipe(upstream);
+    const [answer] = (await once(upstream, "response").finally(() => target.clock?.sync())) as [http.IncomingMessage];
+    response.writeHead(answer.statusCode ?? 500, answer.rawHeaders);
+    pipeline(answer, response, () => undefined);
+  }
+  // A broken connection, which may be an injected fault, reaches the client as one.
+  const server = http.createServer((request, response) => forward(request, response).catch(() => response.destroy()));
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return { port: (server.address() as AddressInfo).port, close: () => void server.close() };
+}
