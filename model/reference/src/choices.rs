@@ -5,11 +5,13 @@
 //! identifies the table, backup or call, so that each gets its own reproducible value.
 
 mod durations;
+mod kinds;
 
 use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
 
 use crate::draw::{draw, draw_between};
 use crate::storage::{Lag, RefreshSchedule};
+pub use kinds::{ChoiceKind, ChoiceKinds};
 
 /// How unspecified behaviour is chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +30,8 @@ pub enum Mode {
 pub struct Choices {
     /// How unspecified behaviour is chosen.
     pub mode: Mode,
+    /// The kinds of choices that follow `mode`; the others are exact. Default: all.
+    pub applies_to: ChoiceKinds,
     /// The seed for identifiers and pseudo-random choices.
     pub seed: u64,
     /// How long a backup is CREATING in exact mode (LIFECYCLE-002), in microseconds.
@@ -51,6 +55,7 @@ impl Choices {
     pub fn exact() -> Self {
         Self {
             mode: Mode::Exact,
+            applies_to: ChoiceKinds::ALL,
             seed: 0,
             exact_backup_us: 50 * MILLISECOND_US,
             exact_restore_us: SECOND_US,
@@ -76,6 +81,15 @@ impl Choices {
         }
     }
 
+    /// The mode in which choices of this kind are made.
+    pub(crate) fn mode_of(&self, kind: ChoiceKind) -> Mode {
+        if self.applies_to.contains(kind) {
+            self.mode
+        } else {
+            Mode::Exact
+        }
+    }
+
     /// Returns `exact`, `typical` or a seeded value from the `legal` range, depending on the mode.
     pub(crate) fn choose(
         &self,
@@ -85,7 +99,7 @@ impl Choices {
         typical: i64,
         legal: (i64, i64),
     ) -> i64 {
-        match self.mode {
+        match self.mode_of(ChoiceKind::of(what)) {
             Mode::Exact => exact,
             Mode::Typical => typical,
             Mode::Adversarial => {
@@ -110,7 +124,7 @@ impl Choices {
 
     /// Whether a restore uses extra capacity and so records a throughput decrease when it ends (record S5).
     pub(crate) fn restore_lowers_capacity(&self) -> bool {
-        self.mode == Mode::Typical
+        self.mode_of(ChoiceKind::RestoreTime) == Mode::Typical
     }
 
     /// How far LatestRestorableDateTime lags: five minutes on the live service, and one to ten are considered valid
@@ -124,7 +138,7 @@ impl Choices {
     /// Whether to report the undocumented PointInTimeRecoveryWindowDays (record S17). Adversarial mode omits it to
     /// expose clients that depend on it.
     pub(crate) fn reports_window_days(&self) -> bool {
-        self.mode != Mode::Adversarial
+        self.mode_of(ChoiceKind::WindowDays) != Mode::Adversarial
     }
 
     /// Nanosecond digits for the message about an invalid restore time (record S10). The model's clock has only
@@ -139,7 +153,7 @@ impl Choices {
     /// first refresh comes at any time in that period, and one table in four always has current statistics, so clients
     /// can rely on neither.
     pub(crate) fn statistics_refresh(&self, subject: u64) -> RefreshSchedule {
-        if self.mode != Mode::Adversarial {
+        if self.mode_of(ChoiceKind::Statistics) != Mode::Adversarial {
             return RefreshSchedule::default();
         }
         let drawn = |what, most| self.choose(what, subject, 0, 0, (0, most));
@@ -178,7 +192,7 @@ impl Choices {
 
     /// From an item's expiry until it is deleted: within about 48 hours, and readable until then (TTL-006).
     pub(crate) fn expiry_lag(&self, subject: u64) -> Lag {
-        let (min_us, max_us) = match self.mode {
+        let (min_us, max_us) = match self.mode_of(ChoiceKind::Expiry) {
             Mode::Exact => (600 * SECOND_US, 600 * SECOND_US),
             Mode::Typical => (6 * 3_600 * SECOND_US, 6 * 3_600 * SECOND_US),
             Mode::Adversarial => (0, 2 * DAY_US),
@@ -193,7 +207,7 @@ impl Choices {
     /// The delay until a write appears in a global index, which the documentation does not bound (ITEM-013).
     /// Adversarial mode uses up to 10 s, varying by item. Typical mode has none because no delay was recorded.
     pub(crate) fn global_index_lag(&self, subject: u64) -> Lag {
-        let max_us = match self.mode {
+        let max_us = match self.mode_of(ChoiceKind::IndexLag) {
             Mode::Exact | Mode::Typical => 0,
             Mode::Adversarial => 10 * SECOND_US,
         };

@@ -62,7 +62,7 @@ mod table;
 mod tenant;
 
 pub use caller::Caller;
-pub use choices::{Choices, Mode};
+pub use choices::{ChoiceKind, ChoiceKinds, Choices, Mode};
 pub use compat::*;
 pub use export::{BegunExport, DueExport, ExportProgress, PartialExport};
 pub use failure::Failure;

@@ -144,6 +144,7 @@ impl Choices {
         let legal = (BAND_US, 1_800 * SECOND_US);
         let exact = self.exact_export_us;
         self.choose("export", subject, exact, typical_s * SECOND_US, legal)
+            .max(self.band_us())
     }
 
     /// On the live service the table appears after about 30 s and is ACTIVE some minutes later. The import ends about 6

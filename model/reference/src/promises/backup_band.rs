@@ -10,7 +10,7 @@
 
 use lookback_protocol::time::{MILLISECOND_US, MINUTE_US};
 
-use crate::choices::{Choices, Mode};
+use crate::choices::{ChoiceKind, Choices, Mode};
 use crate::draw::draw;
 use crate::service::{Call, Service};
 use crate::storage::Cut;
@@ -35,7 +35,7 @@ pub(crate) fn backup_cut(service: &Service, call: &Call<'_>, serial: u64) -> Cut
 impl Choices {
     /// How much of the permitted band this service uses on each side of a request.
     pub(crate) fn band_us(&self) -> i64 {
-        match self.mode {
+        match self.mode_of(ChoiceKind::BackupCut) {
             Mode::Exact | Mode::Typical => 0,
             Mode::Adversarial => BAND_US,
         }
@@ -52,5 +52,6 @@ impl Choices {
             50 * MILLISECOND_US,
             legal,
         )
+        .max(self.band_us())
     }
 }

@@ -1,0 +1,128 @@
+//! Groups of choices that can be switched separately, so that a failure can be traced to one of them.
+
+/// A group of related choices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ChoiceKind {
+    /// The instant at which a backup reads each item.
+    BackupCut,
+    /// How long a backup takes.
+    BackupTime,
+    /// The age of the settings that a backup records.
+    BackupSettings,
+    /// When a new table can be backed up.
+    BackupsEnabling,
+    /// When a SYSTEM backup is listed.
+    SystemBackup,
+    /// How far LatestRestorableDateTime lags.
+    RestorableLag,
+    /// Whether PointInTimeRecoveryWindowDays is reported.
+    WindowDays,
+    /// How long a restore takes.
+    RestoreTime,
+    /// How long an export takes.
+    ExportTime,
+    /// Whether recent export times are accepted, and whether rewritten items count as changes.
+    ExportRules,
+    /// How long an import takes.
+    ImportTime,
+    /// How long the creation of a table takes.
+    CreationTime,
+    /// When DescribeTable finds a new table.
+    Visibility,
+    /// How long the deletion of a table takes.
+    DeletionTime,
+    /// How long a change of a table's indexes, tags or other settings takes.
+    UpdateTime,
+    /// When item counts and sizes are refreshed.
+    Statistics,
+    /// When expired items are deleted.
+    Expiry,
+    /// How far global indexes lag.
+    IndexLag,
+    /// Whether batches are processed only in part.
+    PartialBatches,
+}
+
+impl ChoiceKind {
+    /// The group of a value that [`super::Choices::choose`] draws. The delays of settings need no entry.
+    pub(super) fn of(what: &str) -> Self {
+        match what {
+            "backup" => Self::BackupTime,
+            "metadata" => Self::BackupSettings,
+            "enabling" => Self::BackupsEnabling,
+            "system backup" => Self::SystemBackup,
+            "lag" => Self::RestorableLag,
+            "restore" => Self::RestoreTime,
+            "export" => Self::ExportTime,
+            "recent export" | "rewrites" => Self::ExportRules,
+            "import table" | "import read" | "import rest" => Self::ImportTime,
+            "create" => Self::CreationTime,
+            "visible" => Self::Visibility,
+            "delete" | "admission" => Self::DeletionTime,
+            "refresh" | "first refresh" => Self::Statistics,
+            "batch" | "part of a batch" => Self::PartialBatches,
+            _ => Self::UpdateTime,
+        }
+    }
+
+    fn bit(self) -> u64 {
+        1 << self as u32
+    }
+}
+
+/// A set of [`ChoiceKind`]s.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ChoiceKinds(u64);
+
+impl ChoiceKinds {
+    /// Every kind.
+    pub const ALL: Self = Self(u64::MAX);
+
+    /// Whether the set has this kind.
+    pub fn contains(self, kind: ChoiceKind) -> bool {
+        self.0 & kind.bit() != 0
+    }
+}
+
+impl FromIterator<ChoiceKind> for ChoiceKinds {
+    fn from_iter<I: IntoIterator<Item = ChoiceKind>>(kinds: I) -> Self {
+        Self(kinds.into_iter().fold(0, |bits, kind| bits | kind.bit()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{BAND_US, Choices};
+
+    fn only(kind: ChoiceKind) -> Choices {
+        Choices {
+            applies_to: [kind].into_iter().collect(),
+            ..Choices::adversarial(7)
+        }
+    }
+
+    #[test]
+    fn a_selected_kind_keeps_its_value_and_the_others_are_exact() {
+        let (choices, exact) = (only(ChoiceKind::RestoreTime), Choices::exact());
+        assert_eq!(
+            choices.restore_us(1, 0),
+            Choices::adversarial(7).restore_us(1, 0)
+        );
+        assert_eq!(choices.table_creation_us(1), exact.table_creation_us(1));
+        assert_eq!(choices.expiry_lag(1).max_us, exact.expiry_lag(1).max_us);
+        assert_eq!(
+            (choices.band_us(), choices.global_index_lag(1).max_us),
+            (0, 0)
+        );
+        assert!(choices.reports_window_days());
+    }
+
+    #[test]
+    fn backups_and_exports_outlast_their_band_even_with_exact_durations() {
+        let choices = only(ChoiceKind::BackupCut);
+        assert_eq!(choices.backup_creation_us(1), BAND_US);
+        assert_eq!(choices.export_us(1, false), BAND_US);
+    }
+}
