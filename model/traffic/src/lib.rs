@@ -28,6 +28,7 @@ mod page;
 mod profile;
 pub mod program;
 pub mod recovery;
+pub mod shrink;
 mod step;
 mod swarm;
 mod table;
