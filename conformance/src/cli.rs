@@ -14,8 +14,10 @@ mod clauses;
 mod compare;
 mod explore;
 mod history;
+mod more_commands;
 mod packaged;
 mod progress;
+mod rehearse;
 mod setup;
 mod sibling;
 mod soak;
@@ -26,7 +28,7 @@ mod verify_export;
 
 use std::process::ExitCode;
 
-use clap::FromArgMatches;
+use clap::{FromArgMatches, Subcommand};
 pub use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED};
 #[allow(deprecated)]
 pub use lookback_command::{NOT_MADE, NotMade};
@@ -39,26 +41,32 @@ use crate::s3::Location;
 use crate::{case, report, serve};
 use args::{AwsArgs, Cli, Command, SchemaOf};
 use at::At;
+use more_commands::MoreCommands;
 
 /// Runs the command.
 pub fn main() -> ExitCode {
-    let parsed = Cli::parser().try_get_matches();
-    let parsed = parsed.and_then(|mut matches| {
-        let serve = matches
-            .subcommand_matches("serve")
-            .map(serve::MoreArgs::from_arg_matches);
-        let serve = serve.transpose()?.unwrap_or_default();
-        Ok((Cli::from_arg_matches_mut(&mut matches)?, serve))
-    });
-    let (cli, serve_args) = match parsed {
-        Ok(parsed) => parsed,
-        Err(error) => return report_usage_error(&error),
+    parse_and_run().unwrap_or_else(|error| report_usage_error(&error))
+}
+
+fn parse_and_run() -> Result<ExitCode, clap::Error> {
+    let mut matches = Cli::parser().try_get_matches()?;
+    let serve_args = match matches.subcommand() {
+        Some((name, _)) if MoreCommands::has_subcommand(name) => {
+            return Ok(block_on(MoreCommands::from_arg_matches(&matches)?.run()));
+        }
+        Some(("serve", options)) => serve::MoreArgs::from_arg_matches(options)?,
+        _ => serve::MoreArgs::default(),
     };
+    let cli = Cli::from_arg_matches_mut(&mut matches)?;
+    Ok(block_on(dispatch(cli, serve_args)))
+}
+
+fn block_on(command: impl Future<Output = ExitCode>) -> ExitCode {
     match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
     {
-        Ok(runtime) => runtime.block_on(dispatch(cli, serve_args)),
+        Ok(runtime) => runtime.block_on(command),
         Err(error) => report_error(&CommandError(format!("cannot start: {error}"))),
     }
 }

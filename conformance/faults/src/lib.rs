@@ -1,11 +1,13 @@
-//! Fault injection between a client and the service, shared by the reference server and `lookback-rehearsal`.
+//! Fault injection between a client and the service, shared by the reference server, soak's proxy and `lookback-rehearsal`.
 //!
 //! A [`Plan`] selects a [`Fault`] for each call, and [`Fault::apply`] computes the response. Neither does I/O: the caller
 //! closes the connection or delays the response.
 
 mod compat;
 mod fault;
+mod placed;
 mod plan;
 
 pub use fault::{Extent, Fault};
+pub use placed::PlacedFault;
 pub use plan::{Call, Plan, Rule, When};

@@ -125,13 +125,20 @@ impl Plan {
             let fault = hook(&call);
             from_hook = from_hook.or(fault);
         }
+        self.trigger_rules(|name| name.is_none_or(|name| name == operation))
+            .or(from_hook)
+    }
+
+    /// Like [`Plan::next_fault`] for a call to another service than DynamoDB: only rules that name its operation see it.
+    pub fn next_named_fault(&mut self, operation: &str) -> Option<Fault> {
+        self.trigger_rules(|name| name == Some(operation))
+    }
+
+    /// Counts a call for each rule whose operation `matches`, and returns the first triggered fault.
+    fn trigger_rules(&mut self, matches: impl Fn(Option<&str>) -> bool) -> Option<Fault> {
         let mut from_rule = None;
         self.rules.retain_mut(|(rule, seen)| {
-            if rule
-                .operation
-                .as_deref()
-                .is_some_and(|name| name != operation)
-            {
+            if !matches(rule.operation.as_deref()) {
                 return true;
             }
             *seen += 1;
@@ -145,7 +152,7 @@ impl Plan {
             }
             !triggered || matches!(rule.when, When::Rate { .. })
         });
-        from_rule.or(from_hook)
+        from_rule
     }
 }
 

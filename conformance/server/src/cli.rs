@@ -2,13 +2,16 @@
 
 use std::io::Write;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
+use clap::builder::ArgPredicate;
 use lookback_protocol::time::{HOUR_US, SECOND_US};
 use lookback_reference::{Choices, Service, Settings, Throttling};
 use serde::{Deserialize, Serialize};
 
 use crate::resources;
+use crate::scenario::{Scenario, Session};
 use crate::server::clock::ClockKind;
 use crate::server::threads::Threads;
 use crate::server::{Accounts, Config, Running, Server, new_service};
@@ -82,7 +85,12 @@ pub struct Args {
     #[arg(long, value_name = "ADDR:PORT", value_parser = listen_address)]
     pub listen: Option<SocketAddr>,
     /// How the service's clock runs
-    #[arg(long, value_enum, default_value = "real")]
+    #[arg(
+        long,
+        value_enum,
+        default_value = "real",
+        default_value_if("replay", ArgPredicate::IsPresent, "auto")
+    )]
     pub clock: ClockKind,
     /// How the model decides what the documentation leaves open
     #[arg(long, value_enum, default_value = "exact")]
@@ -118,6 +126,9 @@ pub struct Args {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[non_exhaustive]
 pub struct MoreArgs {
+    /// Inject the faults and choices of a failure that `lookback rehearse` has saved; the default clock is then auto
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["choices", "seed", "backup_ms", "restore_ms"])]
+    pub replay: Option<PathBuf>,
     /// Which access keys share an account.
     #[command(flatten)]
     pub accounts: Accounts,
@@ -151,8 +162,8 @@ impl Args {
         }
     }
 
-    fn service(&self) -> Service {
-        let service = new_service(self.settings());
+    fn service(&self, settings: Settings) -> Service {
+        let service = new_service(settings);
         match self.history_hours {
             Some(hours) => service.with_history_of_at_most(i64::from(hours) * HOUR_US),
             None => service,
@@ -195,11 +206,19 @@ pub async fn run_with(args: &Args, more: &MoreArgs) -> ExitCode {
         Ok(threads) => threads,
         Err(error) => return fail(&format!("cannot start threads: {error}")),
     };
-    let config = Config {
+    let mut config = Config {
         accounts: more.accounts.clone(),
         ..args.config()
     };
-    let started = Server::start_on(Some(threads), config, Box::new(args.service()));
+    let session = match more.replay.as_deref().map(Scenario::load).transpose() {
+        Ok(scenario) => scenario.as_ref().map(Session::replay),
+        Err(error) => return report_error(&error),
+    };
+    if let Some(session) = &session {
+        session.configure(&mut config);
+    }
+    let service = Box::new(args.service(config.settings.clone()));
+    let started = Server::start_on(Some(threads), config, service, session);
     let server = match started.await {
         Ok(server) => server,
         Err(error) => return fail(&error.to_string()),

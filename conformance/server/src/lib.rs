@@ -2,11 +2,13 @@
 //!
 //! - [`server::Server`] starts a server inside a program or a test.
 //! - [`cli`] is the `lookback serve` command.
+//! - [`scenario`] plays the faults and choices of `lookback rehearse`.
 //! - [`storage`] holds the buckets and runs exports and imports.
 
 pub mod cli;
 mod compat;
 mod resources;
+pub mod scenario;
 pub mod server;
 pub mod storage;
 pub mod trust;

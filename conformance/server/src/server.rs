@@ -14,7 +14,7 @@
 //! waits only for the work that it could observe (`dependencies`). `lookback serve` pins each connection to one of its
 //! `threads`; an embedded server uses its host program's runtime.
 
-mod accounts;
+pub(crate) mod accounts;
 pub mod backend;
 mod body;
 pub mod clock;
@@ -30,7 +30,8 @@ mod operation;
 mod origin;
 mod other_services;
 pub mod s3_api;
-mod scheduler;
+mod s3_faults;
+pub(crate) mod scheduler;
 mod sts;
 #[cfg(test)]
 mod tests;
@@ -47,6 +48,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 pub use crate::compat::server_s3 as s3;
+use crate::scenario::Session;
 use crate::storage::folder::FolderStore;
 use crate::storage::{Location, OpenError, Store};
 pub use accounts::Accounts;
@@ -143,7 +145,7 @@ impl Server {
 
     /// Serves any backend, such as a test double or a deliberately faulty model. Ignores `config.settings`.
     pub async fn start_with(config: Config, backend: Box<dyn Backend>) -> Result<Running, Error> {
-        Self::start_on(None, config, backend).await
+        Self::start_on(None, config, backend, None).await
     }
 
     /// Like [`Server::start_with`], optionally on dedicated threads.
@@ -151,6 +153,7 @@ impl Server {
         threads: Option<Threads>,
         config: Config,
         mut backend: Box<dyn Backend>,
+        session: Option<Arc<Session>>,
     ) -> Result<Running, Error> {
         // Export ids can collide with those of an earlier run only if the start time is fixed.
         if let (Some(_), Location::Folder(folder)) = (config.start_us, &config.s3)
@@ -170,7 +173,8 @@ impl Server {
                 backend,
                 Arc::new(Store::open(&config.s3)?),
             )
-            .with_accounts(config.accounts),
+            .with_accounts(config.accounts)
+            .with_session(session),
         );
         tokio::spawn(scheduler::run_background_work(Arc::downgrade(
             &state.scheduler,

@@ -1,7 +1,9 @@
 //! Former names of public items. Each is re-exported at its old path.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use lookback_faults::Fault;
 use lookback_runner::run::Answer;
 use lookback_runner::target::Target;
 use serde_json::Value;
@@ -9,7 +11,6 @@ use tokio::sync::{RwLockReadGuard, RwLockWriteGuard};
 
 use crate::caller::Caller;
 use crate::estimate::ClockReading;
-use crate::faults::draw::NetworkFault;
 use crate::faults::proxy::Proxy;
 use crate::faults::restart::Restart;
 use crate::recorder::Recorder;
@@ -19,16 +20,38 @@ use crate::time::{Awake, Time};
 #[deprecated(note = "use `ClockReading`")]
 pub type Told = crate::estimate::ClockReading;
 
-/// The former name of [`crate::faults::draw::NetworkFault`].
-pub use crate::faults::draw::NetworkFault as Fate;
+/// The result of [`fate`]. The proxy itself uses [`Fault`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    /// No fault.
+    Spared,
+    /// The request never reaches the target; the connection breaks.
+    Reset,
+    /// The request is carried out; the connection breaks before the answer.
+    AnswerDropped,
+    /// The request is delayed.
+    Delayed(Duration),
+    /// The response is delayed.
+    AnswerDelayed(Duration),
+    /// The request is sent again after this delay. The client gets the first response.
+    Duplicated(Duration),
+}
 
 /// The former name of [`crate::recorder::CallOutcome`].
 pub use crate::recorder::CallOutcome as Ended;
 
-/// The former name of [`crate::faults::draw::choose_fault`].
-#[deprecated(note = "use `choose_fault`")]
-pub fn fate(seed: u64, call: u64, writes: bool) -> NetworkFault {
-    crate::faults::draw::choose_fault(seed, call, writes)
+/// What the proxy does to a call.
+#[deprecated(note = "the history records each injected fault")]
+pub fn fate(seed: u64, call: u64, writes: bool) -> Fate {
+    let delivery = crate::faults::draw::choose_delivery(seed, call, writes);
+    match (delivery.fault, delivery.delay, delivery.repeat_after) {
+        (Some(Fault::LoseRequest), ..) => Fate::Reset,
+        (Some(Fault::LoseAnswer), ..) => Fate::AnswerDropped,
+        (Some(Fault::Slow(delay)), ..) => Fate::AnswerDelayed(delay),
+        (_, Some(delay), _) => Fate::Delayed(delay),
+        (.., Some(delay)) => Fate::Duplicated(delay),
+        _ => Fate::Spared,
+    }
 }
 
 /// The former name of [`crate::faults::restart::restart_and_wait`].

@@ -13,6 +13,7 @@ use super::explore::args::{
     EXAMPLES as EXPLORE_EXAMPLES, ExploreArgs, MORE_EXAMPLES as MORE_EXPLORE_EXAMPLES,
 };
 use super::history::args::HistoryArgs;
+use super::more_commands::MoreCommands;
 use super::sibling::Words;
 use super::soak::args::{EXAMPLES as SOAK_EXAMPLES, SoakArgs};
 use super::triage::{EXAMPLES as TRIAGE_EXAMPLES, TriageArgs};
@@ -53,9 +54,13 @@ pub struct Cli {
 }
 
 impl Cli {
+    pub(super) fn with_all_commands() -> clap::Command {
+        MoreCommands::augment_subcommands(Self::command())
+    }
+
     /// The argument parser. The top-level help hides the options of `check`, which `check --help` lists.
     pub fn parser() -> clap::Command {
-        let command = Self::command().override_usage(USAGE);
+        let command = Self::with_all_commands().override_usage(USAGE);
         with_short_help(command.mut_args(|option| option.hide(true)))
     }
 }

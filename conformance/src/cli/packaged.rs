@@ -1,6 +1,5 @@
 //! Commands for packagers: shell completions, the manual page and a health check.
 
-use clap::CommandFactory;
 use clap_complete::Shell;
 
 use super::args::{Cli, HealthArgs};
@@ -10,7 +9,7 @@ use crate::target::http::HttpClient;
 /// Prints the completions of a shell.
 pub fn completions(shell: Shell) {
     let mut text = Vec::new();
-    clap_complete::generate(shell, &mut Cli::command(), "lookback", &mut text);
+    clap_complete::generate(shell, &mut Cli::with_all_commands(), "lookback", &mut text);
     print(&String::from_utf8_lossy(&text));
 }
 
@@ -20,7 +19,7 @@ pub fn completions(shell: Shell) {
 /// Rendering fails.
 pub fn man() -> Result<(), CommandError> {
     let mut text = Vec::new();
-    let page = clap_mangen::Man::new(Cli::command());
+    let page = clap_mangen::Man::new(Cli::with_all_commands());
     page.render(&mut text)
         .map_err(|error| CommandError(error.to_string()))?;
     print(&String::from_utf8_lossy(&text));

@@ -16,9 +16,8 @@ const REJECTIONS_MIN: usize = 5;
 
 /// The progress over the cases of a run.
 pub struct Progress {
-    bar: ProgressBar,
+    bar: Bar,
     failed: usize,
-    log: Option<JoinHandle<()>>,
     options: Options,
     suggested: BTreeSet<String>,
 }
@@ -26,25 +25,9 @@ pub struct Progress {
 impl Progress {
     /// Starts the display for a run of `cases` cases.
     pub fn new(cases: usize, options: &Options) -> Self {
-        let is_terminal = std::io::stderr().is_terminal();
-        let target = if is_terminal {
-            ProgressDrawTarget::stderr()
-        } else {
-            ProgressDrawTarget::hidden()
-        };
-        let bar = ProgressBar::with_draw_target(Some(cases as u64), target).with_message("0 fail");
-        if let Ok(style) =
-            ProgressStyle::with_template("{bar:30} {pos}/{len} cases, {elapsed}, {msg}")
-        {
-            bar.set_style(style);
-        }
-        let log = bar
-            .is_hidden()
-            .then(|| tokio::spawn(log(bar.clone(), LOG_EVERY, |line| eprintln!("{line}"))));
         Self {
-            bar,
+            bar: Bar::new(cases as u64, "cases", "0 fail"),
             failed: 0,
-            log,
             options: options.clone(),
             suggested: BTreeSet::new(),
         }
@@ -54,8 +37,7 @@ impl Progress {
     pub fn done(&mut self, run: &CaseRun) {
         self.failed += usize::from(run.verdict == Verdict::Fail);
         self.bar
-            .set_message(format!("{} fail, last {}", self.failed, run.id));
-        self.bar.inc(1);
+            .advance(1, format!("{} fail, last {}", self.failed, run.id));
         if self
             .options
             .expecting
@@ -67,15 +49,60 @@ impl Progress {
         // The hint is printed early, because on a real clock each case may wait a minute for the missing capability.
         for (name, suggestion) in self.options.shared.lacks().suggestions(REJECTIONS_MIN) {
             if self.suggested.insert(name) {
-                self.bar.suspend(|| eprintln!("hint: so far {suggestion}"));
+                self.bar
+                    .display
+                    .suspend(|| eprintln!("hint: so far {suggestion}"));
             }
         }
     }
 
     /// Removes the bar.
     pub fn finish(&self) {
+        self.bar.finish();
+    }
+}
+
+/// A count with a message.
+pub struct Bar {
+    display: ProgressBar,
+    log: Option<JoinHandle<()>>,
+}
+
+impl Bar {
+    /// Starts the display of a count up to `total`.
+    pub fn new(total: u64, unit: &'static str, message: &'static str) -> Self {
+        let target = if std::io::stderr().is_terminal() {
+            ProgressDrawTarget::stderr()
+        } else {
+            ProgressDrawTarget::hidden()
+        };
+        let display = ProgressBar::with_draw_target(Some(total), target)
+            .with_prefix(unit)
+            .with_message(message);
+        if let Ok(style) =
+            ProgressStyle::with_template("{bar:30} {pos}/{len} {prefix}, {elapsed}, {msg}")
+        {
+            display.set_style(style);
+        }
+        let log = display
+            .is_hidden()
+            .then(|| tokio::spawn(log(display.clone(), LOG_EVERY, |line| eprintln!("{line}"))));
+        if log.is_none() {
+            display.enable_steady_tick(Duration::from_secs(1));
+        }
+        Self { display, log }
+    }
+
+    /// Adds to the count and replaces the message.
+    pub fn advance(&self, by: u64, message: String) {
+        self.display.set_message(message);
+        self.display.inc(by);
+    }
+
+    /// Removes the bar.
+    pub fn finish(&self) {
         self.log.iter().for_each(JoinHandle::abort);
-        self.bar.finish_and_clear();
+        self.display.finish_and_clear();
     }
 }
 
@@ -83,10 +110,11 @@ impl Progress {
 async fn log(bar: ProgressBar, every: Duration, write: impl Fn(String)) {
     loop {
         tokio::time::sleep(every).await;
-        let (done, cases) = (bar.position(), bar.length().unwrap_or_default());
+        let (done, total) = (bar.position(), bar.length().unwrap_or_default());
         let elapsed_s = bar.elapsed().as_secs();
         write(format!(
-            "progress: {done}/{cases} cases, {elapsed_s} s, {}",
+            "progress: {done}/{total} {}, {elapsed_s} s, {}",
+            bar.prefix(),
             bar.message()
         ));
     }
@@ -99,10 +127,10 @@ mod tests {
     #[tokio::test]
     async fn a_log_gets_lines_while_no_case_ends() {
         let progress = Progress::new(3, &Options::new());
-        progress.bar.inc(1);
+        progress.bar.display.inc(1);
         let (send, mut lines) = tokio::sync::mpsc::unbounded_channel();
         tokio::spawn(log(
-            progress.bar.clone(),
+            progress.bar.display.clone(),
             Duration::from_millis(1),
             move |line| drop(send.send(line)),
         ));

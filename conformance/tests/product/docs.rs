@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::Parser as _;
 use lookback_bench::table;
 use lookback_conformance::cli::args::Cli;
 
@@ -65,7 +64,7 @@ fn every_documented_command_parses() {
             };
             count += 1;
             let words = std::iter::once("lookback".to_owned()).chain(arguments);
-            if let Err(error) = Cli::try_parse_from(words) {
+            if let Err(error) = Cli::parser().try_get_matches_from(words) {
                 assert!(!error.use_stderr(), "{}: {line}\n{error}", path.display());
             }
         }

@@ -27,6 +27,8 @@ mod nowhere;
 mod orders;
 mod program;
 mod reference;
+#[cfg(unix)]
+mod rehearse;
 mod reports;
 #[cfg(unix)]
 mod sibling;

@@ -6,7 +6,7 @@ use lookback_reference::Caller;
 use super::s3_api::request::{Signer, access_key};
 
 /// The account of `--single-account` without `--account`.
-const DEFAULT_ACCOUNT: &str = "111122223333";
+pub(crate) const DEFAULT_ACCOUNT: &str = "111122223333";
 const HEADING: &str = "Accounts";
 
 /// Which access keys share an account. By default each key has its own, and a key of twelve digits is its number.

@@ -12,7 +12,7 @@
 use std::time::Duration;
 
 use lookback_faults::{Fault, Plan, Rule, When};
-use lookback_protocol::wire::Operation;
+use lookback_protocol::shape;
 use serde::{Deserialize, Serialize};
 
 /// The route's path.
@@ -28,7 +28,7 @@ const USAGE: &str = "send a list of {\"operation\": \"PutItem\", \"nth\": 1, \"k
 /// The JSON form of a [`Rule`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Entry {
+pub(crate) struct Entry {
     #[serde(skip_serializing_if = "Option::is_none")]
     operation: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -46,7 +46,7 @@ struct Entry {
 const DELAY: &str = "delay";
 
 /// The `kind` of each fault that has no parameter.
-const KINDS: [(&str, Fault); 5] = [
+pub(crate) const KINDS: [(&str, Fault); 5] = [
     ("lose_request", Fault::LoseRequest),
     ("lose_answer", Fault::LoseAnswer),
     ("throttle", Fault::Throttle),
@@ -71,9 +71,15 @@ pub fn add(plan: &mut Plan, body: &[u8]) -> Result<String, String> {
     Ok(show(plan))
 }
 
-fn rule(entry: Entry) -> Result<Rule, String> {
+/// Whether a fault can name this operation of DynamoDB or S3.
+pub(crate) fn is_operation(name: &str) -> bool {
+    shape::api().is_ok_and(|api| api.operations.contains_key(name))
+        || super::s3_faults::is_operation(name)
+}
+
+pub(crate) fn rule(entry: Entry) -> Result<Rule, String> {
     if let Some(name) = &entry.operation
-        && Operation::from_name(name).is_none()
+        && !is_operation(name)
     {
         return Err(format!("there is no operation {name:?}"));
     }
@@ -104,7 +110,7 @@ fn rule(entry: Entry) -> Result<Rule, String> {
 }
 
 /// Returns `None` for a fault that has no JSON form.
-fn entry(rule: Rule) -> Option<Entry> {
+pub(crate) fn entry(rule: Rule) -> Option<Entry> {
     let (nth, rate, seed) = match rule.when {
         When::Nth(nth) => (Some(nth), None, None),
         When::Rate { rate, seed } => (None, Some(rate), Some(seed)),

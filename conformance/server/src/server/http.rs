@@ -25,7 +25,8 @@ use super::operation::{self, OperationRequest};
 use super::s3_api::S3Api;
 use super::s3_api::request::{Signer, credential, is_s3};
 use super::scheduler::Scheduler;
-use super::{control, endpoints, faults, health, origin, other_services, sts};
+use super::{control, endpoints, faults, health, origin, other_services, s3_faults, sts};
+use crate::scenario::Session;
 use crate::storage::Store;
 
 /// The largest body of an operation, in bytes: 16 MB (WIRE-015).
@@ -47,6 +48,8 @@ pub struct State {
     pub(super) scheduler: Arc<Scheduler>,
     /// The faults to inject.
     plan: std::sync::Mutex<Plan>,
+    /// The scenario that is played, in addition to `plan`.
+    session: Option<Arc<Session>>,
     /// The seed of request ids, chosen to differ between servers.
     ids_seed: u64,
     requests: AtomicU64,
@@ -70,7 +73,12 @@ impl State {
             clock_kind: clock.kind(),
             scheduler: Scheduler::new(clock, backend, store),
             plan: std::sync::Mutex::default(),
+            session: None,
         }
+    }
+
+    pub(super) fn with_session(self, session: Option<Arc<Session>>) -> Self {
+        Self { session, ..self }
     }
 }
 
@@ -120,12 +128,18 @@ pub(super) async fn respond(
     let (mut parts, body) = request.into_parts();
     state.accounts.assign(&mut parts);
     if let Some(s3) = state.s3.as_ref().filter(|_| is_s3(&parts)) {
+        let fault = state.next_s3_fault(&parts).await;
         if state.clock_kind != ClockKind::Real {
             let bucket = parts.uri.path().split('/').nth(1).unwrap_or_default();
             state.scheduler.wait_for_bucket(bucket).await;
         }
         // Boxed, so that the future of every DynamoDB request does not have to be as large as this one.
-        return Ok(Box::pin(s3.answer(Request::from_parts(parts, body))).await);
+        return Box::pin(s3_faults::answer(
+            s3,
+            Request::from_parts(parts, body),
+            fault,
+        ))
+        .await;
     }
     if let Some(service) = other_services::service(&parts) {
         return Ok(Box::pin(other_services::reject(&service, &parts, body)).await);
@@ -150,9 +164,13 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
         (&Method::POST, "/") => operation(state, &parts, body).await,
         (&Method::GET, "/") => state.healthy(&parts).await,
         (_, "/") => state.wrong_method("GET, POST").await,
-        (&Method::GET, control::PATH) => state.control(|clock| Ok(control::show(clock))).await,
+        (&Method::GET, control::PATH) => {
+            state.before_clock_request(&[]).await;
+            state.control(|clock| Ok(control::show(clock))).await
+        }
         (&Method::POST, control::PATH) => match read(body, control::BODY_BYTES_MAX).await {
             Ok(body) => {
+                state.before_clock_request(&body).await;
                 let reply = state.control(|clock| control::apply(clock, &body)).await;
                 // A client that moves the clock expects the files of all exports that became due.
                 state.scheduler.wait_for_all_transfers().await;
@@ -255,6 +273,7 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
     };
     let name = operation::name(target.as_deref());
     let fault = state.next_fault(name, &caller, &body);
+    let fault = state.session_fault(name, &body).await.or(fault);
     let request = OperationRequest {
         caller,
         target: target.map(Cow::into_owned),
@@ -412,6 +431,27 @@ impl State {
             return None;
         }
         plan.next_fault(operation, caller, SystemTime::now(), body)
+    }
+
+    async fn next_s3_fault(&self, parts: &Parts) -> Option<Fault> {
+        let operation = s3_faults::operation(parts)?;
+        let fault = self.plan().next_named_fault(operation);
+        self.session_fault(operation, parts.uri.to_string().as_bytes())
+            .await
+            .or(fault)
+    }
+
+    async fn session_fault(&self, operation: &str, content: &[u8]) -> Option<Fault> {
+        self.session
+            .as_ref()?
+            .before_call(&self.scheduler, operation, content)
+            .await
+    }
+
+    async fn before_clock_request(&self, body: &[u8]) {
+        if let Some(session) = &self.session {
+            session.before_clock_request(&self.scheduler, body).await;
+        }
     }
 
     fn finish(&self, reply: Reply) -> Response {

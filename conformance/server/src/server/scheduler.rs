@@ -26,14 +26,14 @@ const TRANSFER_WAIT_MAX: Duration = Duration::from_secs(50);
 const LOCK_SPINS: usize = 200;
 
 /// The state behind the lock.
-pub(super) struct Model {
+pub(crate) struct Model {
     pub clock: Clock,
     pub backend: Box<dyn Backend>,
     is_worker_running: bool,
 }
 
 /// Owns the model's lock and the transfer worker.
-pub(super) struct Scheduler {
+pub(crate) struct Scheduler {
     model: Arc<Mutex<Model>>,
     store: Arc<Store>,
     /// Signalled after each step of the worker.
@@ -79,7 +79,7 @@ impl Scheduler {
     /// Locks the model once the work that a request depends on is complete.
     ///
     /// The request must be answered at the returned time: at any later time, another restore may be due.
-    pub async fn lock_for(
+    pub(super) async fn lock_for(
         self: &Arc<Self>,
         request: &Dependencies<'_>,
         waits_for_transfers: bool,

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use lookback_faults::Fault;
 use oorandom::Rand64;
 
 #[allow(deprecated)]
@@ -14,25 +15,18 @@ const PHASE_CALLS: u64 = 150;
 /// The longest delay, in milliseconds.
 const DELAY_MS_MAX: u64 = 150;
 
-/// The fault that is injected into one call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NetworkFault {
-    /// No fault.
-    Spared,
-    /// The request never reaches the target; the connection breaks.
-    Reset,
-    /// The request is carried out; the connection breaks before the answer.
-    AnswerDropped,
-    /// The request is delayed.
-    Delayed(Duration),
-    /// The response is delayed.
-    AnswerDelayed(Duration),
-    /// The request is sent again after this delay. The client gets the first response.
-    Duplicated(Duration),
+/// How the proxy handles one call. Unlike a server, it also decides when and how often the request arrives.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Delivery {
+    pub fault: Option<Fault>,
+    /// How long the request is held back.
+    pub delay: Option<Duration>,
+    /// When the request is sent again. The client gets the first response.
+    pub repeat_after: Option<Duration>,
 }
 
-/// Chooses the fault for a call. Only a call that `writes` can be duplicated.
-pub fn choose_fault(seed: u64, call: u64, writes: bool) -> NetworkFault {
+/// Chooses how a call is delivered. Only a call that `writes` can be duplicated.
+pub(crate) fn choose_delivery(seed: u64, call: u64, writes: bool) -> Delivery {
     let phase = draws(seed, u64::MAX - call / PHASE_CALLS).rand_range(0..4);
     let mut draws = draws(seed, call);
     // A quarter of the phases have no faults, and a quarter have many.
@@ -42,17 +36,18 @@ pub fn choose_fault(seed: u64, call: u64, writes: bool) -> NetworkFault {
         _ => 40,
     };
     if draws.rand_range(0..1_000) >= per_mille {
-        return NetworkFault::Spared;
+        return Delivery::default();
     }
     let delay = Duration::from_millis(draws.rand_range(1..DELAY_MS_MAX + 1));
+    let mut delivery = Delivery::default();
     match draws.rand_range(0..10) {
-        0 | 1 => NetworkFault::Reset,
-        2..=4 => NetworkFault::AnswerDropped,
-        5 | 6 => NetworkFault::Delayed(delay),
-        7 => NetworkFault::AnswerDelayed(delay),
-        _ if writes => NetworkFault::Duplicated(delay),
-        _ => NetworkFault::Spared,
+        0 | 1 => delivery.fault = Some(Fault::LoseRequest),
+        2..=4 => delivery.fault = Some(Fault::LoseAnswer),
+        5 | 6 => delivery.delay = Some(delay),
+        7 => delivery.fault = Some(Fault::Slow(delay)),
+        _ => delivery.repeat_after = writes.then_some(delay),
     }
+    delivery
 }
 
 fn draws(seed: u64, stream: u64) -> Rand64 {
@@ -67,7 +62,7 @@ mod tests {
     fn faults_are_determined_by_the_seed() {
         let faults = |seed| {
             (0..2_000)
-                .map(|call| choose_fault(seed, call, true))
+                .map(|call| choose_delivery(seed, call, true))
                 .collect::<Vec<_>>()
         };
         assert_eq!(faults(7), faults(7));
@@ -76,30 +71,22 @@ mod tests {
 
     #[test]
     fn every_fault_occurs_and_most_calls_have_none() {
-        let faults: Vec<NetworkFault> = (0..20_000)
-            .map(|call| choose_fault(7, call, true))
-            .collect();
-        let share = |is: fn(&NetworkFault) -> bool| {
-            faults
-                .iter()
-                .filter(|choose_fault| is(choose_fault))
+        let count = |is: fn(&Delivery) -> bool| {
+            (0..20_000)
+                .map(|call| choose_delivery(7, call, true))
+                .filter(is)
                 .count()
         };
-        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::Reset)) > 100);
-        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::AnswerDropped)) > 100);
-        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::Delayed(_))) > 100);
-        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::AnswerDelayed(_))) > 50);
-        assert!(share(|choose_fault| matches!(choose_fault, NetworkFault::Duplicated(_))) > 100);
-        assert!(share(|choose_fault| *choose_fault == NetworkFault::Spared) > 15_000);
+        assert!(count(|it| it.fault == Some(Fault::LoseRequest)) > 100);
+        assert!(count(|it| it.fault == Some(Fault::LoseAnswer)) > 100);
+        assert!(count(|it| matches!(it.fault, Some(Fault::Slow(_)))) > 50);
+        assert!(count(|it| it.delay.is_some()) > 100);
+        assert!(count(|it| it.repeat_after.is_some()) > 100);
+        assert!(count(|it| *it == Delivery::default()) > 15_000);
     }
 
     #[test]
     fn reads_are_never_duplicated() {
-        let faults = (0..20_000).map(|call| choose_fault(7, call, false));
-        assert!(
-            !faults
-                .into_iter()
-                .any(|choose_fault| matches!(choose_fault, NetworkFault::Duplicated(_)))
-        );
+        assert!((0..20_000).all(|call| choose_delivery(7, call, false).repeat_after.is_none()));
     }
 }

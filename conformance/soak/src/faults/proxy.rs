@@ -13,10 +13,11 @@ use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use lookback_client::transport::Transport;
+use lookback_faults::Fault;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-use super::draw::{NetworkFault, choose_fault};
+use super::draw::{Delivery, choose_delivery};
 use crate::caller::CALL_HEADER;
 use crate::recorder::Recorder;
 
@@ -146,42 +147,38 @@ impl ProxyState {
         let (Some(call), Some(recorder)) = (call, recorder) else {
             return self.forward(&request).await;
         };
-        let fault = choose_fault(self.seed, call, writes);
-        if let Some((kind, note)) = describe(fault) {
+        let delivery = choose_delivery(self.seed, call, writes);
+        if let Some((kind, note)) = describe(&delivery) {
             recorder.fault(kind, Some(call), note);
         }
-        match fault {
-            NetworkFault::Spared => self.forward(&request).await,
-            NetworkFault::Reset => Err(Disconnect::Injected),
-            NetworkFault::AnswerDropped => {
-                self.forward(&request).await?;
-                Err(Disconnect::Injected)
-            }
-            NetworkFault::Delayed(delay) => {
+        if delivery.fault == Some(Fault::LoseRequest) {
+            return Err(Disconnect::Injected);
+        }
+        if let Some(delay) = delivery.repeat_after {
+            let (state, again) = (self.clone(), request.clone());
+            self.pending.fetch_add(1, Ordering::SeqCst);
+            tokio::spawn(async move {
+                let _ = state.forward_after(&again, delay).await;
+                state.pending.fetch_sub(1, Ordering::SeqCst);
+            });
+        }
+        let answer = match delivery.delay {
+            None => self.forward(&request).await?,
+            Some(delay) => {
                 // Spawned, so that the request is delivered even if the client disconnects.
                 let state = self.clone();
-                let delivery =
-                    tokio::spawn(async move { state.forward_after(&request, delay).await });
-                delivery
-                    .await
-                    .map_err(|error| Disconnect::Upstream(error.to_string()))?
+                let task = tokio::spawn(async move { state.forward_after(&request, delay).await });
+                task.await
+                    .map_err(|error| Disconnect::Upstream(error.to_string()))??
             }
-            NetworkFault::AnswerDelayed(delay) => {
-                let answer = self.forward(&request).await?;
-                tokio::time::sleep(delay).await;
-                Ok(answer)
+        };
+        if let Some(fault) = delivery.fault {
+            if fault.breaks_connection() {
+                return Err(Disconnect::Injected);
             }
-            NetworkFault::Duplicated(delay) => {
-                let state = self.clone();
-                let again = request.clone();
-                self.pending.fetch_add(1, Ordering::SeqCst);
-                tokio::spawn(async move {
-                    let _ = state.forward_after(&again, delay).await;
-                    state.pending.fetch_sub(1, Ordering::SeqCst);
-                });
-                self.forward(&request).await
-            }
+            tokio::time::sleep(fault.delay()).await;
         }
+        Ok(answer)
     }
 
     async fn forward_after(
@@ -260,17 +257,17 @@ fn writes(target: &str) -> bool {
 }
 
 /// The kind and note of a fault's entry in the history.
-fn describe(fault: NetworkFault) -> Option<(&'static str, Option<String>)> {
+fn describe(delivery: &Delivery) -> Option<(&'static str, Option<String>)> {
     let ms = |delay: Duration| Some(format!("{} ms", delay.as_millis()));
-    match fault {
-        NetworkFault::Spared => None,
-        NetworkFault::Reset => Some((
+    match (&delivery.fault, delivery.delay, delivery.repeat_after) {
+        (Some(Fault::LoseRequest), ..) => Some((
             "reset",
             Some("before the request reached the target".to_owned()),
         )),
-        NetworkFault::AnswerDropped => Some(("answer-dropped", None)),
-        NetworkFault::Delayed(delay) => Some(("delayed", ms(delay))),
-        NetworkFault::AnswerDelayed(delay) => Some(("answer-delayed", ms(delay))),
-        NetworkFault::Duplicated(delay) => Some(("duplicated", ms(delay))),
+        (Some(Fault::LoseAnswer), ..) => Some(("answer-dropped", None)),
+        (_, Some(delay), _) => Some(("delayed", ms(delay))),
+        (&Some(Fault::Slow(delay)), ..) => Some(("answer-delayed", ms(delay))),
+        (.., Some(delay)) => Some(("duplicated", ms(delay))),
+        _ => None,
     }
 }

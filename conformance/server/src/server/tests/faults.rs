@@ -97,3 +97,39 @@ async fn bad_input_is_a_400_and_other_methods_are_a_405() {
         (405, Some("GET, POST, DELETE"))
     );
 }
+
+/// The status of an S3 call; none where the connection broke.
+async fn s3_status(server: &Running, line: &str) -> Option<u16> {
+    let signature = "AWS4-HMAC-SHA256 Credential=k/20260101/us-east-1/s3/aws4_request";
+    let mut client = Client::connect(server.addr()).await;
+    client
+        .send(&request(line, &[("Authorization", signature)], b""))
+        .await;
+    client.receive().await.map(|raw| raw.status)
+}
+
+#[tokio::test]
+async fn s3_calls_get_only_the_faults_that_name_them() {
+    let server = start(ClockKind::Manual).await;
+    plan(&server, json!([{"nth": 1, "kind": "server_error"}])).await;
+    assert_eq!(s3_status(&server, "PUT /files").await, Some(200));
+    for (kind, put, get) in [
+        ("lose_request", None, 404),
+        ("throttle", Some(503), 404),
+        ("server_error", Some(500), 404),
+        ("lose_answer", None, 200),
+    ] {
+        plan(
+            &server,
+            json!([{"operation": "PutObject", "nth": 1, "kind": kind}]),
+        )
+        .await;
+        assert_eq!(s3_status(&server, "PUT /files/a").await, put, "{kind}");
+        assert_eq!(
+            s3_status(&server, "GET /files/a").await,
+            Some(get),
+            "{kind}"
+        );
+    }
+    assert_eq!(status(&server, "Scan").await, Some(500));
+}

@@ -1,0 +1,63 @@
+//! The command's environment: AWS clients find the rehearsal's server and no real credentials.
+
+use std::env;
+
+use lookback_server::scenario::ACCOUNT;
+use tokio::process::Command;
+
+const DEFAULT_REGION: &str = "us-east-1";
+const EMPTY_FILE: &str = if cfg!(windows) { "NUL" } else { "/dev/null" };
+
+/// Variables with these prefixes are removed. A list of the dangerous ones would miss those of future SDKs.
+const PREFIXES: [&str; 3] = ["AWS_", "AMAZON_", "BOTO_"];
+/// The retry settings are part of what is rehearsed.
+const KEPT: [&str; 2] = ["AWS_MAX_ATTEMPTS", "AWS_RETRY_MODE"];
+
+pub(crate) fn isolate(command: &mut Command, endpoint: &str) {
+    for (name, _) in env::vars_os() {
+        let upper = name.to_string_lossy().to_ascii_uppercase();
+        if PREFIXES.iter().any(|prefix| upper.starts_with(prefix))
+            && !KEPT.contains(&upper.as_str())
+        {
+            command.env_remove(name);
+        }
+    }
+    let first_of = |names: [&str; 2]| {
+        names
+            .into_iter()
+            .filter_map(|name| env::var(name).ok())
+            .find(|it| !it.is_empty())
+    };
+    let region =
+        first_of(["AWS_REGION", "AWS_DEFAULT_REGION"]).unwrap_or_else(|| DEFAULT_REGION.to_owned());
+    let no_proxy = match first_of(["no_proxy", "NO_PROXY"]) {
+        Some(all) if all == "*" => all,
+        Some(hosts) => format!("{hosts},127.0.0.1"),
+        None => "127.0.0.1".to_owned(),
+    };
+    command.envs([
+        ("LOOKBACK_REHEARSAL_ENDPOINT", endpoint),
+        ("AWS_ENDPOINT_URL", endpoint),
+        ("AWS_ENDPOINT_URL_DYNAMODB", endpoint),
+        ("AWS_ENDPOINT_URL_S3", endpoint),
+        ("AWS_ENDPOINT_URL_STS", endpoint),
+        ("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "false"),
+        ("AWS_ACCESS_KEY_ID", ACCOUNT),
+        ("AWS_SECRET_ACCESS_KEY", "lookback"),
+        ("AWS_REGION", region.as_str()),
+        ("AWS_DEFAULT_REGION", region.as_str()),
+        ("AWS_EC2_METADATA_DISABLED", "true"),
+        ("AWS_CONFIG_FILE", EMPTY_FILE),
+        ("AWS_SHARED_CREDENTIALS_FILE", EMPTY_FILE),
+        // The credential files of the SDK for Java 1.x and of boto 2, which boto3 still reads.
+        ("AWS_CREDENTIAL_PROFILES_FILE", EMPTY_FILE),
+        ("BOTO_CONFIG", EMPTY_FILE),
+        // Without this, the SDK for JavaScript 2.x ignores the variables that name the files.
+        ("AWS_SDK_LOAD_CONFIG", "1"),
+        ("AWS_PAGER", ""),
+        ("NO_PROXY", no_proxy.as_str()),
+        ("no_proxy", no_proxy.as_str()),
+        // Otherwise the output of a script that hangs is lost when it is killed.
+        ("PYTHONUNBUFFERED", "1"),
+    ]);
+}

@@ -1,0 +1,15 @@
+//! The work of `lookback rehearse`: searches for faults and choices under which a user's command fails.
+//!
+//! A [`Runner`] runs the command once on a fresh server. A [`Search`] tries many seeds, shrinks the first failure and checks
+//! that it repeats. Its [`Verdict`] gives the report and the exit status.
+
+mod environment;
+mod process;
+mod report;
+mod runner;
+mod search;
+mod shrink;
+
+pub use process::Ending;
+pub use runner::{Run, Runner};
+pub use search::{Event, Finding, Search, Totals, Verdict, replay};

@@ -1,0 +1,112 @@
+//! Runs a process with a time limit, and ends everything that it started.
+
+use std::io;
+use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::process::{Child, Command};
+use tokio::time::{sleep, timeout};
+
+/// How much of the end of each output stream is kept.
+const TAIL_BYTES: usize = 4 * 1024;
+/// How long a process may take to exit after SIGTERM, and its pipes to close.
+const GRACE: Duration = Duration::from_secs(2);
+
+/// How a run of the command ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Ending {
+    /// It ended by itself.
+    Exited(ExitStatus),
+    /// It was stopped after this time.
+    TimedOut(Duration),
+    /// It was stopped on request.
+    Cancelled,
+}
+
+/// Returns the ending, and the last bytes of standard output and standard error if they are piped.
+pub(crate) async fn run(
+    mut command: Command,
+    limit: Duration,
+    cancelled: impl Future<Output = ()>,
+) -> io::Result<(Ending, [String; 2])> {
+    #[cfg(unix)]
+    command.process_group(0);
+    let mut child = command.stdin(Stdio::null()).kill_on_drop(true).spawn()?;
+    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let ending = {
+        let reading =
+            futures::future::join(read_tail(stdout, &mut out), read_tail(stderr, &mut err));
+        let supervising = supervise(child, limit, cancelled);
+        tokio::pin!(reading, supervising);
+        tokio::select! {
+            _ = &mut reading => supervising.await,
+            ending = &mut supervising => {
+                // A daemon that has left the process group may hold the pipes for ever.
+                let _ = timeout(GRACE, reading).await;
+                ending
+            }
+        }
+    };
+    Ok((
+        ending?,
+        [out, err].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
+    ))
+}
+
+async fn supervise(
+    mut child: Child,
+    limit: Duration,
+    cancelled: impl Future<Output = ()>,
+) -> io::Result<Ending> {
+    #[cfg(unix)]
+    let group = Group(child.id());
+    let ending = tokio::select! {
+        biased;
+        () = cancelled => Ending::Cancelled,
+        status = child.wait() => return status.map(Ending::Exited),
+        () = sleep(limit) => Ending::TimedOut(limit),
+    };
+    #[cfg(unix)]
+    {
+        group.signal(rustix::process::Signal::TERM);
+        let _ = timeout(GRACE, child.wait()).await;
+    }
+    // This fails only if it has already exited.
+    let _ = child.kill().await;
+    Ok(ending)
+}
+
+/// A process group that is killed on drop. A survivor could call a later server that gets the same port.
+#[cfg(unix)]
+struct Group(Option<u32>);
+
+#[cfg(unix)]
+impl Group {
+    fn signal(&self, signal: rustix::process::Signal) {
+        if let Some(id) = self
+            .0
+            .and_then(|id| rustix::process::Pid::from_raw(id.try_into().ok()?))
+        {
+            // This fails if the group is empty.
+            let _ = rustix::process::kill_process_group(id, signal);
+        }
+    }
+}
+
+#[cfg(unix)]
+impl Drop for Group {
+    fn drop(&mut self) {
+        self.signal(rustix::process::Signal::KILL);
+    }
+}
+
+async fn read_tail(pipe: Option<impl AsyncRead + Unpin>, tail: &mut Vec<u8>) {
+    let Some(mut pipe) = pipe else { return };
+    tail.reserve(16 * TAIL_BYTES);
+    while let Ok(1..) = pipe.read_buf(tail).await {
+        tail.drain(..tail.len().saturating_sub(TAIL_BYTES));
+    }
+}

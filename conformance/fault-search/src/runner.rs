@@ -1,0 +1,101 @@
+//! One run of the command on a fresh server.
+
+use std::ffi::OsString;
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use lookback_command::CommandError;
+use lookback_server::scenario::{Activity, Session};
+use lookback_server::server::clock::ClockKind;
+use tokio::process::Command;
+use tokio::sync::watch;
+
+use crate::{Ending, environment, process};
+
+/// Runs the user's command. Clones are interrupted together.
+#[derive(Clone, Debug)]
+pub struct Runner {
+    words: Vec<OsString>,
+    timeout: Duration,
+    clock: ClockKind,
+    pub(crate) captures_output: bool,
+    interrupted: watch::Sender<bool>,
+}
+
+/// The result of one run.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Run {
+    /// How the command ended.
+    pub ending: Ending,
+    /// The ends of its standard output and standard error.
+    pub output: [String; 2],
+    /// What the server saw.
+    pub activity: Activity,
+    /// How the server's clock ran.
+    pub clock: ClockKind,
+}
+
+impl Run {
+    pub(crate) fn succeeded(&self) -> bool {
+        matches!(self.ending, Ending::Exited(status) if status.success())
+    }
+
+    /// A success without a call shows nothing.
+    pub(crate) fn passed(&self) -> bool {
+        self.succeeded() && self.activity.calls > 0
+    }
+}
+
+impl Runner {
+    /// A runner for a program and its arguments, with a time limit for each run.
+    pub fn new(words: Vec<OsString>, timeout: Duration, clock: ClockKind) -> Self {
+        Self {
+            words,
+            timeout,
+            clock,
+            captures_output: true,
+            interrupted: watch::Sender::new(false),
+        }
+    }
+
+    /// Cancels the current runs and all later ones.
+    pub fn interrupt(&self) {
+        self.interrupted.send_replace(true);
+    }
+
+    pub(crate) fn is_interrupted(&self) -> bool {
+        *self.interrupted.borrow()
+    }
+
+    pub(crate) async fn run(&self, session: Arc<Session>) -> Result<Run, CommandError> {
+        let (program, arguments) = self.words.split_first().ok_or_else(|| {
+            CommandError(
+                "no command to run; add it after `--`, as in `-- python restore_orders.py`"
+                    .to_owned(),
+            )
+        })?;
+        let server = session
+            .serve(self.clock)
+            .await
+            .map_err(|error| CommandError(error.to_string()))?;
+        let mut command = Command::new(program);
+        command.args(arguments);
+        environment::isolate(&mut command, &server.url());
+        if self.captures_output {
+            command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        }
+        let mut interrupted = self.interrupted.subscribe();
+        let cancelled = async move { drop(interrupted.wait_for(|is_set| *is_set).await) };
+        let (ending, output) = process::run(command, self.timeout, cancelled).await.map_err(|error| {
+            CommandError(format!("cannot run {program:?}: {error}; give a program and its arguments as separate words, or use `sh -c`"))
+        })?;
+        Ok(Run {
+            ending,
+            output,
+            activity: session.activity(),
+            clock: self.clock,
+        })
+    }
+}

@@ -1,0 +1,264 @@
+//! Tries the seeds, and decides what a failure means.
+
+use std::cell::Cell;
+use std::ops::RangeInclusive;
+
+use futures::{StreamExt, stream};
+use lookback_command::CommandError;
+use lookback_server::scenario::{Exclusion, Scenario, Session};
+use tokio::runtime::Handle;
+
+use crate::shrink::shrink;
+use crate::{Ending, Run, Runner};
+
+/// How often the shrunk scenario must fail, and the plain one pass, before the failure is attributed to it.
+const CONFIRMATIONS: usize = 3;
+
+/// The options of a search.
+#[derive(Clone, Debug)]
+pub struct Search {
+    /// The seeds to try.
+    pub seeds: RangeInclusive<u64>,
+    /// How many seeds run at once.
+    pub jobs: usize,
+    /// The limit on runs for shrinking.
+    pub shrink_runs_max: u32,
+    /// What is never drawn.
+    pub without: Vec<Exclusion>,
+}
+
+impl Default for Search {
+    fn default() -> Self {
+        Self {
+            seeds: 1..=200,
+            jobs: 1,
+            shrink_runs_max: 100,
+            without: Vec::new(),
+        }
+    }
+}
+
+/// Progress of a search.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum Event<'a> {
+    /// Another seed has passed.
+    Passed(Totals),
+    /// This is the smallest failing scenario so far.
+    Shrinking(&'a Scenario),
+}
+
+/// Sums over the seeds that passed.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Totals {
+    /// The number of seeds.
+    pub seeds: u64,
+    /// The number of calls.
+    pub calls: u64,
+    /// The number of injected faults.
+    pub faults: u64,
+}
+
+/// A failure and its cause.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The failing run with the smallest scenario.
+    pub run: Run,
+    /// The scenario that the seed drew.
+    pub original: Scenario,
+    /// The number of runs for shrinking.
+    pub shrink_runs: u32,
+    /// False if the limit on runs ended the shrinking.
+    pub is_minimal: bool,
+}
+
+/// The result of a search or a replay.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Verdict {
+    /// Every run called the server and succeeded.
+    Passed(Totals),
+    /// The command fails repeatably under a scenario, and passes without it.
+    Failed(Finding),
+    /// The command fails under a replayed scenario.
+    ReplayFailed(Run),
+    /// The command fails with exact choices and no faults.
+    FailsWithoutFaults(Run),
+    /// The same scenario gave different results. This is the first failing run.
+    NotRepeatable(Run),
+    /// The command succeeded without calling the server.
+    NoCalls(Run),
+    /// The command succeeded in a replay, but never made the calls of these faults.
+    FaultsNotReached(Scenario),
+    /// The search was interrupted, possibly after a failing run.
+    Interrupted(Totals, Option<Run>),
+}
+
+impl Search {
+    /// Runs the command without faults, and then under each seed until one fails. Needs a multi-threaded runtime.
+    ///
+    /// # Errors
+    /// The command or a server cannot be started.
+    pub async fn run(
+        &self,
+        runner: &Runner,
+        observe: impl Fn(Event<'_>),
+    ) -> Result<Verdict, CommandError> {
+        let plain = Scenario::plain(*self.seeds.start());
+        let first = runner.run(Session::replay(&plain)).await?;
+        let is_plain = !first.passed();
+        let (totals, unpassed) = if is_plain {
+            (Totals::default(), Some(first))
+        } else {
+            self.try_seeds(runner, &observe).await?
+        };
+        let run = match unpassed {
+            None => return Ok(Verdict::Passed(totals)),
+            Some(run) if run.ending == Ending::Cancelled => {
+                return Ok(Verdict::Interrupted(totals, None));
+            }
+            Some(run) if run.succeeded() => return Ok(Verdict::NoCalls(run)),
+            Some(run) => run,
+        };
+        let repeats = fails_again(runner, &run).await?;
+        if runner.is_interrupted() {
+            return Ok(Verdict::Interrupted(totals, Some(run)));
+        } else if !repeats {
+            return Ok(Verdict::NotRepeatable(run));
+        } else if is_plain {
+            return Ok(Verdict::FailsWithoutFaults(run));
+        }
+        let finding = tokio::task::block_in_place(|| self.shrink(runner, run.clone(), &observe))?;
+        let is_confirmed = confirm(runner, &finding.run, &plain).await?;
+        Ok(if runner.is_interrupted() {
+            Verdict::Interrupted(totals, Some(finding.run))
+        } else if is_confirmed {
+            Verdict::Failed(finding)
+        } else {
+            Verdict::NotRepeatable(run)
+        })
+    }
+
+    /// Returns the run of the lowest seed that does not pass, whatever the number of jobs.
+    async fn try_seeds(
+        &self,
+        runner: &Runner,
+        observe: &impl Fn(Event<'_>),
+    ) -> Result<(Totals, Option<Run>), CommandError> {
+        let is_done = Cell::new(false);
+        let seeds = self.seeds.clone().take_while(|_| !is_done.get());
+        let runs = seeds.map(|seed| runner.run(Session::drawn(seed, &self.without)));
+        let mut runs = stream::iter(runs).buffer_unordered(self.jobs.max(1));
+        let (mut totals, mut unpassed) = (Totals::default(), Vec::new());
+        // Runs in progress may finish: killing them could leave files behind that disturb the shrinking.
+        while let Some(run) = runs.next().await.transpose()? {
+            if run.passed() {
+                totals.add(&run);
+                observe(Event::Passed(totals));
+            } else {
+                is_done.set(true);
+                unpassed.push(run);
+            }
+        }
+        let order = |run: &Run| (run.ending == Ending::Cancelled, run.activity.scenario.seed);
+        Ok((totals, unpassed.into_iter().min_by_key(order)))
+    }
+
+    fn shrink(
+        &self,
+        runner: &Runner,
+        run: Run,
+        observe: &impl Fn(Event<'_>),
+    ) -> Result<Finding, CommandError> {
+        let original = run.activity.scenario.clone();
+        let mut finding = Finding {
+            run,
+            original: original.clone(),
+            shrink_runs: 0,
+            is_minimal: true,
+        };
+        let mut error = None;
+        shrink(original, |candidate| {
+            if finding.shrink_runs >= self.shrink_runs_max
+                || runner.is_interrupted()
+                || error.is_some()
+            {
+                finding.is_minimal = false;
+                return None;
+            }
+            observe(Event::Shrinking(&finding.run.activity.scenario));
+            finding.shrink_runs += 1;
+            let result = Handle::current().block_on(runner.run(Session::replay(candidate)));
+            let run = result.map_err(|cause| error = Some(cause)).ok()?;
+            let fails = run.ending == finding.run.ending;
+            if fails {
+                finding.run = run;
+            }
+            Some(fails)
+        });
+        error.map_or(Ok(finding), Err)
+    }
+}
+
+impl Totals {
+    fn add(&mut self, run: &Run) {
+        self.seeds += 1;
+        self.calls += run.activity.calls;
+        self.faults += run.activity.scenario.faults.len() as u64;
+    }
+}
+
+async fn fails_again(runner: &Runner, run: &Run) -> Result<bool, CommandError> {
+    Ok(!runner.is_interrupted()
+        && runner
+            .run(Session::replay(&run.activity.scenario))
+            .await?
+            .ending
+            == run.ending)
+}
+
+/// Whether the scenario decides the result. The runs do not alternate, because a command's own state may do so too.
+async fn confirm(runner: &Runner, failing: &Run, plain: &Scenario) -> Result<bool, CommandError> {
+    for _ in 0..CONFIRMATIONS {
+        if !fails_again(runner, failing).await? {
+            return Ok(false);
+        }
+    }
+    for _ in 0..CONFIRMATIONS {
+        if !runner.run(Session::replay(plain)).await?.passed() {
+            return Ok(false);
+        }
+    }
+    // A server cannot be the cause of a failure before the first call.
+    Ok(failing.activity.calls > 0)
+}
+
+/// Runs the command once under a saved scenario, with its output visible.
+///
+/// # Errors
+/// The command or the server cannot be started.
+pub async fn replay(runner: &Runner, scenario: &Scenario) -> Result<Verdict, CommandError> {
+    let mut runner = runner.clone();
+    runner.captures_output = false;
+    let run = runner.run(Session::replay(scenario)).await?;
+    let mut missed = Scenario::plain(scenario.seed);
+    missed.faults.clone_from(&scenario.faults);
+    missed
+        .faults
+        .retain(|fault| !run.activity.scenario.faults.contains(fault));
+    let mut totals = Totals::default();
+    Ok(if run.ending == Ending::Cancelled {
+        Verdict::Interrupted(totals, None)
+    } else if !run.succeeded() {
+        Verdict::ReplayFailed(run)
+    } else if !run.passed() {
+        Verdict::NoCalls(run)
+    } else if missed.size() > 0 {
+        Verdict::FaultsNotReached(missed)
+    } else {
+        totals.add(&run);
+        Verdict::Passed(totals)
+    })
+}

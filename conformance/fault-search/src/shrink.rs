@@ -1,0 +1,118 @@
+//! Reduces a failing scenario until no single fault or choice can be removed.
+
+use lookback_server::scenario::Scenario;
+use lookback_traffic::shrink::remove_chunks;
+
+/// Returns the smallest scenario found. `fails` returns `None` to end the search.
+pub(crate) fn shrink(
+    mut best: Scenario,
+    mut fails: impl FnMut(&Scenario) -> Option<bool>,
+) -> Scenario {
+    // Each run may take seconds, so no candidate is tried twice.
+    let mut passing = Vec::new();
+    let mut adopt = |best: &mut Scenario, candidate: Scenario| {
+        if passing.contains(&candidate) {
+            return Some(false);
+        }
+        let failed = fails(&candidate)?;
+        if failed {
+            *best = candidate;
+        } else {
+            passing.push(candidate);
+        }
+        Some(failed)
+    };
+    loop {
+        let size = best.size();
+        remove_chunks(best.faults.clone(), |faults| {
+            let mut candidate = best.clone();
+            candidate.faults = faults;
+            adopt(&mut best, candidate)
+        });
+        remove_chunks(best.choices.clone(), |choices| {
+            let mut candidate = best.clone();
+            candidate.choices = choices;
+            adopt(&mut best, candidate)
+        });
+        for candidate in renumbered(&best) {
+            if adopt(&mut best, candidate) != Some(false) {
+                break;
+            }
+        }
+        if best.size() == size {
+            return best;
+        }
+    }
+}
+
+/// The scenarios without one fault or choice, in which the faults of one operation come one call earlier.
+///
+/// A fault or a choice may be needed only because it causes a retry, which shifts the numbers of the later calls.
+fn renumbered(scenario: &Scenario) -> Vec<Scenario> {
+    let shifted = |mut candidate: Scenario, operation: &str, after: u64| {
+        for fault in &mut candidate.faults {
+            fault.nth -= u64::from(fault.operation == operation && fault.nth > after);
+        }
+        candidate
+    };
+    let mut candidates = Vec::new();
+    for (position, fault) in scenario.faults.iter().enumerate() {
+        let mut candidate = scenario.clone();
+        candidate.faults.remove(position);
+        candidates.push(shifted(candidate, &fault.operation, fault.nth));
+        let previous = fault.nth.saturating_sub(1);
+        let is_free = !scenario
+            .faults
+            .iter()
+            .any(|it| it.operation == fault.operation && it.nth == previous);
+        if previous > 0 && is_free {
+            for position in 0..scenario.choices.len() {
+                let mut candidate = scenario.clone();
+                candidate.choices.remove(position);
+                candidates.push(shifted(candidate, &fault.operation, previous));
+            }
+        }
+    }
+    candidates
+}
+
+#[cfg(test)]
+mod tests {
+    use lookback_faults::{Fault, PlacedFault};
+    use lookback_server::scenario::Session;
+
+    use super::*;
+
+    fn backup(nth: u64, fault: Fault) -> PlacedFault {
+        PlacedFault::new("CreateBackup", nth, fault)
+    }
+
+    fn scenario() -> Scenario {
+        let mut scenario = Session::drawn(1, &[]).activity().scenario;
+        scenario.faults = vec![backup(1, Fault::Throttle), backup(3, Fault::LoseAnswer)];
+        scenario
+    }
+
+    #[test]
+    fn a_fault_and_a_choice_that_fail_only_together_are_both_kept() {
+        let (choice, fault) = (scenario().choices[3], backup(3, Fault::LoseAnswer));
+        let shrunk = shrink(scenario(), |it| {
+            Some(it.choices.contains(&choice) && it.faults.contains(&fault))
+        });
+        assert_eq!((shrunk.choices, shrunk.faults), (vec![choice], vec![fault]));
+    }
+
+    #[test]
+    fn what_only_causes_a_retry_is_removed() {
+        let (choice, throttle) = (scenario().choices[3], backup(1, Fault::Throttle));
+        let shrunk = shrink(scenario(), |it| {
+            let retries =
+                u64::from(it.choices.contains(&choice)) + u64::from(it.faults.contains(&throttle));
+            Some(it.faults.contains(&backup(1 + retries, Fault::LoseAnswer)))
+        });
+        assert_eq!(
+            shrunk.describe(),
+            ["the answer to the 1st CreateBackup was lost"]
+        );
+    }
+}

@@ -1,0 +1,144 @@
+//! Faults that are tied to one call: drawing them from a seed, and describing them.
+
+use std::fmt;
+
+use oorandom::Rand64;
+
+use crate::Fault;
+
+/// The probabilities of a fault, of which each seed takes one.
+const RATES: [f64; 4] = [0.03, 0.1, 0.2, 0.4];
+/// After this many calls of an operation its rate falls, so that a bulk load does not spend its time in retries.
+const FULL_RATE_CALLS: f64 = 4.0;
+
+/// A fault in one particular call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PlacedFault {
+    /// The operation's name, like `PutItem`.
+    pub operation: String,
+    /// The position among the calls of this operation, starting at 1.
+    pub nth: u64,
+    /// The fault to inject.
+    pub fault: Fault,
+}
+
+impl PlacedFault {
+    /// A fault in the `nth` call of an operation.
+    pub fn new(operation: &str, nth: u64, fault: Fault) -> Self {
+        Self {
+            operation: operation.to_owned(),
+            nth,
+            fault,
+        }
+    }
+
+    /// The fault of a call under a seed. It does not depend on the calls of other operations.
+    ///
+    /// Delays are never drawn: they cost real time, and one that exceeds a timeout acts like a lost answer.
+    pub fn draw(seed: u64, operation: &str, nth: u64) -> Option<Self> {
+        let stream =
+            |key: u64, number: u64| Rand64::new((u128::from(key) << 64) | u128::from(number));
+        let rate = RATES.get(stream(seed, 0).rand_range(0..RATES.len() as u64) as usize)?;
+        let key = operation
+            .bytes()
+            .fold(seed, |key, byte| stream(key, byte.into()).rand_u64());
+        let mut draws = stream(key, nth);
+        let decay = (FULL_RATE_CALLS / nth as f64).min(1.0);
+        let is_batch = matches!(operation, "BatchWriteItem" | "BatchGetItem");
+        let fault = if is_batch && draws.rand_float() < rate * decay {
+            Fault::Unprocessed
+        } else if draws.rand_float() < rate * decay {
+            match draws.rand_range(0..6) {
+                0 => Fault::LoseRequest,
+                1 => Fault::Throttle,
+                2 => Fault::ServerError,
+                // The server rejects a repeated completion, and no record says that S3 does.
+                _ if operation == "CompleteMultipartUpload" => Fault::LoseRequest,
+                // The most frequent, because an SDK's retry does not hide it.
+                _ => Fault::LoseAnswer,
+            }
+        } else {
+            return None;
+        };
+        Some(Self::new(operation, nth, fault))
+    }
+}
+
+impl fmt::Display for PlacedFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let suffix = match (self.nth % 100, self.nth % 10) {
+            (11..=13, _) => "th",
+            (_, 1) => "st",
+            (_, 2) => "nd",
+            (_, 3) => "rd",
+            _ => "th",
+        };
+        let call = format!("the {}{suffix} {}", self.nth, self.operation);
+        match self.fault {
+            Fault::LoseRequest => write!(f, "{call} was lost before it arrived"),
+            Fault::LoseAnswer => write!(f, "the answer to {call} was lost"),
+            Fault::Throttle => write!(f, "{call} was throttled"),
+            Fault::ServerError => write!(f, "{call} failed with HTTP 500"),
+            Fault::Slow(delay) => {
+                write!(f, "the answer to {call} was {} ms late", delay.as_millis())
+            }
+            Fault::Unprocessed if self.operation == "BatchGetItem" => {
+                write!(f, "{call} returned UnprocessedKeys")
+            }
+            Fault::Unprocessed => write!(f, "{call} returned UnprocessedItems"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn positions_are_english_ordinals() {
+        for (nth, ordinal) in [
+            (1, "1st"),
+            (2, "2nd"),
+            (23, "23rd"),
+            (4, "4th"),
+            (112, "112th"),
+        ] {
+            let text = PlacedFault::new("Scan", nth, Fault::LoseAnswer).to_string();
+            assert_eq!(text, format!("the answer to the {ordinal} Scan was lost"));
+        }
+    }
+
+    #[test]
+    fn two_hundred_seeds_try_every_kind_on_a_first_call() {
+        for operation in ["CreateBackup", "GetObject", "BatchWriteItem"] {
+            let drawn: Vec<Fault> = (1..=200)
+                .filter_map(|seed| Some(PlacedFault::draw(seed, operation, 1)?.fault))
+                .collect();
+            for fault in [
+                Fault::LoseRequest,
+                Fault::LoseAnswer,
+                Fault::Throttle,
+                Fault::ServerError,
+            ] {
+                assert!(drawn.contains(&fault), "{operation}: {fault:?}");
+            }
+            assert_eq!(
+                drawn.contains(&Fault::Unprocessed),
+                operation == "BatchWriteItem"
+            );
+        }
+    }
+
+    #[test]
+    fn a_bulk_load_gets_few_faults() {
+        for seed in 0..8 {
+            assert!(
+                (1..5_000)
+                    .filter_map(|nth| PlacedFault::draw(seed, "PutItem", nth))
+                    .count()
+                    < 30
+            );
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! The faults and choices of one run of `lookback rehearse`, and the file that `--replay` reads.
+
+mod choice;
+mod session;
+
+use std::path::Path;
+
+use lookback_command::CommandError;
+use lookback_faults::{Fault, PlacedFault, Rule, When};
+use lookback_reference::Choices;
+use serde::{Deserialize, Serialize};
+
+use crate::server::faults::{self, Entry};
+pub use choice::Choice;
+pub use session::{Activity, Session};
+
+/// The account of assumed roles and of all access keys that are not account numbers.
+pub const ACCOUNT: &str = crate::server::accounts::DEFAULT_ACCOUNT;
+
+/// The version of the file format.
+const VERSION: u32 = 1;
+
+/// Everything that distinguishes a server from one with exact choices and no faults.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Scenario {
+    /// The seed of identifiers and of the choices' values.
+    pub seed: u64,
+    /// The choices that are adversarial.
+    pub choices: Vec<Choice>,
+    /// The faults to inject.
+    pub faults: Vec<PlacedFault>,
+}
+
+/// An operation, a kind of fault or a choice that is left out when scenarios are drawn.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Exclusion(String);
+
+impl std::str::FromStr for Exclusion {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        let kinds = faults::KINDS.map(|(name, _)| name);
+        if faults::is_operation(name) || kinds.contains(&name) || name.parse::<Choice>().is_ok() {
+            return Ok(Self(name.to_owned()));
+        }
+        Err(format!(
+            "give an operation such as CreateTable, a fault ({}) or a choice ({})",
+            kinds.join(", "),
+            Choice::names()
+        ))
+    }
+}
+
+impl Exclusion {
+    /// The name of what is left out.
+    pub fn name(&self) -> &str {
+        &self.0
+    }
+
+    fn covers(&self, placed: &PlacedFault) -> bool {
+        self.0 == placed.operation || faults::KINDS.contains(&(self.name(), placed.fault.clone()))
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File<F> {
+    version: Option<u32>,
+    /// For readers only.
+    #[serde(default)]
+    description: Vec<String>,
+    seed: u64,
+    choices: Vec<Choice>,
+    faults: Vec<F>,
+}
+
+/// A fault that is validated while it is parsed, so that an error has its line and column.
+#[derive(Deserialize)]
+#[serde(try_from = "Entry")]
+struct ValidFault(PlacedFault);
+
+impl TryFrom<Entry> for ValidFault {
+    type Error = String;
+
+    fn try_from(entry: Entry) -> Result<Self, String> {
+        let Rule {
+            operation: Some(operation),
+            when: When::Nth(nth),
+            fault,
+        } = faults::rule(entry)?
+        else {
+            return Err("a fault needs \"operation\" and \"nth\"".to_owned());
+        };
+        if fault == Fault::Unprocessed && !operation.starts_with("Batch") {
+            return Err(format!(
+                "\"unprocessed\" needs a batch operation, not {operation}"
+            ));
+        }
+        Ok(Self(PlacedFault::new(&operation, nth, fault)))
+    }
+}
+
+impl Scenario {
+    /// A scenario with exact choices and no faults.
+    pub fn plain(seed: u64) -> Self {
+        Self {
+            seed,
+            ..Self::default()
+        }
+    }
+
+    /// Reads a saved scenario.
+    ///
+    /// # Errors
+    /// The file cannot be read or is invalid.
+    pub fn load(path: &Path) -> Result<Self, CommandError> {
+        let text = lookback_command::read(path).map_err(|error| error.to_string());
+        text.and_then(|text| Self::parse(&text)).map_err(|error| {
+            CommandError(format!(
+                "cannot replay {}: {error}; give a file that `lookback rehearse` has saved",
+                path.display()
+            ))
+        })
+    }
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let file: File<ValidFault> =
+            lookback_files::read(text, VERSION).map_err(|error| error.to_string())?;
+        let faults: Vec<PlacedFault> = file.faults.into_iter().map(|valid| valid.0).collect();
+        let mut calls = std::collections::BTreeSet::new();
+        if let Some(second) = faults
+            .iter()
+            .find(|it| !calls.insert((&it.operation, it.nth)))
+        {
+            return Err(format!(
+                "call {} of {} has two faults",
+                second.nth, second.operation
+            ));
+        }
+        Ok(Self {
+            seed: file.seed,
+            choices: file.choices,
+            faults,
+        })
+    }
+
+    /// Writes the file that [`Scenario::load`] reads.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn save(&self, path: &Path) -> Result<(), CommandError> {
+        let entry = |placed: &PlacedFault| {
+            faults::entry(Rule {
+                operation: Some(placed.operation.clone()),
+                when: When::Nth(placed.nth),
+                fault: placed.fault.clone(),
+            })
+        };
+        let file = File {
+            version: Some(VERSION),
+            description: self.describe(),
+            seed: self.seed,
+            choices: self.choices.clone(),
+            faults: self.faults.iter().filter_map(entry).collect(),
+        };
+        let text =
+            serde_json::to_string_pretty(&file).map_err(|error| CommandError(error.to_string()))?;
+        lookback_command::write(path, &(text + "\n"))
+    }
+
+    /// One sentence for each choice and each fault.
+    pub fn describe(&self) -> Vec<String> {
+        let choices = self.choices.iter().map(ToString::to_string);
+        choices
+            .chain(self.faults.iter().map(ToString::to_string))
+            .collect()
+    }
+
+    /// The number of faults and choices.
+    pub fn size(&self) -> usize {
+        self.choices.len() + self.faults.len()
+    }
+
+    pub(crate) fn model_choices(&self) -> Choices {
+        Choices {
+            applies_to: self.choices.iter().map(|choice| choice.kind).collect(),
+            ..Choices::adversarial(self.seed)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_saved_scenario_reads_back() {
+        let scenario = Scenario {
+            seed: u64::MAX,
+            choices: Choice::draw(3),
+            faults: vec![PlacedFault::new("GetObject", 2, Fault::Throttle)],
+        };
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("found.json");
+        scenario.save(&path).unwrap();
+        assert_eq!(Scenario::load(&path).unwrap(), scenario);
+    }
+
+    #[test]
+    fn what_could_not_be_replayed_is_rejected() {
+        let scan = r#"{"operation":"Scan","nth":1,"kind":"throttle"}"#;
+        for (choices, faults, expected) in [
+            (r#""backup_cat""#, "", "backup_cut"),
+            (
+                "",
+                scan.replace("Scan", "Scam").as_str(),
+                "\"Scam\" at line 1",
+            ),
+            (
+                "",
+                scan.replace("nth", "rate").as_str(),
+                "needs \"operation\" and \"nth\"",
+            ),
+            (
+                "",
+                scan.replace("throttle", "unprocessed").as_str(),
+                "batch operation",
+            ),
+            ("", format!("{scan},{scan}").as_str(), "two faults"),
+        ] {
+            let error = Scenario::parse(&format!(
+                r#"{{"seed":1,"choices":[{choices}],"faults":[{faults}]}}"#
+            ))
+            .unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+        assert!(Scenario::parse("{}").is_err());
+        assert!(
+            Scenario::parse(r#"{"version":2}"#)
+                .unwrap_err()
+                .contains("newer")
+        );
+    }
+}

@@ -1,0 +1,302 @@
+//! Plays a scenario on one server: selects the faults, records them, and lets time pass for a client that waits.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use lookback_faults::{Fault, PlacedFault};
+use lookback_protocol::time::{HOUR_US, MINUTE_US, SECOND_US};
+
+use super::{ACCOUNT, Choice, Exclusion, Scenario};
+use crate::server::clock::{ClockKind, machine_us};
+use crate::server::scheduler::Scheduler;
+use crate::server::{Config, Error, Running, Server, faults, new_service};
+
+/// SDKs make three attempts by default, and a correct program must not run out of them.
+const FAULTS_PER_REQUEST_MAX: u8 = 2;
+/// Real time reaches the clock in steps of at least this size, so that a quick run sees the same times in every repetition.
+const REAL_STEP_MIN: Duration = Duration::from_secs(1);
+/// How far a poll for LatestRestorableDateTime moves the clock: the usual lag.
+const RESTORABLE_STEP_US: i64 = 5 * MINUTE_US;
+/// Bounds the memory for recognising polls.
+const READS_MAX: usize = 10_000;
+
+/// What the clients of a session have done so far.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Activity {
+    /// The number of DynamoDB and S3 calls.
+    pub calls: u64,
+    /// The scenario that repeats the session: its choices, and the faults that were injected.
+    pub scenario: Scenario,
+    /// Whether a request named a point in time.
+    pub sent_time: bool,
+    /// Whether a client read or moved the server's clock.
+    pub used_clock: bool,
+}
+
+/// One run of a scenario.
+#[derive(Debug)]
+pub struct Session {
+    source: FaultSource,
+    state: Mutex<State>,
+}
+
+#[derive(Debug)]
+enum FaultSource {
+    Listed(Vec<PlacedFault>),
+    Drawn { without: Vec<Exclusion> },
+}
+
+#[derive(Debug)]
+struct State {
+    activity: Activity,
+    calls_by_operation: BTreeMap<String, u64>,
+    faults_by_request: BTreeMap<u64, u8>,
+    /// The hashes of the reads that were answered since the last write.
+    reads: BTreeSet<u64>,
+    /// The real time up to which the clock has been advanced.
+    counted_until: Instant,
+}
+
+impl Session {
+    /// A session with exactly these faults and choices.
+    pub fn replay(scenario: &Scenario) -> Arc<Self> {
+        Self::new(
+            scenario.seed,
+            scenario.choices.clone(),
+            FaultSource::Listed(scenario.faults.clone()),
+        )
+    }
+
+    /// A session that draws its faults and choices from a seed.
+    pub fn drawn(seed: u64, without: &[Exclusion]) -> Arc<Self> {
+        let mut choices = Choice::draw(seed);
+        choices.retain(|choice| without.iter().all(|it| it.name() != choice.name));
+        Self::new(
+            seed,
+            choices,
+            FaultSource::Drawn {
+                without: without.to_vec(),
+            },
+        )
+    }
+
+    fn new(seed: u64, choices: Vec<Choice>, source: FaultSource) -> Arc<Self> {
+        let scenario = Scenario {
+            choices,
+            ..Scenario::plain(seed)
+        };
+        let state = Mutex::new(State {
+            activity: Activity {
+                scenario,
+                ..Activity::default()
+            },
+            calls_by_operation: BTreeMap::new(),
+            faults_by_request: BTreeMap::new(),
+            reads: BTreeSet::new(),
+            counted_until: Instant::now(),
+        });
+        Arc::new(Self { source, state })
+    }
+
+    /// Starts an empty server for this session on a free loopback port.
+    ///
+    /// # Errors
+    /// No port can be opened.
+    pub async fn serve(self: &Arc<Self>, clock: ClockKind) -> Result<Running, Error> {
+        let mut config = Config {
+            clock,
+            ..Config::default()
+        };
+        self.configure(&mut config);
+        let service = Box::new(new_service(config.settings.clone()));
+        Server::start_on(None, config, service, Some(Arc::clone(self))).await
+    }
+
+    /// Sets a server's choices, and the defaults of a rehearsal.
+    pub(crate) fn configure(&self, config: &mut Config) {
+        config.settings.choices = self.state().activity.scenario.model_choices();
+        config
+            .accounts
+            .account
+            .get_or_insert_with(|| ACCOUNT.to_owned());
+        if config.clock != ClockKind::Real {
+            // A whole second, so that timestamps are rounded alike in every run.
+            config
+                .start_us
+                .get_or_insert_with(|| machine_us() / SECOND_US * SECOND_US);
+        }
+    }
+
+    /// What has happened so far.
+    pub fn activity(&self) -> Activity {
+        self.state().activity.clone()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Prepares for a call and returns its fault. `content` is the same for each retry of a request.
+    pub(crate) async fn before_call(
+        &self,
+        scheduler: &Scheduler,
+        operation: &str,
+        content: &[u8],
+    ) -> Option<Fault> {
+        if !faults::is_operation(operation) {
+            return None;
+        }
+        let (fault, is_poll) = self.record(operation, content);
+        self.pass_time(scheduler, is_poll.then_some(operation))
+            .await;
+        fault
+    }
+
+    /// Prepares for a request to the clock route.
+    pub(crate) async fn before_clock_request(&self, scheduler: &Scheduler, body: &[u8]) {
+        self.state().activity.used_clock = true;
+        // A step just before a move could overtake the time that the client sets.
+        if !String::from_utf8_lossy(body).contains("\"set\"") {
+            self.pass_time(scheduler, None).await;
+        }
+    }
+
+    /// Counts a call. Returns its fault, and whether it repeats an answered read.
+    fn record(&self, operation: &str, content: &[u8]) -> (Option<Fault>, bool) {
+        let mut hasher = DefaultHasher::new();
+        (operation, content).hash(&mut hasher);
+        let request = hasher.finish();
+        let state = &mut *self.state();
+        state.activity.calls += 1;
+        state.activity.sent_time |= names_time(operation, content);
+        let nth = state
+            .calls_by_operation
+            .entry(operation.to_owned())
+            .or_default();
+        *nth += 1;
+        let earlier_faults = state.faults_by_request.remove(&request).unwrap_or(0);
+        let placed = match &self.source {
+            FaultSource::Listed(faults) => faults
+                .iter()
+                .find(|it| it.nth == *nth && it.operation == operation)
+                .cloned(),
+            FaultSource::Drawn { .. } if earlier_faults >= FAULTS_PER_REQUEST_MAX => None,
+            FaultSource::Drawn { without } => {
+                PlacedFault::draw(state.activity.scenario.seed, operation, *nth)
+                    .filter(|placed| !without.iter().any(|it| it.covers(placed)))
+            }
+        };
+        // The count is never reset, because identical requests of several threads cannot be told apart.
+        let faults = earlier_faults.saturating_add(placed.is_some().into());
+        if faults > 0 {
+            state.faults_by_request.insert(request, faults);
+        }
+        let is_read = is_read(operation);
+        if !is_read || state.reads.len() >= READS_MAX {
+            state.reads.clear();
+        }
+        let is_poll = is_read && placed.is_none() && !state.reads.insert(request);
+        state.activity.scenario.faults.extend(placed.clone());
+        (placed.map(|placed| placed.fault), is_poll)
+    }
+
+    /// Adds to the automatic clock the time that a client has slept, and the time that a poll waits for.
+    async fn pass_time(&self, scheduler: &Scheduler, polled: Option<&str>) {
+        let mut model = scheduler.lock().await;
+        if model.clock.kind() != ClockKind::Auto {
+            return;
+        }
+        let mut state = self.state();
+        let elapsed = state.counted_until.elapsed();
+        let mut now_us = model.clock.now_us();
+        if elapsed >= REAL_STEP_MIN {
+            state.counted_until += elapsed;
+            now_us += elapsed.as_micros() as i64;
+        }
+        let awaited_us = match polled {
+            Some("DescribeContinuousBackups") => Some(now_us + RESTORABLE_STEP_US),
+            // Later events are expiries, which polling must not trigger.
+            Some(_) => model
+                .backend
+                .next_due(now_us)
+                .filter(|due_us| due_us - now_us <= HOUR_US),
+            None => None,
+        };
+        // This fails only at the end of the calendar, where the clock stays.
+        let _ = model.clock.set(awaited_us.unwrap_or(now_us));
+    }
+}
+
+fn is_read(operation: &str) -> bool {
+    let verbs = [
+        "Describe",
+        "List",
+        "Get",
+        "Head",
+        "Query",
+        "Scan",
+        "BatchGet",
+        "TransactGet",
+    ];
+    verbs.iter().any(|verb| operation.starts_with(verb))
+}
+
+fn names_time(operation: &str, body: &[u8]) -> bool {
+    let members = [
+        "RestoreDateTime",
+        "ExportTime",
+        "ExportFromTime",
+        "TimeRange",
+    ];
+    (operation.ends_with("ToPointInTime") || operation == "ListBackups")
+        && members
+            .iter()
+            .any(|member| String::from_utf8_lossy(body).contains(member))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn three_attempts_are_enough_for_every_request() {
+        let faults = |seed| {
+            let session = Session::drawn(seed, &[]);
+            (0..10)
+                .filter_map(|_| session.record("PutItem", b"{}").0)
+                .count()
+        };
+        assert_eq!((0..200).map(faults).max(), Some(2));
+    }
+
+    #[test]
+    fn exclusions_are_never_drawn() {
+        let without = ["Scan", "lose_answer", "backup_cut"].map(|name| name.parse().unwrap());
+        let mut text = String::new();
+        for seed in 0..200 {
+            let session = Session::drawn(seed, &without);
+            session.record("Scan", b"");
+            session.record("Query", b"");
+            text.extend(session.activity().scenario.describe());
+        }
+        assert!(text.contains("Query") && text.contains("backup_time"));
+        assert!(
+            !text.contains("Scan") && !text.contains("the answer") && !text.contains("backup_cut")
+        );
+    }
+
+    #[test]
+    fn a_retry_or_a_read_after_a_write_is_not_a_poll() {
+        let faults = vec![PlacedFault::new("Scan", 1, Fault::LoseAnswer)];
+        let session = Session::replay(&Scenario {
+            faults,
+            ..Scenario::plain(1)
+        });
+        let polls = ["Scan", "Scan", "Scan", "PutItem", "PutItem", "Scan"]
+            .map(|name| session.record(name, b"").1);
+        assert_eq!(polls, [false, false, true, false, false, false]);
+    }
+}

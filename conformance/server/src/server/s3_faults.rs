@@ -1,0 +1,185 @@
+//! Injects faults into S3 calls.
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::Response;
+use http_body_util::BodyExt;
+use lookback_faults::Fault;
+
+use super::connections::ConnectionDropped;
+use super::s3_api::S3Api;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Resource {
+    Service,
+    Bucket,
+    Object,
+    /// An object, with the header `x-amz-copy-source`.
+    Copy,
+}
+
+/// The operations that can get a fault: name, method, resource and identifying query parameter.
+const OPERATIONS: [(&str, &str, Resource, Option<&str>); 20] = [
+    ("ListBuckets", "GET", Resource::Service, None),
+    ("CreateBucket", "PUT", Resource::Bucket, None),
+    ("HeadBucket", "HEAD", Resource::Bucket, None),
+    ("DeleteBucket", "DELETE", Resource::Bucket, None),
+    (
+        "GetBucketLocation",
+        "GET",
+        Resource::Bucket,
+        Some("location"),
+    ),
+    ("GetBucketTagging", "GET", Resource::Bucket, Some("tagging")),
+    ("PutBucketTagging", "PUT", Resource::Bucket, Some("tagging")),
+    (
+        "DeleteBucketTagging",
+        "DELETE",
+        Resource::Bucket,
+        Some("tagging"),
+    ),
+    ("ListObjects", "GET", Resource::Bucket, None),
+    ("ListObjectsV2", "GET", Resource::Bucket, Some("list-type")),
+    ("DeleteObjects", "POST", Resource::Bucket, Some("delete")),
+    ("GetObject", "GET", Resource::Object, None),
+    ("HeadObject", "HEAD", Resource::Object, None),
+    ("PutObject", "PUT", Resource::Object, None),
+    ("CopyObject", "PUT", Resource::Copy, None),
+    ("DeleteObject", "DELETE", Resource::Object, None),
+    (
+        "CreateMultipartUpload",
+        "POST",
+        Resource::Object,
+        Some("uploads"),
+    ),
+    ("UploadPart", "PUT", Resource::Object, Some("uploadId")),
+    (
+        "CompleteMultipartUpload",
+        "POST",
+        Resource::Object,
+        Some("uploadId"),
+    ),
+    (
+        "AbortMultipartUpload",
+        "DELETE",
+        Resource::Object,
+        Some("uploadId"),
+    ),
+];
+
+/// Whether faults can name this S3 operation.
+pub fn is_operation(name: &str) -> bool {
+    OPERATIONS.iter().any(|operation| operation.0 == name)
+}
+
+/// The operation of an S3 request, if it can get a fault. s3s does not expose its router.
+pub fn operation(parts: &Parts) -> Option<&'static str> {
+    let path = parts.uri.path().strip_prefix('/')?;
+    let resource = match path.split_once('/').unwrap_or((path, "")) {
+        ("", _) => Resource::Service,
+        (_, "") => Resource::Bucket,
+        _ if parts.headers.contains_key("x-amz-copy-source") => Resource::Copy,
+        _ => Resource::Object,
+    };
+    // A subresource such as `?acl` has no value, but neither has an empty option of a listing.
+    let options = [
+        "prefix",
+        "delimiter",
+        "marker",
+        "start-after",
+        "continuation-token",
+    ];
+    let query = parts.uri.query().unwrap_or_default();
+    let parameter = url::form_urlencoded::parse(query.as_bytes()).find_map(|(name, value)| {
+        let is_subresource = value.is_empty() && !options.contains(&&*name);
+        (is_subresource || name == "uploadId" || name == "list-type").then_some(name)
+    });
+    let wanted = (parts.method.as_str(), resource, parameter.as_deref());
+    OPERATIONS
+        .into_iter()
+        .find_map(|(name, method, resource, parameter)| {
+            ((method, resource, parameter) == wanted).then_some(name)
+        })
+}
+
+/// Answers a request under a fault.
+pub async fn answer(
+    s3: &S3Api,
+    request: Request,
+    fault: Option<Fault>,
+) -> Result<Response, ConnectionDropped> {
+    let response = match fault {
+        None => return Ok(s3.answer(request).await),
+        Some(Fault::LoseRequest) => return Err(ConnectionDropped),
+        Some(Fault::Throttle) => {
+            reject(
+                request,
+                StatusCode::SERVICE_UNAVAILABLE,
+                "SlowDown",
+                "Please reduce your request rate.",
+            )
+            .await
+        }
+        Some(Fault::ServerError) => {
+            let message = "We encountered an internal error. Please try again.";
+            reject(
+                request,
+                StatusCode::INTERNAL_SERVER_ERROR,
+                "InternalError",
+                message,
+            )
+            .await
+        }
+        Some(fault) => {
+            let response = s3.answer(request).await;
+            if fault.breaks_connection() {
+                return Err(ConnectionDropped);
+            }
+            tokio::time::sleep(fault.delay()).await;
+            response
+        }
+    };
+    Ok(response)
+}
+
+async fn reject(request: Request, status: StatusCode, code: &str, message: &str) -> Response {
+    // With its upload unread, the client would see a broken connection instead of the error.
+    let mut upload = request.into_body();
+    while let Some(Ok(_)) = upload.frame().await {}
+    let body = format!("<Error><Code>{code}</Code><Message>{message}</Message></Error>");
+    let mut response = Response::new(Body::from(body));
+    *response.status_mut() = status;
+    response.headers_mut().insert(
+        header::CONTENT_TYPE,
+        HeaderValue::from_static("application/xml"),
+    );
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requests_are_named_like_the_sdk_calls() {
+        for (method, uri, expected) in [
+            ("GET", "/", Some("ListBuckets")),
+            ("PUT", "/b/", Some("CreateBucket")),
+            ("GET", "/b?prefix=&list-type=2", Some("ListObjectsV2")),
+            ("GET", "/b?prefix=", Some("ListObjects")),
+            ("GET", "/b?tagging=", Some("GetBucketTagging")),
+            ("GET", "/b/a/c?x-id=GetObject", Some("GetObject")),
+            ("PUT", "/b/k?partNumber=1&uploadId=u", Some("UploadPart")),
+            ("GET", "/b?versioning", None),
+        ] {
+            let request = Request::builder().method(method).uri(uri).body(());
+            assert_eq!(
+                operation(&request.unwrap().into_parts().0),
+                expected,
+                "{uri}"
+            );
+        }
+    }
+}

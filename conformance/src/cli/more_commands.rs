@@ -1,0 +1,26 @@
+//! Further subcommands. [`super::args::Command`] is released as an exhaustive enum, so it cannot get new variants.
+
+use std::process::ExitCode;
+
+use clap::Subcommand;
+use lookback_command::{log, report_error};
+use tracing::Level;
+
+use super::rehearse;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum MoreCommands {
+    /// Run your recovery script under many seeds of faults
+    #[command(after_help = rehearse::EXAMPLES, display_order = 2)]
+    Rehearse(Box<rehearse::RehearseArgs>),
+}
+
+impl MoreCommands {
+    pub(super) async fn run(self) -> ExitCode {
+        log(Level::WARN);
+        let done = match self {
+            Self::Rehearse(args) => rehearse::run(&args).await,
+        };
+        done.map_or_else(|error| report_error(&error), ExitCode::from)
+    }
+}

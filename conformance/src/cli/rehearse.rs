@@ -1,0 +1,148 @@
+//! `lookback rehearse`: runs a user's command under many seeds of faults.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{ValueEnum, value_parser};
+use lookback_command::{CommandError, listen, print, program, quote};
+use lookback_fault_search::{Event, Runner, Search, Verdict, replay};
+use lookback_server::scenario::{Exclusion, Scenario};
+use lookback_server::server::clock::ClockKind;
+
+use super::progress::Bar;
+
+pub const EXAMPLES: &str = "\
+Each run gets an empty server through AWS_ENDPOINT_URL, with dummy keys and no AWS profiles.
+The command creates its tables, recovers them, and exits with 0 only if the data is right.
+
+Examples:
+  lookback rehearse --seeds 200 -- python restore_orders.py
+  lookback rehearse --jobs 4 --without CreateTable -- pytest -x tests/test_recovery.py
+  lookback rehearse --replay rehearsal-17.json -- python restore_orders.py
+
+Exit status: 0 every seed passed, 1 a failure was found, 2 the run could not be made,
+3 not judged: the command fails without faults, does not repeat, or never calls the server.";
+
+const DEFAULT_TIMEOUT_S: u32 = 300;
+
+/// The options of `lookback rehearse`.
+#[derive(Debug, clap::Args)]
+pub struct RehearseArgs {
+    /// How many seeds to try
+    #[arg(long, default_value_t = 200, value_name = "N", value_parser = value_parser!(u32).range(1..))]
+    seeds: u32,
+    /// The first seed
+    #[arg(long, default_value_t = 1, value_name = "SEED")]
+    from: u64,
+    /// How many seeds run at once; they share the working directory
+    #[arg(long, default_value_t = 1, value_name = "N", value_parser = value_parser!(u8).range(1..))]
+    jobs: u8,
+    /// A run that takes longer is stopped, and fails
+    #[arg(long, default_value_t = DEFAULT_TIMEOUT_S, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..))]
+    timeout: u32,
+    /// Operations, faults or choices to leave out: CreateTable,throttle,index_lag
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    without: Vec<Exclusion>,
+    /// Where a failure is saved [default: rehearsal-SEED.json]
+    #[arg(long, value_name = "FILE")]
+    save: Option<PathBuf>,
+    /// Run once under a saved failure, and show all output
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "from", "jobs", "without", "save", "shrink_runs"])]
+    replay: Option<PathBuf>,
+    /// The limit on runs for shrinking a failure
+    #[arg(long, default_value_t = Search::default().shrink_runs_max, value_name = "N")]
+    shrink_runs: u32,
+    /// The server's clock: auto skips what the command polls for; real and manual do not
+    #[arg(long, value_enum, default_value = "auto", hide_possible_values = true)]
+    clock: ClockKind,
+    /// The program and its arguments
+    #[arg(trailing_var_arg = true, value_name = "COMMAND")]
+    words: Vec<OsString>,
+}
+
+/// Runs the search or the replay, and returns the exit status.
+pub async fn run(args: &RehearseArgs) -> Result<u8, CommandError> {
+    if let Some(folder) = args.save.as_ref().filter(|path| path.is_dir()) {
+        return Err(CommandError(format!(
+            "{} is a folder; give --save the name of a file",
+            folder.display()
+        )));
+    }
+    let runner = Runner::new(
+        args.words.clone(),
+        Duration::from_secs(args.timeout.into()),
+        args.clock,
+    );
+    let (mut signals, interruptible) = (listen()?, runner.clone());
+    tokio::spawn(async move {
+        signals.next().await;
+        interruptible.interrupt();
+    });
+    let verdict = match &args.replay {
+        Some(path) => replay(&runner, &Scenario::load(path)?).await?,
+        None => search(args, &runner).await?,
+    };
+    print(&verdict.to_string());
+    if !args.without.is_empty() {
+        let names: Vec<&str> = args.without.iter().map(Exclusion::name).collect();
+        print(&format!("  without   {}\n", names.join(", ")));
+    }
+    if let Some(scenario) = verdict.scenario() {
+        let path = args
+            .save
+            .clone()
+            .unwrap_or_else(|| format!("rehearsal-{}.json", scenario.seed).into());
+        scenario.save(&path)?;
+        print(&format!(
+            "  repeat    {}\n",
+            replay_command(args, &path.to_string_lossy())
+        ));
+    }
+    Ok(verdict.exit_status())
+}
+
+async fn search(args: &RehearseArgs, runner: &Runner) -> Result<Verdict, CommandError> {
+    let last = args.from.checked_add(u64::from(args.seeds) - 1);
+    let last = last
+        .ok_or_else(|| CommandError(format!("seeds end at {}; give a lower --from", u64::MAX)))?;
+    let search = Search {
+        seeds: args.from..=last,
+        jobs: args.jobs.into(),
+        shrink_runs_max: args.shrink_runs,
+        without: args.without.clone(),
+    };
+    let bar = Bar::new(args.seeds.into(), "seeds", "first runs");
+    let observe = |event: Event<'_>| match event {
+        Event::Passed(totals) => bar.advance(1, format!("{} faults injected", totals.faults)),
+        Event::Shrinking(it) => bar.advance(
+            0,
+            format!(
+                "shrinking seed {}: {} faults and choices left",
+                it.seed,
+                it.size()
+            ),
+        ),
+        _ => {}
+    };
+    let verdict = search.run(runner, observe).await;
+    bar.finish();
+    verdict
+}
+
+fn replay_command(args: &RehearseArgs, path: &str) -> String {
+    let mut words = vec![program(), format!("rehearse --replay {}", quote(path))];
+    if args.timeout != DEFAULT_TIMEOUT_S {
+        words.push(format!("--timeout {}", args.timeout));
+    }
+    if let Some(clock) = args
+        .clock
+        .to_possible_value()
+        .filter(|_| args.clock != ClockKind::Auto)
+    {
+        words.push(format!("--clock {}", clock.get_name()));
+    }
+    words.push("--".to_owned());
+    words.extend(args.words.iter().map(|word| quote(&word.to_string_lossy())));
+    words.join(" ")
+}

@@ -1,0 +1,273 @@
+//! `lookback rehearse` on the runbook in `clients/runbook`, and on commands that cannot be judged. Needs `python3`.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use tempfile::{TempDir, tempdir};
+
+use crate::guarded::Guarded;
+use crate::program::{CommandOutput, ended, program};
+
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/clients/runbook");
+
+/// The interpreter itself: a version manager's shim takes longer than a run.
+static PYTHON: LazyLock<String> = LazyLock::new(|| {
+    ended(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"])).out
+});
+
+fn rehearse(folder: &TempDir, options: &str) -> Command {
+    let mut command = program();
+    command
+        .current_dir(folder)
+        .env("PYTHONPATH", FOLDER)
+        .arg("rehearse")
+        .args(options.split_whitespace())
+        .arg("--");
+    command
+}
+
+fn runbook(folder: &TempDir, options: &str, mistake: Option<&str>) -> CommandOutput {
+    ended(
+        rehearse(folder, options)
+            .args([
+                PYTHON.as_str(),
+                "-BS",
+                &format!("{FOLDER}/restore_orders.py"),
+            ])
+            .args(mistake),
+    )
+}
+
+/// Rehearses Python code that has a client `db`.
+fn script(folder: &TempDir, options: &str, code: &str) -> Command {
+    let code = format!(
+        "import sys, time\nfrom transport import *\ndb = Client('dynamodb', use_boto3=False)\n{code}"
+    );
+    let mut command = rehearse(folder, options);
+    command.args([PYTHON.as_str(), "-BSc", &code]);
+    command
+}
+
+#[track_caller]
+fn expect(output: &CommandOutput, status: i32, text: &str) {
+    let all = format!("{}{}", output.out, output.err);
+    assert!(
+        output.status == Some(status) && all.contains(text),
+        "{:?}\n{all}",
+        output.status
+    );
+}
+
+fn saved(folder: &TempDir) -> Value {
+    serde_json::from_slice(&std::fs::read(folder.path().join("found.json")).unwrap()).unwrap()
+}
+
+#[test]
+fn five_planted_mistakes_are_shrunk_to_one_cause_and_replayed() {
+    for (mistake, cause) in [
+        (
+            "ignore-unprocessed",
+            "BatchWriteItem returned UnprocessedItems",
+        ),
+        (
+            "repeat-restore",
+            "the answer to the 1st RestoreTableToPointInTime was lost",
+        ),
+        ("trust-last-minute", "(backup_cut)"),
+        ("assume-lag", "(restorable_lag)"),
+        ("disown-lock", "the answer to the 1st PutObject was lost"),
+    ] {
+        let folder = tempdir().unwrap();
+        expect(
+            &runbook(&folder, "--save found.json", Some(mistake)),
+            1,
+            cause,
+        );
+        assert_eq!(
+            saved(&folder)["description"].as_array().unwrap().len(),
+            1,
+            "{mistake}"
+        );
+        expect(
+            &runbook(&folder, "--replay found.json", Some(mistake)),
+            1,
+            cause,
+        );
+        if mistake == "repeat-restore" {
+            expect(&runbook(&folder, "--replay found.json", None), 0, "PASS");
+        }
+    }
+}
+
+#[test]
+fn the_correct_runbook_passes() {
+    expect(
+        &runbook(&tempdir().unwrap(), "--seeds 3 --jobs 2", None),
+        0,
+        "PASS  3 seeds",
+    );
+}
+
+#[test]
+fn serve_replays_faults_and_choices() {
+    let fault = json!({"operation": "PutObject", "nth": 1, "kind": "lose_answer"});
+    let folder = tempdir().unwrap();
+    let file = folder.path().join("found.json");
+    std::fs::write(
+        &file,
+        json!({"seed": 1, "choices": ["backup_cut"], "faults": [fault]}).to_string(),
+    )
+    .unwrap();
+    for (mistake, status, text) in [
+        (Some("disown-lock"), 1, "holds the lock"),
+        (Some("trust-last-minute"), 1, "backup: "),
+        (None, 0, ""),
+    ] {
+        let mut server = Guarded::spawn(
+            program()
+                .args(["serve", "--port", "0", "--replay"])
+                .arg(&file)
+                .stdout(Stdio::piped()),
+        );
+        let banner = BufReader::new(server.child().stdout.take().unwrap())
+            .lines()
+            .next()
+            .unwrap()
+            .unwrap();
+        let mut client = Command::new(PYTHON.as_str());
+        client
+            .current_dir(FOLDER)
+            .args(["-BS", "restore_orders.py"])
+            .args(mistake);
+        client.env("AWS_ACCESS_KEY_ID", "dummy").env(
+            "LOOKBACK_REHEARSAL_ENDPOINT",
+            banner.rsplit(' ').next().unwrap(),
+        );
+        expect(&ended(&mut client), status, text);
+    }
+}
+
+#[test]
+fn what_cannot_be_judged_does_not_pass() {
+    let count = "run = len(os.listdir())\nopen(str(run), 'w')\n";
+    for (code, text) in [
+        ("advance_clock(1)", "without calling the server"),
+        ("run or db.call('ListTables')", "without calling the server"),
+        ("sys.exit('broken')", "fails without faults"),
+        (
+            "db.call('ListTables'); sys.exit(run == 0)",
+            "does not repeat",
+        ),
+        (
+            "db.call('ListTables'); sys.exit(run == 2)",
+            "does not repeat",
+        ),
+        (
+            "db.call('ListTables'); sys.exit(run > 0)",
+            "does not repeat",
+        ),
+    ] {
+        let folder = tempdir().unwrap();
+        expect(
+            &ended(&mut script(&folder, "", &format!("{count}{code}"))),
+            3,
+            text,
+        );
+    }
+}
+
+#[test]
+fn a_replay_that_misses_its_fault_does_not_pass() {
+    let folder = tempdir().unwrap();
+    let file = json!({"seed": 1, "choices": [], "faults": [{"operation": "ListTables", "nth": 2, "kind": "throttle"}]});
+    std::fs::write(folder.path().join("found.json"), file.to_string()).unwrap();
+    let output = ended(&mut script(
+        &folder,
+        "--replay found.json",
+        "db.call('ListTables')",
+    ));
+    expect(&output, 3, "not tried the 2nd ListTables was throttled");
+}
+
+#[test]
+fn a_sleep_passes_on_the_servers_clock() {
+    let folder = tempdir().unwrap();
+    let code = "db.call('ListTables'); before = advance_clock(0); time.sleep(1); assert advance_clock(0) >= before + 1";
+    expect(&ended(&mut script(&folder, "--seeds 1", code)), 0, "PASS");
+}
+
+#[test]
+fn the_shells_credentials_and_endpoints_do_not_reach_the_command() {
+    let folder = tempdir().unwrap();
+    let code = "db.call('ListTables'); env = os.environ
+assert 'of-the-shell' not in env.values() and env['AWS_MAX_ATTEMPTS'] == '5'
+assert env['AWS_ENDPOINT_URL'] == env['AWS_ENDPOINT_URL_S3'] == env['LOOKBACK_REHEARSAL_ENDPOINT']
+assert env['AWS_CONFIG_FILE'] == env['AWS_SHARED_CREDENTIALS_FILE'] == env['BOTO_CONFIG'] == os.devnull";
+    let mut command = script(&folder, "--seeds 1", code);
+    for name in [
+        "PROFILE",
+        "SECRET_ACCESS_KEY",
+        "SESSION_TOKEN",
+        "WEB_IDENTITY_TOKEN_FILE",
+        "ENDPOINT_URL_SQS",
+    ] {
+        command.env(format!("AWS_{name}"), "of-the-shell");
+    }
+    expect(&ended(command.env("AWS_MAX_ATTEMPTS", "5")), 0, "PASS");
+}
+
+#[test]
+fn a_hanging_command_is_stopped_with_its_children() {
+    let folder = tempdir().unwrap();
+    std::fs::write(
+        folder.path().join("plain.json"),
+        r#"{"seed":1,"choices":[],"faults":[]}"#,
+    )
+    .unwrap();
+    // In a replay the child inherits the pipe, which the test reads to its end.
+    let hang = "trap '' TERM; (sleep 100; echo survived) & wait";
+    let output =
+        ended(rehearse(&folder, "--timeout 1 --replay plain.json").args(["sh", "-c", hang]));
+    expect(&output, 1, "did not end within 1 s");
+    assert!(!output.out.contains("survived"));
+}
+
+#[test]
+fn an_interrupt_keeps_the_failure_that_is_being_shrunk() {
+    let folder = tempdir().unwrap();
+    let code = "db.call('ListTables'); run = len(os.listdir()); open(str(run), 'w'); run < 3 or time.sleep(100); sys.exit(run > 0)";
+    let mut process =
+        Guarded::spawn(script(&folder, "--save found.json", code).stdout(Stdio::piped()));
+    while !folder.path().join("3").exists() && process.child().try_wait().unwrap().is_none() {
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    process.interrupt();
+    expect(
+        &process.output().into(),
+        130,
+        "rehearse --replay found.json",
+    );
+    assert_eq!(saved(&folder)["seed"], 1);
+}
+
+#[test]
+fn bad_options_say_what_to_do() {
+    let folder = tempdir().unwrap();
+    for (options, command, text) in [
+        ("", None, "add it after `--`"),
+        ("", Some("python3 missing.py"), "separate words"),
+        ("--seeds 0", Some("true"), "--seeds"),
+        ("--from 18446744073709551615", Some("true"), "lower --from"),
+        ("--without CreateTabel", Some("true"), "such as CreateTable"),
+        (
+            "--replay missing.json",
+            Some("true"),
+            "cannot replay missing.json",
+        ),
+    ] {
+        expect(&ended(rehearse(&folder, options).args(command)), 2, text);
+    }
+}
