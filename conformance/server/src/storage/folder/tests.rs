@@ -6,7 +6,7 @@ use object_store::ObjectStoreExt as _;
 use object_store::local::LocalFileSystem;
 use tempfile::{TempDir, tempdir};
 
-use crate::storage::etags::ETags;
+use crate::storage::annotations::Annotations;
 use crate::storage::{Location, Store, StoreError, keys};
 
 const ORDINARY: [&str; 7] = [
@@ -101,8 +101,11 @@ async fn a_folder_of_an_earlier_release_is_read() {
     for key in ORDINARY {
         let path = keys::path(Some("files"), key);
         earlier.put(&path, key.into()).await.unwrap();
-        ETags::persisted_in(folder.path())
-            .set(&earlier.head(&path).await.unwrap(), "parts-2".to_owned());
+        Annotations::saved_in(Some(folder.path().join(".lookback-etags"))).set(
+            &earlier.head(&path).await.unwrap(),
+            "parts-2".to_owned(),
+            true,
+        );
         assert_eq!(
             open(&folder).head("files", key).await.unwrap().etag,
             "parts-2"
