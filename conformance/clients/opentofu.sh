@@ -25,7 +25,7 @@ start_server --clock auto
 tofu() {
   env -i HOME="$WORK" HTTP_PROXY="$ENDPOINT" HTTPS_PROXY="$ENDPOINT" TF_VAR_endpoint="$ENDPOINT" TF_INPUT=0 \
     AWS_ACCESS_KEY_ID=111122223333 AWS_SECRET_ACCESS_KEY=dummy AWS_EC2_METADATA_DISABLED=true AWS_ENDPOINT_URL="$ENDPOINT" \
-    "$TOFU/bin/tofu" -chdir="$WORK" "$@" -no-color
+    TF_LOG_PROVIDER=debug TF_LOG_PATH="$WORK/provider.log" "$TOFU/bin/tofu" -chdir="$WORK" "$@" -no-color
 }
 
 cp "$ROOT"/conformance/clients/opentofu/*.tf "$WORK"
@@ -34,14 +34,32 @@ mkdir -p "$WORK/plugins/registry.opentofu.org"
 cp -Rs "$TOFU"/plugins/*/hashicorp "$WORK/plugins/registry.opentofu.org/"
 tofu init -plugin-dir="$WORK/plugins"
 
-for stage in 1 2; do
-  say "Stage $stage"
-  tofu apply -auto-approve -var "stage=$stage"
-  tofu plan -detailed-exitcode -var "stage=$stage" || die "the plan after stage $stage is not empty"
-  # The latest restorable time is five minutes behind.
-  curl -sS --fail "$ENDPOINT/_lookback/clock" -d '{"advance_s": 600}' >/dev/null
-done
-tofu destroy -auto-approve -var stage=2
+say "Tables and buckets"
+tofu apply -auto-approve
+tofu plan -detailed-exitcode || die "the first plan is not empty"
+# The latest restorable time is five minutes behind.
+curl -sS --fail "$ENDPOINT/_lookback/clock" -d '{"advance_s": 600}' >/dev/null
+
+say "A restore, an export and an import"
+echo "stage = 2" >"$WORK/terraform.tfvars"
+tofu apply -auto-approve
+
+# A restore takes no tags, and the provider does not add them afterwards. That is the only difference allowed.
+say "The tags of the restored table"
+was_called() { grep -q "DynamoDB_20120810.$1" "$WORK/provider.log"; }
+was_called RestoreTableToPointInTime || die "the provider's log does not show its requests"
+! was_called TagResource || die "the provider now tags a restored table: require an empty plan here"
+tofu apply -auto-approve | tee "$WORK/second-apply"
+diff - <(grep -E '^ +[-+~/]+ (resource|[^ ]+ +[={])' "$WORK/second-apply" | tr -s ' ') <<'END' || die "more than the tags differed"
+ ~ resource "aws_dynamodb_table" "back" {
+ ~ tags = {
+ + "team" = "shop"
+ ~ tags_all = {
+ + "team" = "shop"
+END
+was_called TagResource || die "the provider did not tag the restored table"
+tofu plan -detailed-exitcode || die "the last plan is not empty"
+tofu destroy -auto-approve
 
 stop_server
 say "OpenTofu applied, planned no change and destroyed"
