@@ -91,7 +91,7 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
         None => settle(&mut cli.check.at, &cli.check.aws).await,
         Some(Command::Check(args)) => settle(&mut args.at, &args.aws).await,
         Some(Command::Sweep(args)) => settle(&mut args.at, &args.aws).await,
-        Some(Command::Soak(args)) => args.at.settle(false, None).await,
+        Some(Command::Soak(args)) => settle(&mut args.at, &args.aws).await,
         Some(Command::Health(args)) => trust_for([&args.endpoint]).await,
         Some(Command::Serve(args)) => {
             let speaks_tls = matches!(&args.s3, Location::Endpoint(url) if url.scheme() == "https");

@@ -13,10 +13,16 @@
 mod command;
 #[path = "stand_in/emulator.rs"]
 mod emulator;
+#[path = "stand_in/gateway.rs"]
+mod gateway;
 #[path = "process/nowhere.rs"]
 mod nowhere;
+#[path = "stand_in/policy.rs"]
+mod policy;
 #[path = "stand_in/service.rs"]
 mod service;
+#[path = "stand_in/suite.rs"]
+mod suite;
 
 use command::{Lookback, Running, lookback, name_of_a_run_that_started_s_ago as of_a_run};
 use emulator::Emulator;
@@ -165,10 +171,33 @@ async fn a_sweep_keeps_recent_and_foreign_resources() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_made_before_costs_are_accepted() {
     let service = StandIn::start(Throttling::Off).await;
-    for (command, expected) in [("check", "tables in us-east-1"), ("sweep", "")] {
-        let ended = lookback(&service, &[command]).end().await;
-        ended.is(2, &[expected, "--i-accept-costs"]);
-        assert_eq!(ended.text.lines().count(), 1, "{}", ended.text);
+    lookback(&service, &["sweep"])
+        .end()
+        .await
+        .is(2, &["--i-accept-costs"]);
+    for args in [
+        &["check", "--case", "restore/all-items"][..],
+        &["soak", "--seed", "1", "--profile", "steady"],
+        &["explore", "--seed", "1", "--steps", "10", "--small-data"],
+    ] {
+        let ended = lookback(&service, args).end().await;
+        ended.is(
+            2,
+            &[
+                "tables in us-east-1",
+                "write request units",
+                "estimate: $0.",
+                "2024-11-01",
+                "--i-accept-costs",
+            ],
+        );
+        let ended = lookback(
+            &service,
+            &[args, &["--i-accept-costs", "--budget", "0"]].concat(),
+        )
+        .end()
+        .await;
+        ended.is(2, &["is above --budget 0"]);
     }
     assert_eq!(service.requests(), 0);
 }

@@ -70,6 +70,11 @@ impl Answer {
             || self.error().is_some_and(|error| names.contains(&error))
     }
 
+    /// Whether the service rejects the request because its temporary credentials have expired.
+    pub fn is_expired_token(&self) -> bool {
+        matches!(self.error(), Some("ExpiredTokenException" | "ExpiredToken"))
+    }
+
     /// Whether this is an internal error, which DynamoDB documents as occasional and retryable.
     pub fn is_server_error(&self) -> bool {
         self.raw.status == 500 && self.not_implemented().is_none()

@@ -103,10 +103,24 @@ pub async fn connect_aws(
     lacks: impl IntoIterator<Item = Need>,
 ) -> Result<RateLimitedTarget, ConnectError> {
     let endpoint = Endpoint::aws(credentials, region, url).without(lacks);
-    let target = RateLimitedTarget::new(Arc::new(endpoint));
+    connect_paced(Arc::new(endpoint)).await
+}
+
+/// Like [`connect_aws`], for an [`Endpoint::aws`] that the caller has configured or wrapped.
+///
+/// # Errors
+/// It does not answer, or rejects ListTables.
+pub async fn connect_paced(endpoint: Arc<dyn Target>) -> Result<RateLimitedTarget, ConnectError> {
+    let region = &endpoint.describe().identities.region.clone();
+    let target = RateLimitedTarget::new(endpoint);
     match retry::call(&target, &list_tables(Caller::Own)).await {
         Ok(answer) if answer.is_ok() => Ok(target),
         Ok(answer) => Err(ConnectError::Rejected(region.to_owned(), answer.outline())),
+        Err(Unreachable::Broken(why))
+            if target.expiry().is_some() || why.contains("AccessDenied") =>
+        {
+            Err(ConnectError::Rejected(region.to_owned(), why))
+        }
         Err(error) => Err(ConnectError::RegionUnreachable(region.to_owned(), error)),
     }
 }

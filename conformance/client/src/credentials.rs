@@ -18,7 +18,7 @@ use crate::trust::sdk_http_client;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "no AWS credentials ({why}): set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a profile by \
-     --profile-name; a profile of IAM Identity Center (SSO) needs `aws configure export-credentials` first"
+     --profile-name; a profile of IAM Identity Center (SSO) is used through credential_process (docs/aws.md)"
 )]
 pub struct NoCredentials {
     /// The provider's error message.
@@ -38,6 +38,17 @@ impl NoCredentials {
 const REFRESH_MARGIN: Duration = Duration::from_secs(300);
 /// How long credentials are cached at most: those of a profile have no expiry, but may be replaced.
 const AGE_MAX: Duration = Duration::from_secs(900);
+
+/// The pause before a failed refresh is tried again, while the cached credentials are still valid.
+const REFRESH_RETRY: Duration = Duration::from_secs(10);
+/// The start of the error of a request that could not be signed.
+pub(crate) const NO_CREDENTIALS: &str = "no credentials";
+
+impl From<NoCredentials> for crate::Unreachable {
+    fn from(error: NoCredentials) -> Self {
+        Self::Broken(format!("{NO_CREDENTIALS}: {}", error.why))
+    }
+}
 
 /// Caches a provider's credentials and refreshes them before they expire.
 #[derive(Debug)]
@@ -59,7 +70,7 @@ impl CredentialCache {
     /// Returns the cached credentials, refreshing them if they expire within five minutes.
     ///
     /// # Errors
-    /// The refresh fails.
+    /// The refresh fails, and the cached credentials have expired.
     pub async fn get(&self) -> Result<Credentials, NoCredentials> {
         let mut cached = self.cached.lock().await;
         let now = SystemTime::now();
@@ -69,6 +80,12 @@ impl CredentialCache {
             return Ok(credentials.clone());
         }
         let found = self.provider.provide_credentials().await;
+        if let (Err(_), Some((credentials, refresh_at))) = (&found, cached.as_mut())
+            && credentials.expiry().is_none_or(|expiry| now < expiry)
+        {
+            *refresh_at = now + REFRESH_RETRY;
+            return Ok(credentials.clone());
+        }
         let found = found.map_err(|error| NoCredentials::because(&chain(&error)))?;
         let latest = now + AGE_MAX;
         let early = found
@@ -79,6 +96,19 @@ impl CredentialCache {
             early.map_or(latest, |early| early.min(latest)),
         ));
         Ok(found)
+    }
+
+    /// Replaces credentials that a service has rejected as expired. Returns `None` if the provider has no others.
+    pub(crate) async fn renew(&self, rejected: &Credentials) -> Option<Credentials> {
+        let is_rejected = |it: &Credentials| {
+            it.access_key_id() == rejected.access_key_id()
+                && it.session_token() == rejected.session_token()
+        };
+        self.cached
+            .lock()
+            .await
+            .take_if(|(cached, _)| is_rejected(cached));
+        self.get().await.ok().filter(|it| !is_rejected(it))
     }
 }
 

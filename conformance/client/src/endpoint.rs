@@ -1,17 +1,18 @@
-//! A target behind a URL. Requests are signed with SigV4 and sent once, without retries.
+//! A target behind a URL. Requests are signed with SigV4 and sent once, or again after expired credentials were renewed.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use aws_credential_types::provider::SharedCredentialsProvider;
 use futures::future::BoxFuture;
 
-use crate::Need;
 use crate::clock::{self, MovableClock};
-use crate::credentials::CredentialCache;
+use crate::credentials::{CredentialCache, Credentials};
 use crate::http::HttpClient;
 use crate::s3::{Buckets, S3Client};
 use crate::sign::Signer;
 use crate::wire::SignedRequest;
+use crate::{Answer, Need, partition};
 use crate::{Caller, Description, Identities, RawAnswer, Request, Target, Unreachable};
 
 /// A DynamoDB-compatible service that is reached over HTTP.
@@ -20,7 +21,7 @@ pub struct Endpoint {
     /// `None` selects AWS's regional endpoint.
     url: Option<String>,
     /// `None` selects the static keys in `description.identities`.
-    credentials: Option<CredentialCache>,
+    credentials: Option<Arc<CredentialCache>>,
     http: HttpClient,
     clock: Option<MovableClock>,
     buckets: Option<S3Client>,
@@ -75,7 +76,7 @@ impl Endpoint {
     /// Real DynamoDB in a region, or a substitute at `url`. It has neither a movable clock nor a second account.
     pub fn aws(credentials: SharedCredentialsProvider, region: &str, url: Option<&str>) -> Self {
         let url = url.map(|url| url.trim_end_matches('/').to_owned());
-        let description = Description {
+        let mut description = Description {
             name: "aws".to_owned(),
             url: url.clone(),
             movable_clock: false,
@@ -83,13 +84,19 @@ impl Endpoint {
             lacks: [Need::MovableClock, Need::TwoAccounts].into(),
             identities: Identities::new("", "", region),
         };
+        if partition::other_region(region).is_none() {
+            description.lacks.insert(Need::TwoRegions);
+        }
+        let credentials = Arc::new(CredentialCache::new(credentials));
+        let s3_url = url.clone().unwrap_or_else(|| regional_url("s3", region));
+        let buckets = S3Client::aws(&s3_url, region, credentials.clone()).ok();
         Self {
             description,
             http: HttpClient::default(),
             url,
-            credentials: Some(CredentialCache::new(credentials)),
+            credentials: Some(credentials),
             clock: None,
-            buckets: None,
+            buckets,
         }
     }
 
@@ -98,7 +105,11 @@ impl Endpoint {
     /// # Errors
     /// The URL is invalid.
     pub fn with_s3(mut self, url: &str) -> Result<Self, String> {
-        self.buckets = Some(S3Client::new(url, &self.description.identities)?);
+        let identities = &self.description.identities;
+        self.buckets = Some(match &self.credentials {
+            Some(credentials) => S3Client::aws(url, &identities.region, credentials.clone())?,
+            None => S3Client::new(url, identities)?,
+        });
         Ok(self)
     }
 
@@ -114,18 +125,36 @@ impl Endpoint {
 
     async fn send(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let identities = &self.description.identities;
-        let credentials = match &self.credentials {
-            Some(credentials) if request.caller != Caller::OtherAccount => credentials
-                .get()
-                .await
-                .map_err(|error| Unreachable::Broken(format!("no credentials: {}", error.why)))?,
-            _ => identities.credentials(request.caller),
+        let Some(cache) = self
+            .credentials
+            .as_ref()
+            .filter(|_| request.caller != Caller::OtherAccount)
+        else {
+            return self
+                .send_as(request, &identities.credentials(request.caller))
+                .await;
         };
-        let (_, _, region) = identities.of(request.caller);
+        let credentials = cache.get().await?;
+        let raw = self.send_as(request, &credentials).await?;
+        if raw.status != 200
+            && Answer::new(raw.clone()).is_expired_token()
+            && let Some(renewed) = cache.renew(&credentials).await
+        {
+            return self.send_as(request, &renewed).await;
+        }
+        Ok(raw)
+    }
+
+    async fn send_as(
+        &self,
+        request: &Request,
+        credentials: &Credentials,
+    ) -> Result<RawAnswer, Unreachable> {
+        let (_, _, region) = self.description.identities.of(request.caller);
         let signer = Signer {
             service: "dynamodb",
             region,
-            credentials: &credentials,
+            credentials,
         };
         let url = self.url.clone();
         let url = url.unwrap_or_else(|| regional_url("dynamodb", region));
@@ -151,11 +180,7 @@ impl Endpoint {
 
 /// The URL of an AWS service in a region.
 pub(crate) fn regional_url(service: &str, region: &str) -> String {
-    let domain = match region.split('-').next() {
-        Some("cn") => "amazonaws.com.cn",
-        Some("eusc") => "amazonaws.eu",
-        _ => "amazonaws.com",
-    };
+    let domain = partition::of(region).domain;
     format!("https://{service}.{region}.{domain}")
 }
 

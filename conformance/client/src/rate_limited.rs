@@ -8,11 +8,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
+use tokio::sync::SetOnce;
 
 use crate::Answer;
+use crate::credentials::NO_CREDENTIALS;
 use crate::pace::Pacer;
 use crate::s3::Buckets;
-use crate::target::{Description, RawAnswer, Request, Target, Unreachable};
+use crate::target::{Caller, Description, RawAnswer, Request, Target, Unreachable};
 
 /// How often a throttled call is tried again.
 const TRIES: u32 = 12;
@@ -28,6 +30,8 @@ pub struct RateLimitedTarget {
     inner: Arc<dyn Target>,
     pacer: Pacer,
     in_flight: Arc<AtomicUsize>,
+    /// Why the credentials no longer work. No call is sent after that.
+    expired: SetOnce<String>,
 }
 
 /// Counts a call as in flight until dropped.
@@ -53,7 +57,37 @@ impl RateLimitedTarget {
             inner,
             pacer: Pacer::default(),
             in_flight: Arc::default(),
+            expired: SetOnce::new(),
         }
+    }
+
+    /// The reason why the credentials no longer work and could not be renewed, once that has happened.
+    pub fn expiry(&self) -> Option<&str> {
+        self.expired.get().map(String::as_str)
+    }
+
+    /// Completes when there is an [`expiry`](Self::expiry). The run should then end.
+    pub async fn until_expired(&self) -> &str {
+        self.expired.wait().await
+    }
+
+    /// Sends a call unless the credentials have expired.
+    async fn call_authenticated(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let why = match self.expiry() {
+            Some(why) => why.to_owned(),
+            None => match self.call_detached(request).await {
+                Err(Unreachable::Broken(why)) if why.starts_with(NO_CREDENTIALS) => why,
+                Ok(raw) if rejects_credentials(request, &raw) => Answer::new(raw).outline(),
+                other => return other,
+            },
+        };
+        // Valid credentials are also rejected in a region that the account has not enabled.
+        if request.caller == Caller::Own {
+            drop(self.expired.set(why.clone()));
+            // Lets the run end before the caller draws a conclusion from this error.
+            tokio::task::yield_now().await;
+        }
+        Err(Unreachable::Broken(why))
     }
 
     /// Waits until no call is in flight, for at most `limit`.
@@ -82,8 +116,10 @@ impl RateLimitedTarget {
                 .pacer
                 .reserve(request.caller, &request.operation, Instant::now());
             tokio::time::sleep(wait).await;
-            let raw = self.call_detached(request).await?;
-            if let Some(why) = authorization_problem(&raw) {
+            let raw = self.call_authenticated(request).await?;
+            if let Some(why) =
+                authorization_problem(&raw).or_else(|| denied_transfer(request, &raw))
+            {
                 return Err(Unreachable::Broken(why));
             }
             if tries >= TRIES || !is_rate_exceeded(&raw) {
@@ -107,7 +143,28 @@ fn authorization_problem(raw: &RawAnswer) -> Option<String> {
     }
     let answer = Answer::new(raw.clone());
     let message = answer.message().unwrap_or_default();
-    let is_policy = [
+
+    let is_denied = answer.error() == Some("AccessDeniedException") && names_a_policy(message);
+    (answer.is_expired_token() || is_denied).then(|| answer.outline())
+}
+
+/// Describes an export or import that has failed because the caller's policy denies access to the bucket.
+fn denied_transfer(request: &Request, raw: &RawAnswer) -> Option<String> {
+    let pointer = match request.operation.as_str() {
+        "DescribeExport" => "/ExportDescription/FailureMessage",
+        "DescribeImport" => "/ImportTableDescription/FailureMessage",
+        _ => return None,
+    };
+    let answer = Answer::new(raw.clone());
+    answer
+        .at(pointer)?
+        .as_str()
+        .filter(|message| names_a_policy(message))
+        .map(str::to_owned)
+}
+
+fn names_a_policy(message: &str) -> bool {
+    [
         "no identity-based policy allows",
         "with an explicit deny",
         "no permissions boundary allows",
@@ -117,10 +174,16 @@ fn authorization_problem(raw: &RawAnswer) -> Option<String> {
         "no VPC endpoint policy allows",
     ]
     .iter()
-    .any(|phrase| message.contains(phrase));
-    let is_expired = answer.error() == Some("ExpiredTokenException");
-    let is_denied = answer.error() == Some("AccessDeniedException") && is_policy;
-    (is_expired || is_denied).then(|| answer.outline())
+    .any(|phrase| message.contains(phrase))
+}
+
+/// Whether the keys have expired or were revoked. A request that overrides headers may provoke that answer on purpose.
+fn rejects_credentials(request: &Request, raw: &RawAnswer) -> bool {
+    if raw.status == 200 || !request.headers.is_empty() {
+        return false;
+    }
+    let answer = Answer::new(raw.clone());
+    answer.is_expired_token() || answer.error() == Some("UnrecognizedClientException")
 }
 
 /// The message prefixes of account-level throttles.

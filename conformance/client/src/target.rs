@@ -111,12 +111,9 @@ impl Identities {
                 "444455556666"
             }
             .to_owned(),
-            other_region: if region == "us-west-2" {
-                "us-east-1"
-            } else {
-                "us-west-2"
-            }
-            .to_owned(),
+            other_region: crate::partition::other_region(region)
+                .unwrap_or("us-west-2")
+                .to_owned(),
         }
     }
 
@@ -196,7 +193,8 @@ pub struct RawAnswer {
 }
 
 /// Why a request got no usable response. This never counts as behaviour of the service.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Unreachable {
     /// No response arrived within this many seconds.
     #[error("no answer within {0} s")]

@@ -1,6 +1,7 @@
 //! Runs on real DynamoDB, where resources cost money.
 //!
-//! - [`consent`] estimates what a run creates, so that the user can agree to the costs.
+//! - [`cost`] estimates the bill of a run, so that the user can agree to it; [`consent`] only counts resources.
+//! - [`shared_bucket`] keeps the files of a run under a prefix of an existing bucket.
 //! - [`guard`] runs cases and cleans up at the end, on Ctrl-C and on SIGTERM.
 //! - [`clean`] finds and deletes the resources of runs; [`names`] recognises them by name.
 //!
@@ -10,10 +11,12 @@
 
 pub mod clean;
 pub mod consent;
+pub mod cost;
 pub mod guard;
 pub(crate) mod listing;
 pub mod names;
 mod removal;
+pub mod shared_bucket;
 
 pub use lookback_client::{environment, pace};
 

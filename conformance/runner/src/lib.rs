@@ -19,6 +19,7 @@
 //! - [`expectations`]: known failures of a target; [`report`]: terminal, JSON, JUnit and HTML reports;
 //! - [`aws`]: cost consent, rate limits and clean-up for real DynamoDB;
 //! - [`resume`]: spreads a run that takes days over several invocations;
+//! - [`recording`]: records the requests and answers of cases, and judges them again offline;
 //! - [`explain`]: prints a case as an AWS CLI script;
 //! - [`traces`]: rechecks recorded histories whose verdicts are known.
 
@@ -32,6 +33,11 @@ pub mod corpus;
 pub mod expectations;
 pub mod explain;
 pub mod pattern;
+#[cfg_attr(
+    not(feature = "embedded"),
+    allow(dead_code, reason = "a replay needs the model")
+)]
+pub mod recording;
 pub mod report;
 pub mod resume;
 pub mod run;

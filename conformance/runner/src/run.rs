@@ -54,6 +54,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 pub use answer::Answer;
+#[cfg(feature = "embedded")]
+pub(crate) use attempt::run_on_tape;
 pub use case::run_case;
 pub use lacks::Lacks;
 pub use many::{TargetLost, run_many};
@@ -63,6 +65,7 @@ pub use verdict::{CaseRun, Failure, Observed, Verdict};
 pub use suspend::{format_timestamp, is_gone};
 pub use teardown::CreatedResources;
 
+use crate::recording::Recorder;
 use crate::resume::ResumeStore;
 use identity::Identity;
 
@@ -102,6 +105,9 @@ pub struct Shared {
     /// How many polls got more time for a pending status, and still did not see it end.
     stuck_polls: AtomicUsize,
     lacks: Lacks,
+    recorder: Option<Arc<Recorder>>,
+    /// Replaces [`Options::prefix`] and the numbers of cases, with the next number.
+    names: Option<(String, AtomicUsize)>,
 }
 
 impl Shared {
@@ -110,6 +116,21 @@ impl Shared {
         Self {
             lacks,
             ..Self::default()
+        }
+    }
+
+    /// Makes [`run_many`] record each case.
+    #[must_use]
+    pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {
+        Self { recorder, ..self }
+    }
+
+    /// Numbers all cases under this prefix, whatever their options say, so that one sweep covers many calls of [`run_many`].
+    #[must_use]
+    pub fn with_prefix(self, prefix: &str) -> Self {
+        Self {
+            names: Some((prefix.to_owned(), AtomicUsize::new(1))),
+            ..self
         }
     }
 
@@ -132,6 +153,14 @@ impl Options {
             shared: Arc::default(),
             keeper: None,
             expecting: None,
+        }
+    }
+
+    /// The prefix of the resource names of one attempt.
+    fn case_prefix(&self, number: usize) -> String {
+        match &self.shared.names {
+            Some((prefix, next)) => format!("{prefix}-{}", next.fetch_add(1, Ordering::Relaxed)),
+            None => format!("{}-{number}", self.prefix),
         }
     }
 

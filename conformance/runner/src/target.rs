@@ -30,3 +30,18 @@ pub mod buckets {
     #[allow(deprecated)]
     pub use crate::compat::client::{Fetched, Listed, Remote, Trouble};
 }
+
+/// Adapts the length and checksum headers of an answer to a rewritten body. A header that was wrong stays wrong.
+pub(crate) fn adapt_headers(headers: &mut [(String, String)], old: &[u8], new: &[u8]) {
+    for (name, value) in headers {
+        match (name.as_str(), value.parse::<u32>()) {
+            ("x-amz-crc32", Ok(crc)) => {
+                *value = (crc ^ crc32fast::hash(old) ^ crc32fast::hash(new)).to_string()
+            }
+            ("content-length", Ok(length)) if length as usize == old.len() => {
+                *value = new.len().to_string()
+            }
+            _ => {}
+        }
+    }
+}

@@ -7,6 +7,7 @@ use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use lookback_command::with_short_help;
 
 use super::at::At;
+pub use super::aws::args::{AwsArgs, BudgetArgs};
 use super::bench::args::{BenchArgs, EXAMPLES as BENCH_EXAMPLES};
 use super::compare::{CompareArgs, EXAMPLES as COMPARE_EXAMPLES};
 use super::explore::args::{
@@ -141,6 +142,8 @@ Examples:
   lookback check --explain restore/answer-says-creating
   lookback check --in-process --choices adversarial --seed 7
   lookback check --aws --region eu-west-1 --i-accept-costs --resume run.json
+  lookback check --aws --region eu-west-1 --i-accept-costs --budget 2 --record run.jsonl.gz
+  lookback check --replay run.jsonl.gz
 
 Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made,
 3 an expected verdict is missing, or nothing was judged.";
@@ -156,7 +159,6 @@ For the health check of a container. Exit status: 0 the server answers, 2 it doe
 const CASES: &str = "Choice of cases, and their time";
 const EXPECTED: &str = "Expectations";
 const REPORTS: &str = "Reports";
-const AWS: &str = "Real DynamoDB";
 const MODEL: &str = "Reference model, where no endpoint is given";
 
 /// The options of `lookback check`.
@@ -212,7 +214,7 @@ pub struct CheckArgs {
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
     /// The longest real wait of a case, in seconds; a movable clock needs none
-    /// [default: 90; 1800 with --aws; with --profile quick 61, and 15 for an answer that shows no progress]
+    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile quick 61, and 15 for an answer that shows no progress]
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run
@@ -246,6 +248,16 @@ pub struct CheckArgs {
     /// Whether and how real DynamoDB is checked
     #[command(flatten)]
     pub aws: AwsArgs,
+    /// The most that the run may cost
+    #[command(flatten)]
+    pub budget: BudgetArgs,
+    /// Keep every request and answer of the cases, without secrets or account numbers; FILE.gz is compressed (docs/aws.md)
+    #[arg(long, value_name = "FILE", conflicts_with = "resume", help_heading = REPORTS)]
+    pub record: Option<PathBuf>,
+    /// Judge a file of --record again, offline; list where the model disagrees and which unspecified cases it settles
+    #[arg(long, value_name = "FILE", help_heading = REPORTS)]
+    #[arg(conflicts_with_all = ["endpoint", "aws", "in_process", "choices", "seed", "record", "resume", "lacks", "max_wait"])]
+    pub replay: Option<PathBuf>,
     /// Run the model in this process: no sockets, the same answers each time; cases that need HTTP are unsupported
     #[arg(long, conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
     pub in_process: bool,
@@ -273,6 +285,8 @@ impl CheckArgs {
     /// The longest real wait of a case, in seconds.
     pub fn wait_s_max(&self) -> f64 {
         let default = match self.profile {
+            // Some incremental exports need two hours. With --resume they are suspended instead.
+            _ if self.aws.aws && self.resume.is_none() => 7200.0,
             // On AWS a restore takes minutes, and up to half an hour under load.
             _ if self.aws.aws => 1800.0,
             Profile::Quick => QUICK_WAITS_S,
@@ -286,26 +300,6 @@ impl CheckArgs {
         let is_quick = self.profile == Profile::Quick && !self.aws.aws;
         (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)
     }
-}
-
-/// Whether and how real DynamoDB is checked.
-#[derive(Clone, Debug, Default, Args)]
-pub struct AwsArgs {
-    /// Real DynamoDB, with the credentials that the AWS SDKs find (docs/aws.md); not yet run on AWS. With --endpoint: a
-    /// stand-in at that URL
-    #[arg(
-        long,
-        requires = "region",
-        conflicts_with_all = ["clock_url", "access_key", "secret_key"],
-        help_heading = AWS
-    )]
-    pub aws: bool,
-    /// With --aws: agree that tables are created, and billed
-    #[arg(long, requires = "aws", help_heading = AWS)]
-    pub i_accept_costs: bool,
-    /// With --aws: a profile of ~/.aws/config
-    #[arg(long, value_name = "NAME", requires = "aws", help_heading = AWS)]
-    pub profile_name: Option<String>,
 }
 
 const SWEEP_EXAMPLES: &str = "\

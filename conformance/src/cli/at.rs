@@ -91,6 +91,9 @@ impl At {
             let named = environment.endpoint();
             if is_aws && self.endpoint.is_none() {
                 self.endpoint.clone_from(&named);
+                self.s3_endpoint = environment
+                    .s3_endpoint()
+                    .filter(|url| Some(url) != named.as_ref());
             }
             self.trust(&environment)?;
             if !is_aws && self.access_key.is_empty() && is_same_url(&self.endpoint, &named) {

@@ -1,17 +1,21 @@
-//! `lookback check --aws`: asks for consent, runs, and cleans up.
+//! What `check`, `soak` and `explore` share on real DynamoDB: consent, the end of credentials, and the final sweep.
+
+pub mod args;
+pub mod plan;
+pub mod settling;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_command::print_diagnostic;
 
-use super::args::{AwsArgs, CheckArgs};
+use super::args::AwsArgs;
+use super::at::At;
 use super::progress::Progress;
-use super::{CommandError, INTERRUPTED};
+use super::{CommandError, EXIT_ERROR, INTERRUPTED};
 use crate::aws::clean::CleanupReport;
-use crate::aws::consent::ResourceEstimate;
 use crate::aws::guard::{self, RunEnd};
-use crate::case::{Case, Need};
+use crate::case::Case;
 use crate::explain::quote;
 use crate::run::{CaseRun, Options};
 use crate::signals::Signals;
@@ -25,6 +29,7 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 pub struct Completion {
     interrupted: bool,
     has_leftovers: bool,
+    has_expired: bool,
 }
 
 impl Completion {
@@ -33,12 +38,13 @@ impl Completion {
         Self {
             interrupted,
             has_leftovers: false,
+            has_expired: false,
         }
     }
 
     /// Whether every case was run to its end.
     pub fn is_complete(self) -> bool {
-        !self.interrupted
+        !self.interrupted && !self.has_expired
     }
 
     /// The exit status. Leftover resources make an otherwise successful run fail.
@@ -48,6 +54,9 @@ impl Completion {
                 interrupted: true, ..
             } => INTERRUPTED,
             Self {
+                has_expired: true, ..
+            } => EXIT_ERROR,
+            Self {
                 has_leftovers: true,
                 ..
             } => report_status.max(1),
@@ -56,38 +65,118 @@ impl Completion {
     }
 }
 
-/// Rejects a run on real DynamoDB unless the user has agreed to pay for it.
-///
-/// # Errors
-/// `--i-accept-costs` is missing.
-pub fn agreed(args: &CheckArgs, cases: &[&Case]) -> Result<(), CommandError> {
-    if !args.aws.aws || args.aws.i_accept_costs {
-        return Ok(());
-    }
-    let runs = |case: &&&Case| {
-        let lacks = [Need::MovableClock, Need::TwoAccounts];
-        let can = !case.needs.iter().any(|need| lacks.contains(need));
-        can && (args.resume.is_some() || case.waits_s() <= args.wait_s_max())
-    };
-    let estimate = ResourceEstimate::of(cases.iter().filter(runs).copied());
-    Err(CommandError(estimate.consent_message(&args.at.region)))
-}
-
 /// The command that deletes whatever a run has left.
 pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefix: &str) -> String {
     let mut content = format!(
         "lookback sweep --aws --region {} --i-accept-costs",
         quote(region)
     );
-    for (name, value) in [
-        ("endpoint", endpoint),
-        ("profile-name", args.profile_name.as_deref()),
-    ] {
-        if let Some(value) = value {
-            content.push_str(&format!(" --{name} {}", quote(value)));
-        }
+    if let Some(url) = endpoint {
+        content.push_str(&format!(" --endpoint {}", quote(url)));
     }
-    format!("{content} --prefix {prefix}- --older-than 0s")
+    format!(
+        "{content}{} --prefix {prefix}- --older-than 0s",
+        args.command_options()
+    )
+}
+
+/// Like [`sweep_command`], with all connection options.
+pub fn sweep_command_at(args: &AwsArgs, at: &At, prefix: &str) -> String {
+    let more = [
+        (
+            "s3-endpoint",
+            at.s3_endpoint.clone().filter(|_| at.endpoint.is_some()),
+        ),
+        (
+            "ca-bundle",
+            at.ca_bundle.as_ref().map(|path| path.display().to_string()),
+        ),
+    ];
+    let more: String = more
+        .iter()
+        .filter_map(|(name, value)| Some(format!(" --{name} {}", quote(value.as_ref()?))))
+        .collect();
+    sweep_command(args, &at.region, at.endpoint.as_deref(), prefix) + &more
+}
+
+fn announce(prefix: &str, sweep: &str) {
+    eprintln!(
+        "every name of this run starts with {prefix}; if it is killed, clean up with: {sweep}"
+    );
+}
+
+/// A soak or an exploration on real DynamoDB.
+pub struct AwsRun {
+    pub target: Arc<RateLimitedTarget>,
+    /// The prefix of all names.
+    pub prefix: String,
+    sweep: String,
+}
+
+impl AwsRun {
+    /// Connects, and says how to clean up after a kill.
+    pub async fn start(args: &AwsArgs, at: &At) -> Result<Self, CommandError> {
+        let (target, _) = super::setup::aws_at(args, at, []).await?;
+        let prefix = Options::new().prefix;
+        let sweep = sweep_command_at(args, at, &prefix);
+        announce(&prefix, &sweep);
+        Ok(Self {
+            target,
+            prefix,
+            sweep,
+        })
+    }
+
+    /// Deletes everything that the run has created.
+    pub async fn finish(&self, signals: &mut Signals) -> Completion {
+        let options = Options {
+            prefix: self.prefix.clone(),
+            ..Options::new()
+        };
+        clean_up(&self.target, &options, &self.sweep, signals).await
+    }
+
+    /// Runs `work` until it ends or the credentials expire, then cleans up. Returns the exit status.
+    pub async fn guard(
+        &self,
+        work: impl Future<Output = Result<u8, CommandError>>,
+    ) -> Result<u8, CommandError> {
+        let mut signals = super::listen()?;
+        let status = tokio::select! {
+            biased;
+            _ = self.target.until_expired() => Ok(EXIT_ERROR),
+            // `work` handles the first signal.
+            () = async { signals.next().await; signals.next().await } => {
+                eprintln!("to delete what is left: {}", self.sweep);
+                return Ok(INTERRUPTED);
+            }
+            status = work => status,
+        };
+        let ending = self.finish(&mut signals).await;
+        Ok(ending.status(status?))
+    }
+}
+
+async fn clean_up(
+    target: &RateLimitedTarget,
+    options: &Options,
+    sweep: &str,
+    signals: &mut Signals,
+) -> Completion {
+    let ending = tokio::select! {
+        biased;
+        why = target.until_expired() => {
+            print_diagnostic(&format!("the credentials have expired and cannot be renewed ({why}); sign in again (docs/aws.md)"));
+            Completion { interrupted: false, has_leftovers: true, has_expired: true }
+        }
+        report = guard::clean_up(target, options, CLEANUP_TIMEOUT, signals, |line| tracing::info!("{line}")) => {
+            Completion { interrupted: report.is_none(), has_leftovers: !print_cleanup_problems(report), has_expired: false }
+        }
+    };
+    if ending.has_leftovers {
+        eprintln!("to delete what is left: {sweep}");
+    }
+    ending
 }
 
 /// Runs the cases and cleans up, also after a signal; a second one stops at once.
@@ -102,10 +191,7 @@ pub async fn run_all(
     sweep: &str,
     signals: &mut Signals,
 ) -> Result<(Vec<CaseRun>, Completion), CommandError> {
-    eprintln!(
-        "every name of this run starts with {}; if it is killed, clean up with: {sweep}",
-        options.prefix
-    );
+    announce(&options.prefix, sweep);
     let mut progress = Progress::new(cases.len(), options);
     let done = |run: &CaseRun| progress.done(run);
     let (mut runs, ended) = guard::run(target, cases, jobs, options, signals, done).await;
@@ -114,30 +200,18 @@ pub async fn run_all(
     if interrupted {
         eprintln!("interrupted: cleaning up; a second Ctrl-C stops at once");
     }
-    let on_progress = |line: &str| tracing::info!("{line}");
-    let report = guard::clean_up(target, options, CLEANUP_TIMEOUT, signals, on_progress).await;
-    let abandoned = report.is_none();
-    let has_leftovers = !print_cleanup_problems(report);
-    if has_leftovers {
-        eprintln!("to delete what is left: {sweep}");
-    } else {
+    let mut ending = clean_up(target, options, sweep, signals).await;
+    ending.interrupted |= interrupted;
+    if !ending.has_leftovers {
         // The final clean-up has deleted what individual cases could not.
         runs.iter_mut().for_each(|run| run.leftovers.clear());
     }
     match ended {
-        RunEnd::Lost(why) => Err(CommandError(format!(
+        // After an expiry the verdicts so far are reported: they may have taken hours.
+        RunEnd::Lost(why) if !ending.has_expired => Err(CommandError(format!(
             "{why}; check whether the service can be reached"
         ))),
-        _ => {
-            let interrupted = interrupted || abandoned;
-            Ok((
-                runs,
-                Completion {
-                    interrupted,
-                    has_leftovers,
-                },
-            ))
-        }
+        _ => Ok((runs, ending)),
     }
 }
 
@@ -191,6 +265,7 @@ mod tests {
         let left = |interrupted, has_leftovers| Completion {
             interrupted,
             has_leftovers,
+            has_expired: false,
         };
         assert_eq!(Completion::clean(false).status(0), 0);
         assert_eq!(left(false, true).status(0), 1);

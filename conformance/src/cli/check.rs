@@ -4,12 +4,14 @@ mod execute;
 mod options;
 pub(super) mod output;
 mod repeat;
+mod replay;
 
 use std::sync::Arc;
 use std::time::Instant;
 
 use lookback_command::print_diagnostic;
 use lookback_runner::check::find_case;
+use lookback_runner::recording::Recorder;
 
 use super::args::CheckArgs;
 use super::{CommandError, EXIT_ERROR, INTERRUPTED, aws, listen, load, print, setup};
@@ -31,6 +33,10 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
             args.at.endpoint.as_deref(),
         ));
         return Ok(0);
+    }
+
+    if let Some(path) = &args.replay {
+        return replay::run(args, path, &source, &corpus, &selection).await;
     }
 
     // Everything that can be checked without the target is checked first: a run may take long.
@@ -87,7 +93,13 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         }
     }
 
-    aws::agreed(args, &cases)?;
+    aws::plan::agree(
+        &args.aws,
+        args.budget,
+        &args.at.region,
+        aws::plan::of_cases(args, &corpus.cases, &cases),
+    )
+    .await?;
     let mut signals = listen()?;
     let setup = tokio::select! {
         setup = setup::target(args, lacks) => setup?,
@@ -98,10 +110,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     };
     setup.one_clock().await?;
     let policy = args.policy(&corpus, &expected, Some(&setup));
-    let options = Options {
-        shared: Arc::new(Shared::lacking(declared)),
-        ..args.run_options(policy, store.clone())
-    };
+    let mut options = args.run_options(policy, store.clone());
     let movable_clock = setup.description.movable_clock;
     match &store {
         Some(store) => {
@@ -118,6 +127,22 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
             selection.drop_slow_cases(&mut cases, |case| args.has_time_for(case, movable_clock))?
         }
     }
+
+    let recorder = args
+        .record
+        .as_ref()
+        .map(|path| {
+            Recorder::create(
+                path,
+                setup.target().as_ref(),
+                &cases,
+                &options,
+                &args.lacks,
+                &setup.caller,
+            )
+        })
+        .transpose()?;
+    options.shared = Arc::new(Shared::lacking(declared).with_recorder(recorder.clone()));
 
     let started = Instant::now();
     let (mut runs, ending) = match &setup.aws {
@@ -188,6 +213,10 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
             "recorded histories do not have their known verdicts",
         )
         .and_ending(ending.status(0));
+    let outcome = match recorder.and_then(|it| it.problem()) {
+        Some(problem) => outcome.and(EXIT_ERROR, &problem),
+        None => outcome,
+    };
 
     output.print(&report, &outcome);
     if report.exit_status() != 0 {

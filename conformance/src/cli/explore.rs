@@ -16,6 +16,7 @@ use lookback_traffic::program::Programs;
 use super::at::At;
 use super::{CommandError, INTERRUPTED, listen, print};
 use crate::aws::names::now_ms;
+use crate::case::Case;
 use crate::corpus::Source;
 use crate::explore::campaign::{CampaignControl, CampaignResult, Pair, Plan, explore_shard};
 use crate::explore::expectations::Expectations;
@@ -78,8 +79,12 @@ struct Session<'a> {
 
 impl Session<'_> {
     async fn explore(&mut self, matchers: Matchers) -> Result<u8, CommandError> {
-        let (args, focus) = (self.args, self.args.focus()?);
-        super::setup::located(args.target.as_deref(), args.at.endpoint.is_some())?;
+        let args = self.args;
+        args.focus()?;
+        super::setup::located(
+            args.target.as_deref(),
+            args.at.endpoint.is_some() || args.aws.aws,
+        )?;
         let saved = args
             .regressions
             .as_deref()
@@ -90,7 +95,21 @@ impl Session<'_> {
             .seed
             .or(self.expectations.seed)
             .unwrap_or_else(|| now_ms() % 1_000_000);
+        if args.aws.aws {
+            return self.explore_aws(matchers, seed, &saved).await;
+        }
         let target = Service::connect(args.at.clone(), args.model_settings(seed)).await?;
+        self.explore_service(target, matchers, seed, &saved).await
+    }
+
+    async fn explore_service(
+        &mut self,
+        target: Service,
+        matchers: Matchers,
+        seed: u64,
+        saved: &[Case],
+    ) -> Result<u8, CommandError> {
+        let (args, focus) = (self.args, self.args.focus()?);
         let against = At {
             endpoint: Some(args.against.clone()),
             clock_url: None,
@@ -99,7 +118,8 @@ impl Session<'_> {
         };
         let reference = Service::connect(against, Default::default()).await?;
         let (pair, plan) = self.item_campaign(&target, &reference, matchers, seed)?;
-        let mut settings = args.recovery_settings(seed, target.has_movable_clock)?;
+        let mut settings =
+            args.recovery_settings(seed, target.has_movable_clock, target.prefix.as_deref())?;
         settings.gate = self.expectations.gate(args.tier);
         let sdk = SdkCheck::default();
         let factory = if args.sdk {
@@ -123,7 +143,7 @@ impl Session<'_> {
             summary.lost.is_none() && (plan.keeps_going || !summary.has_new_findings())
         };
         let recovery = async {
-            explorer.replay(&saved, &mut summary).await;
+            explorer.replay(saved, &mut summary).await;
             if focus != Focus::Items && continues(&summary) {
                 explorer.explore(&mut summary).await;
             }
@@ -193,11 +213,11 @@ impl Session<'_> {
             .iter()
             .any(|it| it.has_movable_clock && !it.is_in_process);
         let pair = Pair {
-            target: target.factory.clone(),
+            target: target.item_factory(),
             reference: reference.factory.clone(),
             permitted: Arc::new(EquivalentMessages::load(&self.source)?),
             matchers: Arc::new(matchers),
-            prefix: crate::run::Options::new().prefix,
+            prefix: target.item_prefix(),
             tears_down: !(target.is_in_process && reference.is_in_process),
         };
         let plan = Plan {

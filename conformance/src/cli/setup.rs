@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use lookback_client::account::describe_account;
-use lookback_client::connect::connect_aws;
+use lookback_client::connect::{ConnectError, connect_paced};
 use lookback_client::credentials::credentials;
 use lookback_reference::Settings;
 
 use super::CommandError;
 use super::args::{AwsArgs, CheckArgs};
+use super::at::At;
+use crate::aws::shared_bucket::SharedBucket;
 use crate::case::Need;
 use crate::run::Options;
 use crate::serve::ChoiceMode;
@@ -27,6 +29,8 @@ pub struct Setup {
     pub is_own: bool,
     /// Set for real DynamoDB, which needs a final clean-up.
     pub aws: Option<Arc<RateLimitedTarget>>,
+    /// On real DynamoDB, the line that names the account and the caller.
+    pub caller: String,
     /// Keeps the reference server alive.
     pub running: Option<Running>,
 }
@@ -60,6 +64,7 @@ impl Setup {
             is_own,
             aws: None,
             running,
+            caller: String::new(),
         }
     }
 }
@@ -87,19 +92,14 @@ pub async fn target(
 ) -> Result<Setup, CommandError> {
     let settings = args.model_settings();
     if args.aws.aws {
-        let target = aws(
-            &args.aws,
-            args.at.endpoint.as_deref(),
-            &args.at.region,
-            lacks,
-        )
-        .await?;
+        let (target, caller) = aws_at(&args.aws, &args.at, lacks).await?;
         let shared = target.clone();
         return Ok(Setup {
             description: target.describe().clone(),
             factory: Box::new(move || shared.clone()),
             is_own: false,
             aws: Some(target),
+            caller,
             running: None,
         });
     }
@@ -119,6 +119,7 @@ pub async fn target(
                 is_own: true,
                 aws: None,
                 running: None,
+                caller: String::new(),
             })
         }
         None => {
@@ -140,14 +141,42 @@ pub async fn aws(
     region: &str,
     lacks: impl IntoIterator<Item = Need>,
 ) -> Result<Arc<RateLimitedTarget>, CommandError> {
+    let at = At {
+        endpoint: url.map(str::to_owned),
+        region: region.to_owned(),
+        ..At::default()
+    };
+    Ok(aws_at(args, &at, lacks).await?.0)
+}
+
+/// Like [`aws`], with `--s3-endpoint`. Also returns the line that names the account.
+///
+/// # Errors
+/// Those of [`aws`], or `--bucket` cannot be listed.
+pub async fn aws_at(
+    args: &AwsArgs,
+    at: &At,
+    lacks: impl IntoIterator<Item = Need>,
+) -> Result<(Arc<RateLimitedTarget>, String), CommandError> {
+    let (url, region) = (at.endpoint.as_deref(), &at.region);
     let credentials = credentials(region, args.profile_name.as_deref()).await;
     let credentials = credentials.map_err(|error| CommandError(error.to_string()))?;
     let suffix = url.map_or_else(String::new, |url| format!(" at {url}"));
     let account = describe_account(&credentials, region, url).await;
     lookback_command::print_diagnostic(&format!("{account}, {region}{suffix}"));
-    Ok(Arc::new(
-        connect_aws(credentials, region, url, lacks).await?,
-    ))
+    let mut endpoint = Endpoint::aws(credentials, region, url).without(lacks);
+    if let Some(s3) = &at.s3_endpoint {
+        endpoint = endpoint.with_s3(s3).map_err(ConnectError::S3Endpoint)?;
+    }
+    let mut endpoint: Arc<dyn Target> = Arc::new(endpoint);
+    if let Some(location) = &args.bucket {
+        endpoint = Arc::new(SharedBucket::new(endpoint, location.clone()));
+    }
+    let target = connect_paced(endpoint).await?;
+    if let (Some(location), Some(buckets)) = (&args.bucket, target.buckets()) {
+        buckets.names().await.map_err(|why| CommandError(format!("--bucket {location}: {why}; give a bucket in {region} that the policy allows (docs/aws.md)")))?;
+    }
+    Ok((Arc::new(target), account))
 }
 
 /// The settings of an embedded model for `--choices` and `--seed`.

@@ -19,6 +19,7 @@ use lookback_command::print_diagnostic;
 use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
+use super::aws::{Completion, plan};
 use super::history::check::contract;
 use super::{CommandError, listen, print};
 use crate::aws::clean::clean;
@@ -59,6 +60,24 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
         Some(folder) => saved::load(folder)?,
         None => Vec::new(),
     };
+    let estimate = async {
+        let estimate = Default::default();
+        let saved = known
+            .iter()
+            .map(|(path, run)| Load::of(run, path, args.choices));
+        for load in saved.chain([first.clone()]) {
+            plan::add_load(
+                &estimate,
+                load.seed,
+                &load.profile,
+                load.clients,
+                load.seconds,
+            )
+            .await;
+        }
+        Ok((format!("a soak with --seed {seed}"), estimate))
+    };
+    plan::agree(&args.aws, args.budget, &args.at.region, estimate).await?;
     let mut worst = 0;
     for (path, run) in known {
         let load = Load::of(&run, &path, args.choices);
@@ -170,7 +189,10 @@ impl Load {
             clients: self.clients,
             seconds: self.seconds,
             wait_s_max: args.max_wait,
-            prefix: crate::run::Options::new().prefix,
+            prefix: loaded.aws.as_ref().map_or_else(
+                || crate::run::Options::new().prefix,
+                |run| run.prefix.clone(),
+            ),
             restart: args.restart_cmd.clone(),
             header: Header {
                 version: VERSION,
@@ -182,13 +204,16 @@ impl Load {
             },
             file: args.history.clone(),
         };
-        if !loaded.is_own {
+        if !loaded.is_own && loaded.aws.is_none() {
             eprintln!("every name of this run starts with {}", plan.prefix);
         }
         let started = Instant::now();
         let recorded = run_plan(&plan, &options, &loaded, &mut signals).await;
         let took_s = started.elapsed().as_secs_f64();
-        if !loaded.is_own {
+        let mut ending = Completion::clean(false);
+        if let Some(run) = &loaded.aws {
+            ending = run.finish(&mut signals).await;
+        } else if !loaded.is_own {
             clean_up(&loaded, &plan.prefix, &mut signals).await;
         }
         let mut report = Report::judge(recorded?, contract, args.search_steps);
@@ -204,8 +229,8 @@ impl Load {
             eprintln!("saved as {}", path.display());
         }
         Ok(RunOutcome {
-            status,
-            interrupted: report.recorded.interrupted,
+            status: worse(status, ending.status(status)),
+            interrupted: report.recorded.interrupted || !ending.is_complete(),
         })
     }
 
@@ -269,7 +294,13 @@ async fn run_plan(
         .faulty
         .as_ref()
         .map(|(target, proxy)| (target.clone(), proxy));
-    let stop = until_interrupted(signals);
+    let expired = async { Some(loaded.aws.as_ref()?.target.until_expired().await) };
+    let stop = async {
+        tokio::select! {
+            () = until_interrupted(signals) => {}
+            Some(_) = expired => {}
+        }
+    };
     let done = soak_with(
         plan,
         options,

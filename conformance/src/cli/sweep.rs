@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::args::SweepArgs;
+use super::args::{AwsArgs, SweepArgs};
 use super::{CommandError, print, setup};
 use crate::aws::clean::{CleanupReport, clean, dry_run};
 use crate::aws::names::{ResourceFilter, now_ms};
+use crate::aws::shared_bucket::SharedBucket;
 use crate::target::Target;
 use lookback_client::RateLimitedTarget;
 
@@ -21,7 +22,7 @@ const EXIT_LEFTOVERS: u8 = 1;
 pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     if args.aws.aws && !args.aws.i_accept_costs && !args.dry_run {
         return Err(CommandError(format!(
-            "sweep --aws deletes tables and backups in {}; add --i-accept-costs to go on, or --dry-run to look first",
+            "sweep --aws deletes tables, backups and buckets in {}; add --i-accept-costs to go on, or --dry-run to look first",
             args.at.region
         )));
     }
@@ -34,6 +35,10 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
         locks.push(lock);
     }
     let target = target(args).await?;
+    let of_runs: Arc<dyn Target> = match &args.aws.bucket {
+        Some(location) => Arc::new(SharedBucket::new(target.clone(), location.clone())),
+        None => target.clone(),
+    };
     let filter = ResourceFilter {
         prefix: args.prefix.clone(),
         older_than: args.older_than,
@@ -42,7 +47,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
         held,
     };
     let (mut text, report) = if args.dry_run {
-        let (resources, report) = dry_run(target.as_ref(), &filter)
+        let (resources, report) = dry_run(of_runs.as_ref(), &filter)
             .await
             .map_err(CommandError)?;
         let lines = resources
@@ -52,7 +57,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     } else {
         let limit = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
         let on_progress = |line: &str| print(&format!("{line}\n"));
-        let report = clean(target.as_ref(), &filter, limit, on_progress).await;
+        let report = clean(of_runs.as_ref(), &filter, limit, on_progress).await;
         (String::new(), report.map_err(CommandError)?)
     };
     text.push_str(&summary(args, &report));
@@ -100,7 +105,11 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
 async fn target(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandError> {
     let url = args.at.endpoint.as_deref();
     if args.aws.aws {
-        return setup::aws(&args.aws, url, &args.at.region, []).await;
+        let whole_account = AwsArgs {
+            bucket: None,
+            ..args.aws.clone()
+        };
+        return Ok(setup::aws_at(&whole_account, &args.at, []).await?.0);
     }
     let url = url.unwrap_or_default();
     let endpoint = args.at.connect(url, "endpoint").await?;

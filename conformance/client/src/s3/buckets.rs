@@ -5,7 +5,8 @@ use futures::future::BoxFuture;
 use crate::Unreachable;
 
 /// Why an S3 request failed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum S3Error {
     /// The endpoint is not an S3, or does not implement the request.
     #[error("no S3 at {0}")]
@@ -43,6 +44,10 @@ pub struct FetchedObject {
 
 /// Buckets and objects of a target.
 pub trait Buckets: Send + Sync {
+    /// Whether these buckets are only key prefixes in one real bucket.
+    fn are_prefixes(&self) -> bool {
+        false
+    }
     /// Creates a bucket.
     fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>>;
     /// The names of the account's buckets.

@@ -1,6 +1,7 @@
 //! Signed S3 requests whose bodies are held in memory.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use aws_credential_types::Credentials;
@@ -10,6 +11,7 @@ use rusty_s3::{Bucket, S3Action, UrlStyle};
 use url::Url;
 
 use super::{Buckets, FetchedObject, ListedObject, S3Error};
+use crate::credentials::CredentialCache;
 use crate::http::{HttpClient, HttpResponse};
 use crate::pagination::Cursors;
 use crate::sign::Signer;
@@ -23,6 +25,8 @@ pub struct S3Client {
     url: Url,
     region: String,
     credentials: Credentials,
+    /// Set on AWS, where it replaces `credentials`.
+    aws_credentials: Option<Arc<CredentialCache>>,
     http: HttpClient,
 }
 
@@ -46,12 +50,25 @@ impl S3Client {
             http: HttpClient::default(),
             region: region.to_owned(),
             credentials: identities.credentials(Caller::Own),
+            aws_credentials: None,
             url: parsed,
         };
         remote
             .bucket("probe")
             .map(|_| remote)
             .map_err(|error| error.to_string())
+    }
+
+    /// Amazon S3 in a region, with credentials that are renewed.
+    pub(crate) fn aws(
+        url: &str,
+        region: &str,
+        credentials: Arc<CredentialCache>,
+    ) -> Result<Self, String> {
+        Ok(Self {
+            aws_credentials: Some(credentials),
+            ..Self::new(url, &Identities::new("", "", region))?
+        })
     }
 
     fn bucket(&self, name: &str) -> Result<Bucket, S3Error> {
@@ -80,10 +97,35 @@ impl S3Client {
         url: &Url,
         body: Option<Vec<u8>>,
     ) -> Result<HttpResponse, Unreachable> {
+        let Some(cache) = &self.aws_credentials else {
+            return self.request_as(&self.credentials, method, url, body).await;
+        };
+        let credentials = cache.get().await?;
+        let answer = self
+            .request_as(&credentials, method, url, body.clone())
+            .await?;
+        if answer.status < 400 || !String::from_utf8_lossy(&answer.body).contains("ExpiredToken") {
+            return Ok(answer);
+        }
+        // The body of this error repeats the token, so it is not passed on.
+        let renewed = cache.renew(&credentials).await;
+        let renewed = renewed.ok_or_else(|| {
+            Unreachable::Broken("S3 rejects the credentials as expired".to_owned())
+        })?;
+        self.request_as(&renewed, method, url, body).await
+    }
+
+    async fn request_as(
+        &self,
+        credentials: &Credentials,
+        method: &str,
+        url: &Url,
+        body: Option<Vec<u8>>,
+    ) -> Result<HttpResponse, Unreachable> {
         let signer = Signer {
             service: "s3",
             region: &self.region,
-            credentials: &self.credentials,
+            credentials,
         };
         let signed = body.as_deref().unwrap_or_default();
         let headers = signer.headers(method, url.as_str(), &[], signed)?;
@@ -183,7 +225,13 @@ impl Buckets for S3Client {
 
     fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
         Box::pin(async move {
-            let listed = self.send("GET", &self.url, "the buckets", None).await?;
+            let mut url = self.url.clone();
+            if self.aws_credentials.is_some() {
+                // By default AWS also lists the buckets of other regions, which this client cannot address.
+                url.query_pairs_mut()
+                    .append_pair("bucket-region", &self.region);
+            }
+            let listed = self.send("GET", &url, "the buckets", None).await?;
             bucket_names(&String::from_utf8_lossy(&listed.bytes))
         })
     }

@@ -29,7 +29,7 @@ pub enum RunEnd {
     Lost(String),
 }
 
-/// Runs the cases until the last one, the first signal, or the loss of the target. Cases that were not run
+/// Runs the cases until the last one, the first signal, or the loss of the target or its credentials. Cases that were not run
 /// to their end are *indeterminate*.
 pub async fn run(
     target: &Arc<RateLimitedTarget>,
@@ -53,6 +53,8 @@ pub async fn run(
         },
     );
     let ended = tokio::select! {
+        biased;
+        why = target.until_expired() => RunEnd::Lost(why.to_owned()),
         runs = running => match runs {
             Ok(runs) => return (runs, RunEnd::Whole),
             Err(lost) => RunEnd::Lost(lost.to_string()),
@@ -69,7 +71,7 @@ pub async fn run(
     (runs, ended)
 }
 
-fn not_run(case: &Case) -> CaseRun {
+pub(crate) fn not_run(case: &Case) -> CaseRun {
     CaseRun {
         id: case.id.clone(),
         verdict: Verdict::Indeterminate,

@@ -31,7 +31,11 @@ pub(super) async fn list(
     filter: &ResourceFilter,
 ) -> Result<Inventory, String> {
     let mut found = Inventory::default();
-    for caller in [Caller::Own, Caller::OtherRegion] {
+    let second = lookback_client::partition::other_region(&target.describe().identities.region);
+    for caller in [Caller::Own]
+        .into_iter()
+        .chain(second.map(|_| Caller::OtherRegion))
+    {
         if let Err(why) = list_as(target, caller, filter, &mut found).await {
             let region = target.describe().identities.of(caller).2.to_owned();
             let why = format!("cannot list what is in {region}: {why}");
@@ -41,11 +45,42 @@ pub(super) async fn list(
             found.unseen.push(why);
         }
     }
-    if let Err(why) = list_buckets(target, filter, &mut found).await {
+    if target
+        .buckets()
+        .is_some_and(|buckets| buckets.are_prefixes())
+    {
+        list_running_exports(target, filter, &mut found).await?;
+        list_buckets(target, filter, &mut found)
+            .await
+            .map_err(|why| format!("cannot list --bucket: {why}"))?;
+    } else if let Err(why) = list_buckets(target, filter, &mut found).await {
         found.unseen.push(format!("cannot list the buckets: {why}"));
     }
     found.resources.sort();
     Ok(found)
+}
+
+/// Adds the exports that are still running: in a bucket that stays, they would leave files after the clean-up.
+async fn list_running_exports(
+    target: &dyn Target,
+    filter: &ResourceFilter,
+    found: &mut Inventory,
+) -> Result<(), String> {
+    for export in pages(target, Caller::Own, &EXPORTS).await? {
+        let text = |member: &str| {
+            export
+                .get(member)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+        };
+        let table = text("ExportArn").split('/').nth(1).unwrap_or_default();
+        if text("ExportStatus") == "IN_PROGRESS" && filter.classify(table) == Disposition::Wanted {
+            found
+                .resources
+                .push(Resource::RunningExport(text("ExportArn").to_owned()));
+        }
+    }
+    Ok(())
 }
 
 /// Adds the buckets of runs. A target without S3 has none.
@@ -149,6 +184,14 @@ const BACKUPS: Listing<'static> = Listing {
     with: Some(("BackupType", "ALL")),
 };
 
+const EXPORTS: Listing<'static> = Listing {
+    operation: "ListExports",
+    elements: "ExportSummaries",
+    cursor: "NextToken",
+    start: "NextToken",
+    with: None,
+};
+
 async fn pages(
     target: &dyn Target,
     caller: Caller,
@@ -158,7 +201,11 @@ async fn pages(
     let mut cursor: Option<Value> = None;
     let mut cursors = Cursors::default();
     loop {
-        let mut body = json!({ "Limit": 100 });
+        let mut body = if listing.operation == EXPORTS.operation {
+            json!({ "MaxResults": 25 })
+        } else {
+            json!({ "Limit": 100 })
+        };
         if let Some(body) = body.as_object_mut() {
             if let Some((name, value)) = listing.with {
                 body.insert(name.to_owned(), value.into());

@@ -15,6 +15,8 @@ pub(super) enum Resource {
     Table(Caller, String),
     /// A bucket's name.
     Bucket(String),
+    /// The ARN of an export that may still write files.
+    RunningExport(String),
 }
 
 impl fmt::Display for Resource {
@@ -23,6 +25,7 @@ impl fmt::Display for Resource {
             Self::Backup(_, arn) => write!(formatter, "backup {arn}"),
             Self::Table(Caller::Own, name) => write!(formatter, "table {name}"),
             Self::Table(_, name) => write!(formatter, "table {name} in the other region"),
+            Self::RunningExport(arn) => write!(formatter, "the files of export {arn}"),
             Self::Bucket(name) => write!(formatter, "bucket {name} with everything in it"),
         }
     }
@@ -46,6 +49,7 @@ pub(super) async fn remove(target: &dyn Target, resource: &Resource) -> Outcome 
     let (caller, operation, body) = match resource {
         Resource::Backup(caller, arn) => (*caller, "DeleteBackup", json!({ "BackupArn": arn })),
         Resource::Table(caller, name) => (*caller, "DeleteTable", json!({ "TableName": name })),
+        Resource::RunningExport(_) => return Outcome::Busy("it is still running".to_owned()),
         Resource::Bucket(name) => return remove_bucket(target, name).await,
     };
     let outcome = send(target, caller, operation, &body).await;
@@ -71,6 +75,10 @@ async fn remove_bucket(target: &dyn Target, name: &str) -> Outcome {
     };
     match buckets.remove(name).await {
         Ok(()) => Outcome::Accepted,
+        // A running export has added objects.
+        Err(error) if error.to_string().contains("BucketNotEmpty") => {
+            Outcome::Busy(error.to_string())
+        }
         Err(error) => Outcome::Refused(error.to_string()),
     }
 }

@@ -138,6 +138,7 @@ impl Outcome {
     pub fn and_ending(self, status: u8) -> Self {
         match status {
             INTERRUPTED => self.and(status, "the run was interrupted"),
+            EXIT_ERROR => self.and(status, "the credentials have expired"),
             _ => self.and(status, "the clean-up is incomplete"),
         }
     }

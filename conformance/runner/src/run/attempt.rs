@@ -14,6 +14,7 @@ use super::slots::Slot;
 use super::transient::{Probe, Transient};
 use super::{CaseRun, Failure, Options, TargetLost, Verdict};
 use crate::case::Case;
+use crate::recording::{Event, Tape};
 use crate::target::{Caller, Target};
 
 /// The maximum number of attempts per case.
@@ -34,7 +35,7 @@ pub(super) struct AmbiguousWrite {
 }
 
 /// State carried over from earlier attempts.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(super) struct Plan {
     /// The step that got HTTP 500 last, and in how many consecutive attempts.
     strikes: Option<(Vec<usize>, usize)>,
@@ -44,6 +45,8 @@ pub(super) struct Plan {
 /// The events that make the result of one attempt unreliable.
 pub(super) struct Attempt<'a> {
     pub plan: Plan,
+    /// Everything that a verdict depends on, apart from the case and the target, is read through this.
+    pub tape: &'a Tape,
     /// Set to ask for another attempt.
     next: &'a OnceLock<Plan>,
     /// The first write that may have been applied twice.
@@ -56,6 +59,17 @@ pub(super) struct Attempt<'a> {
     pub next_probe: Option<Probe>,
 }
 
+/// Runs a case by itself. `target` records to `tape`, or replays it.
+#[cfg(feature = "embedded")]
+pub(crate) async fn run_on_tape(
+    target: &dyn Target,
+    case: &Case,
+    options: &Options,
+    tape: &Tape,
+) -> Result<CaseRun, TargetLost> {
+    run(target, case, 0, options, &Slot::default(), tape).await
+}
+
 /// Runs a case until its result is reliable.
 pub(super) async fn run(
     target: &dyn Target,
@@ -63,13 +77,16 @@ pub(super) async fn run(
     number: usize,
     options: &Options,
     slot: &Slot,
+    tape: &Tape,
 ) -> Result<CaseRun, TargetLost> {
     let (mut plan, mut leftovers, mut took_s) = (Plan::default(), Vec::new(), 0.0);
     let mut attempts = 0;
     loop {
         let next = OnceLock::new();
+        tape.mark(|| Event::Attempt);
         let attempt = Attempt {
-            plan,
+            plan: tape.input("plan", plan),
+            tape,
             next: &next,
             ambiguous_write: None,
             backed_up: BTreeSet::new(),
@@ -86,7 +103,9 @@ pub(super) async fn run(
         let store = options.keeper.as_ref();
         let was_continued = store.is_some_and(|store| store.was_continued(&case.id));
         match next.into_inner() {
-            Some(next) if attempts < ATTEMPTS_MAX && !was_continued => plan = next,
+            Some(next) if attempts < ATTEMPTS_MAX && !was_continued && !tape.is_replay() => {
+                plan = next
+            }
             _ => {
                 return Ok(CaseRun {
                     leftovers,

@@ -47,9 +47,11 @@ impl Session<'_> {
         self.bind(&step.bind, &answer, step.observe)
     }
 
-    /// Sends the request of a step. A throttle or an HTTP 500 that the step expects is its answer.
+    /// Sends the request of a step. A throttle, a quota or an HTTP 500 that the step expects is its answer.
     async fn ask(&mut self, request: &Request, expectation: &Expectation) -> Result<Answer, Stop> {
-        let expected = |answer: &Answer| match answer.is_throttle() {
+        let expected = |answer: &Answer| match answer.is_throttle()
+            || answer.error() == Some("LimitExceededException")
+        {
             true => answer
                 .error()
                 .is_some_and(|error| expectation.allows_error(error)),

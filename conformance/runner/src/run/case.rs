@@ -13,6 +13,7 @@ use super::verdict::{CONTINUED_LATE, CaseRun, Failure, Verdict};
 use super::{Options, TargetLost, suspend};
 use crate::bind::Bindings;
 use crate::case::{Case, Need, Step};
+use crate::recording::{Event, Tape};
 use crate::target::Target;
 
 /// Runs a case. `number` makes its resource names unique within the run.
@@ -25,7 +26,15 @@ pub async fn run_case(
     number: usize,
     options: &Options,
 ) -> Result<CaseRun, TargetLost> {
-    attempt::run(target, case, number, options, &Slot::default()).await
+    attempt::run(
+        target,
+        case,
+        number,
+        options,
+        &Slot::default(),
+        &Tape::default(),
+    )
+    .await
 }
 
 /// Runs one attempt of a case.
@@ -74,8 +83,12 @@ pub(super) async fn run_attempt(
         observed: std::mem::take(&mut session.observed),
         ..case_result(case, verdict, reason, failure, started)
     };
+    session.attempt.tape.mark(|| Event::CleanUp);
     let run = session.conclude(run).await;
-    Ok(end(session, run).await)
+    if session.attempt.tape.is_replay() {
+        return Ok(run);
+    }
+    Ok(slot.lend_if_slow(end(session, run)).await)
 }
 
 /// Saves the verdict, then deletes the case's resources. The verdict comes first because it may have taken days.
@@ -114,7 +127,7 @@ fn session<'a>(
     attempt: Attempt<'a>,
 ) -> Session<'a> {
     let description = target.describe();
-    let prefix = format!("{}-{number}", options.prefix);
+    let prefix = attempt.tape.input("prefix", options.case_prefix(number));
     let mut bindings = Bindings::new();
     bindings.set("case", prefix.as_str());
     bindings.set(

@@ -8,7 +8,7 @@ use crate::case::TableSpec;
 use crate::target::Request;
 
 /// The owner of a resource, according to its ARN.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) struct Identity {
     pub partition: String,
     pub region: String,
@@ -45,11 +45,9 @@ impl Session<'_> {
                 .any(|name| mentions(steps, name)) =>
             {
                 let shared = self.options.shared.clone();
-                shared
-                    .identity
-                    .get_or_try_init(|| self.probe())
+                let tape = self.attempt.tape;
+                tape.shared_input("identity", &shared.identity, self.probe())
                     .await?
-                    .clone()
             }
             None => return Ok(()),
         };
@@ -81,7 +79,7 @@ impl Session<'_> {
             "123456789012"
         };
         Ok(Identity::of_arn(arn).unwrap_or_else(|| Identity {
-            partition: "aws".to_owned(),
+            partition: lookback_client::partition::of(&keys.region).name.to_owned(),
             region: keys.region.clone(),
             account: account.to_owned(),
         }))

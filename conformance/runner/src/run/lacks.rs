@@ -126,10 +126,15 @@ impl Lacks {
                 Vec::from_iter(features).join(", ")
             ));
         }
-        Ok(Self {
+        Ok(Self::unchecked(names))
+    }
+
+    /// Declares names that were validated earlier.
+    pub(crate) fn unchecked(names: &[String]) -> Self {
+        Self {
             declared: names.iter().cloned().collect(),
             ..Self::default()
-        })
+        }
     }
 
     /// The declared names that are needs of cases.

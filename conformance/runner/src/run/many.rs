@@ -11,6 +11,7 @@ use super::poll::estimated_idle_s;
 use super::slots::Slots;
 use super::{CaseRun, Options, attempt, rerun};
 use crate::case::Case;
+use crate::recording::Tape;
 use crate::target::Target;
 
 /// The target has become unreachable. The text names the case and the step.
@@ -72,8 +73,34 @@ pub(super) async fn run_concurrently(
             if let Some(skipped) = health.start(case) {
                 return Ok(skipped);
             }
-            let run = attempt::run(target.as_ref(), case, number, options, &slot).await?;
-            Ok(health.end(target.as_ref(), options, case, run).await)
+            let Some(recorder) = &options.shared.recorder else {
+                let run = attempt::run(
+                    target.as_ref(),
+                    case,
+                    number,
+                    options,
+                    &slot,
+                    &Tape::default(),
+                )
+                .await?;
+                return Ok(health.end(target.as_ref(), options, case, run).await);
+            };
+            let tape = Tape::recording();
+            let run = attempt::run(
+                &tape.around(target.as_ref()),
+                case,
+                number,
+                options,
+                &slot,
+                &tape,
+            )
+            .await?;
+            let own_verdict = run.verdict;
+            let run = health.end(target.as_ref(), options, case, run).await;
+            recorder
+                .append(case, &run, run.verdict != own_verdict, tape)
+                .await;
+            Ok(run)
         })
         .collect();
     let mut results = Vec::with_capacity(runs.len());

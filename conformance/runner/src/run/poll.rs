@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use super::Answer;
 use super::items::INDEX_WITHIN_S;
 use super::session::{Session, Stop};
+use super::slots::SLOW;
 use super::suspend::Pause;
 use super::verdict::CUT_SHORT;
 use crate::case::{Case, Step, generated};
@@ -177,7 +178,13 @@ impl Poll {
             let stuck = &session.options.shared.stuck_polls;
             if self.passed_s >= extended_s {
                 stuck.fetch_add(1, Ordering::Relaxed);
-            } else if self.can_fail && stuck.load(Ordering::Relaxed) < STUCK_POLLS_MAX {
+            } else if self.can_fail
+                && session
+                    .attempt
+                    .tape
+                    .input("stuck_polls", stuck.load(Ordering::Relaxed))
+                    < STUCK_POLLS_MAX
+            {
                 self.allowed_s = extended_s;
             }
             return false;
@@ -219,7 +226,7 @@ impl Poll {
             .as_ref()
             .is_some_and(|(_, since_s)| self.passed_s - since_s > IDLE_S)
         {
-            session.slot.release().await;
+            session.slot.release();
         }
         let pause_s = self
             .next_s
@@ -231,7 +238,10 @@ impl Poll {
             .await
             .map_err(|error| Stop::Indeterminate(error.to_string()))?;
         self.passed_s += pause_s;
-        self.passed_s = self.elapsed_s();
+        self.passed_s = session.attempt.tape.seconds("polled_s", self.elapsed_s());
+        if self.passed_s > SLOW.as_secs_f64() {
+            session.slot.lend();
+        }
         if self.every_s.is_none() {
             self.next_s = (self.next_s * 1.5).min(self.longest_s);
         }

@@ -112,12 +112,12 @@ impl Session<'_> {
         }
         let mut poll = Poll::new(self, SETTLE_WITHIN_S, None).without_verdict();
         loop {
-            if self
+            let skips = self
                 .options
                 .shared
                 .skips_backup_wait
-                .load(Ordering::Relaxed)
-            {
+                .load(Ordering::Relaxed);
+            if self.attempt.tape.input("skips_backup_wait", skips) {
                 return Ok(());
             }
             let answer = self.send(request.clone(), |_| false).await?;

@@ -7,13 +7,26 @@ use super::Options;
 use super::attempt::AmbiguousWrite;
 use super::propagation;
 use super::session::{Session, Stop};
+use crate::aws::shared_bucket::needs_own_bucket;
 use crate::pattern::Difference;
+use crate::recording::Event;
 use crate::resume::keeper::is_read;
 use crate::target::retry::Backoff;
 use crate::target::{Request, Unreachable};
 
 /// Connection attempts before a target is given up. They allow for the restart of a crashed service.
 const TRIES: u32 = 6;
+
+/// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
+const QUOTA_PAUSE_S: f64 = 10.0;
+
+/// Whether too many restores, exports, imports or table operations are running in the account.
+fn is_concurrency_quota(answer: &Answer) -> bool {
+    let message = answer.message().unwrap_or_default().to_ascii_lowercase();
+    answer.error() == Some("LimitExceededException")
+        && (message.contains("simultaneous") || message.contains("concurrent"))
+        && !message.contains("per table")
+}
 
 /// Pauses with exponential backoff before a reconnection. Returns false if no attempt is left.
 pub async fn wait_to_reconnect(options: &Options, tries: &mut u32) -> bool {
@@ -49,7 +62,14 @@ impl Session<'_> {
         if let Some(why) = self.options.shared.lacks.of_request(request) {
             return Err(Stop::Unsupported(why));
         }
+        if self.target.buckets().is_some_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
+            return Err(Stop::Unsupported(
+                "needs a bucket of its own: run it without --bucket".to_owned(),
+            ));
+        }
         self.record(request)?;
+        self.attempt.tape.mark(|| Event::Step(self.step()));
+        let mut quota_waited_s = 0.0;
         let mut backoff = Backoff::new(self.options.reconnect_pause / 50);
         let mut server_error = None;
         // The only documented rate limit whose period is longer than the backoff.
@@ -58,6 +78,26 @@ impl Session<'_> {
             let answer = self.send_once(request).await?;
             if answer.is_ok() || expected(&answer) {
                 break answer;
+            }
+            if answer.is_expired_token() && request.headers.is_empty() {
+                return Err(Stop::TargetLost(format!(
+                    "{}: the credentials have expired; renew them",
+                    self.step()
+                )));
+            }
+            // A real account shares these quotas between all cases and its other users.
+            if self.target.describe().name == "aws" && is_concurrency_quota(&answer) {
+                if quota_waited_s >= self.options.poll_s_max() {
+                    return Err(Stop::Indeterminate(format!(
+                        "{}: {}",
+                        self.step(),
+                        answer.outline()
+                    )));
+                }
+                self.slot.lend();
+                self.wait_interruptibly(QUOTA_PAUSE_S).await?;
+                quota_waited_s += QUOTA_PAUSE_S;
+                continue;
             }
             if answer.is_throttle() && std::mem::take(&mut is_once_a_minute) {
                 self.wait_interruptibly(60.0).await?;

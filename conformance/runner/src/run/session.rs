@@ -149,10 +149,12 @@ impl Session<'_> {
             return Ok(0.0);
         }
         let known = &self.options.shared.clock_ahead_s;
-        let ahead_s = known.get_or_try_init(|| clock_ahead_s(self.target)).await;
-        ahead_s
-            .copied()
-            .map_err(|error| Stop::Indeterminate(error.to_string()))
+        let ahead_s = self
+            .attempt
+            .tape
+            .shared_input("clock_ahead_s", known, clock_ahead_s(self.target))
+            .await;
+        ahead_s.map_err(|error| Stop::Indeterminate(error.to_string()))
     }
 
     /// Substitutes every `${name}` in a value.

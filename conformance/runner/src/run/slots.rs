@@ -1,33 +1,61 @@
 //! Limits the number of cases that run concurrently.
 //!
-//! A case releases its slot while it only waits, so that waits overlap. Afterwards it has priority over cases that have not
-//! started: otherwise its next wait would begin only at the end of the run.
+//! A case releases its slot while it only waits, so that waits overlap. Afterwards it must continue promptly, or the wait would
+//! be longer than the case says. So it goes ahead of all unstarted cases, and borrows the slot of a case that only polls.
 
-use std::sync::Arc;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+
+/// After this time, a poll or a clean-up is assumed to be waiting for the service.
+pub(super) const SLOW: Duration = Duration::from_secs(2);
 
 /// The slots of one run.
 pub(super) struct Slots {
+    count: usize,
+    pool: Arc<Pool>,
+    /// Keeps unstarted cases in order.
+    admission: tokio::sync::Mutex<()>,
+}
+
+#[derive(Debug)]
+struct Pool {
+    /// One permit for each case that may send requests at full speed.
     permits: Arc<Semaphore>,
-    /// Cases that have not started queue here, so that at most one of them is ahead of a resumed case in the queue for permits.
-    admission: Mutex<()>,
+    /// The number of cases that hold, have lent or are queueing for a permit.
+    active: watch::Sender<usize>,
 }
 
 impl Slots {
     pub fn new(count: usize) -> Self {
+        let count = count.max(1);
+        let pool = Pool {
+            permits: Arc::new(Semaphore::new(count)),
+            active: watch::Sender::new(0),
+        };
         Self {
-            permits: Arc::new(Semaphore::new(count.max(1))),
-            admission: Mutex::new(()),
+            count,
+            pool: Arc::new(pool),
+            admission: tokio::sync::Mutex::new(()),
         }
     }
 
     /// Waits until a new case may start.
     pub async fn admit(&self) -> Slot {
         let _first_in_line = self.admission.lock().await;
+        // The sender lives as long as `self`.
+        drop(
+            self.pool
+                .active
+                .subscribe()
+                .wait_for(|active| *active < self.count)
+                .await,
+        );
         let slot = Slot {
-            permits: Some(self.permits.clone()),
-            ..Slot::default()
+            pool: Some(self.pool.clone()),
+            state: Mutex::default(),
         };
         slot.acquire().await;
         slot
@@ -37,22 +65,61 @@ impl Slots {
 /// The permission of one case to run. The default belongs to no run and never blocks.
 #[derive(Debug, Default)]
 pub(super) struct Slot {
-    permits: Option<Arc<Semaphore>>,
-    held: Mutex<Option<OwnedSemaphorePermit>>,
+    pool: Option<Arc<Pool>>,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    is_active: bool,
+    permit: Option<OwnedSemaphorePermit>,
 }
 
 impl Slot {
-    /// Lets another case run.
-    pub async fn release(&self) {
-        *self.held.lock().await = None;
+    /// Lets any other case run.
+    pub fn release(&self) {
+        let state = std::mem::take(&mut *self.state());
+        if let (Some(pool), true) = (&self.pool, state.is_active) {
+            pool.active.send_modify(|active| *active -= 1);
+        }
+    }
+
+    /// Lets a case continue after its wait, but no new case start.
+    pub fn lend(&self) {
+        self.state().permit = None;
+    }
+
+    /// Runs `work`, and lends the slot if that is [`SLOW`].
+    pub async fn lend_if_slow<T>(&self, work: impl Future<Output = T>) -> T {
+        let mut work = pin!(work);
+        if self.pool.is_some()
+            && let Ok(result) = tokio::time::timeout(SLOW, &mut work).await
+        {
+            return result;
+        }
+        self.lend();
+        work.await
     }
 
     /// Waits until the case may continue.
     pub async fn acquire(&self) {
-        let mut held = self.held.lock().await;
-        if let (Some(permits), None) = (&self.permits, &*held) {
-            // The semaphore is never closed.
-            *held = permits.clone().acquire_owned().await.ok();
+        let Some(pool) = &self.pool else { return };
+        if std::mem::replace(&mut self.state().is_active, true) {
+            return;
         }
+        pool.active.send_modify(|active| *active += 1);
+        // The semaphore is never closed.
+        let permit = pool.permits.clone().acquire_owned().await.ok();
+        self.state().permit = permit;
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Slot {
+    fn drop(&mut self) {
+        self.release();
     }
 }

@@ -50,7 +50,7 @@ pub(super) struct Transient {
 }
 
 /// How a further attempt treats a step whose request may itself have ended the status.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub(super) enum Probe {
     /// Omits the request, and checks that the status lasts for `lasts_s`.
     Control { path: Vec<usize>, lasts_s: f64 },

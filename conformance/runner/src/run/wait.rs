@@ -21,6 +21,7 @@ impl Session<'_> {
         if Duration::try_from_secs_f64(seconds).is_err() {
             return Err(self.fail_with("a time", &seconds.to_string()));
         }
+        self.attempt.tape.require("wait_s", seconds);
         if self.is_virtual() {
             return self.sleep(seconds).await;
         }
@@ -33,7 +34,7 @@ impl Session<'_> {
         if seconds < LONG_S {
             return self.sleep(seconds).await;
         }
-        self.slot.release().await;
+        self.slot.release();
         let waited = self.wait_interruptibly(seconds).await;
         self.slot.acquire().await;
         waited
@@ -41,10 +42,16 @@ impl Session<'_> {
 
     pub(super) async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
         let mut left_s = seconds;
+        // An estimate simulates waits of months, which must not take millions of steps.
+        let interval_s = if self.options.wait_s_max.is_finite() && !self.attempt.tape.is_replay() {
+            INTERRUPT_CHECK_S
+        } else {
+            seconds
+        };
         while left_s > 0.0 {
             self.check_interrupted()?;
-            self.sleep(left_s.min(INTERRUPT_CHECK_S)).await?;
-            left_s -= INTERRUPT_CHECK_S;
+            self.sleep(left_s.min(interval_s)).await?;
+            left_s -= interval_s;
         }
         Ok(())
     }

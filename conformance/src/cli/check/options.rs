@@ -70,7 +70,7 @@ impl CheckArgs {
             html: self.html.clone(),
             badge: self.badge.clone(),
         };
-        output.check_paths()?;
+        output.check_paths(self.record.as_ref(), self.replay.as_ref())?;
         Ok(output)
     }
 
@@ -158,12 +158,7 @@ impl CheckArgs {
 
     /// The command that cleans up after a run on AWS that was killed.
     pub(super) fn sweep_command(&self, prefix: &str) -> String {
-        let sweep = aws::sweep_command(
-            &self.aws,
-            &self.at.region,
-            self.at.endpoint.as_deref(),
-            prefix,
-        );
+        let sweep = aws::sweep_command_at(&self.aws, &self.at, prefix);
         match &self.resume {
             // Keeps the resources of suspended cases.
             Some(path) => format!("{sweep} --resume {}", quote(&path.display().to_string())),

@@ -61,10 +61,14 @@ impl Output {
     ///
     /// # Errors
     /// A file is unwritable, or is named for two reports.
-    pub fn check_paths(&self) -> Result<(), CommandError> {
+    pub fn check_paths(
+        &self,
+        record: Option<&PathBuf>,
+        replay: Option<&PathBuf>,
+    ) -> Result<(), CommandError> {
         let files = [&self.json, &self.junit, &self.html, &self.badge];
-        let mut named = BTreeSet::new();
-        for path in files.into_iter().flatten() {
+        let mut named = BTreeSet::from_iter(replay);
+        for path in files.into_iter().flatten().chain(record) {
             if !named.insert(path) && !path.starts_with("/dev") {
                 return Err(CommandError(format!(
                     "two reports would be written to {}; give each a file of its own",

@@ -28,7 +28,7 @@ pub fn command(args: &CheckArgs) -> String {
         args.expectations.as_ref().map(path).as_deref(),
     );
     option("clock-url", args.at.clock_url.as_deref());
-    option("profile-name", args.aws.profile_name.as_deref());
+    option("replay", args.replay.as_ref().map(path).as_deref());
     option("ca-bundle", args.at.ca_bundle.as_ref().map(path).as_deref());
     if args.at.endpoint.is_some() && !args.aws.aws && !args.at.is_prepared {
         option(
@@ -43,7 +43,13 @@ pub fn command(args: &CheckArgs) -> String {
     option("choices", args.choices.and_then(choice_name));
     option("seed", args.seed.map(|seed| seed.to_string()).as_deref());
     option("corpus", args.corpus.as_ref().map(path).as_deref());
-    option("s3-endpoint", args.at.s3_endpoint.as_deref());
+    option(
+        "s3-endpoint",
+        args.at
+            .s3_endpoint
+            .as_deref()
+            .filter(|_| args.at.endpoint.is_some()),
+    );
     option(
         "max-wait",
         args.max_wait.map(|it| it.0.to_string()).as_deref(),
@@ -58,13 +64,10 @@ pub fn command(args: &CheckArgs) -> String {
     if args.strict {
         words.push("--strict".to_owned());
     }
-    if args.aws.aws {
-        words.push("--aws --i-accept-costs".to_owned());
-    }
     if args.in_process {
         words.push("--in-process".to_owned());
     }
-    words.join(" ")
+    words.join(" ") + &args.aws.repeat_options()
 }
 
 /// Makes the command of a user's own case name its file, which also selects the case.

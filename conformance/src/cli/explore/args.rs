@@ -9,6 +9,7 @@ use lookback_command::Shard;
 use lookback_reference::Settings;
 
 use crate::cli::CommandError;
+use crate::cli::args::{AwsArgs, BudgetArgs};
 use crate::cli::at::At;
 use crate::explain::quote;
 use crate::explore::recovery;
@@ -36,6 +37,7 @@ Examples:
   lookback explore --endpoint http://127.0.0.1:8000 --focus items --tier data --keep-going
   lookback explore --endpoint http://127.0.0.1:5001 --against http://127.0.0.1:5004 --steps 5000
   lookback explore --endpoint model --choices adversarial --seed 7 --shard 0/4
+  lookback explore --aws --region eu-west-1 --seed 7                      the plan for real DynamoDB, and its cost
   lookback explore --report found.json --target dynamodb-local            classifies a report again
 
 A new difference is shrunk and saved as a case (docs/exploration.md).
@@ -66,12 +68,18 @@ const KNOWN: &str = "Known differences";
 #[group(skip)]
 #[command(
     mut_arg("endpoint", |arg| arg.value_parser(side).help("The service to explore: a URL, or model [default: a reference server on a free loopback port]")),
+    mut_arg("aws", |arg| arg.conflicts_with("choices")),
+    mut_arg("budget", |arg| arg.conflicts_with("shrink_tries")),
     mut_arg("access_key", |arg| arg.requires(Resettable::Reset)),
     mut_arg("secret_key", |arg| arg.requires(Resettable::Reset))
 )]
 pub struct ExploreArgs {
     #[command(flatten)]
     pub at: At,
+    #[command(flatten)]
+    pub aws: AwsArgs,
+    #[command(flatten)]
+    pub budget: BudgetArgs,
     /// Which programs run [default: all; items with --against URL; recovery with --choices]
     #[arg(long, value_enum)]
     pub focus: Option<Focus>,
@@ -121,7 +129,7 @@ pub struct ExploreArgs {
     /// A feature or operation that the service does not offer, such as system-backups (docs/ci.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
     pub lacks: Vec<String>,
-    /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75]
+    /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75; 1800 with --aws]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = RECOVERY)]
     pub max_wait: Option<u64>,
     /// Use only tables of a few items: faster, but blind to defects of size
@@ -136,8 +144,8 @@ pub struct ExploreArgs {
     /// With --keep-going: shrink the first N causes [default: 0; 8 with --regressions]
     #[arg(long, value_name = "N", requires = "keep_going", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
-    /// The most programs that are tried while shrinking one
-    #[arg(long, value_name = "N", default_value = "1500", help_heading = SHRINKING)]
+    /// The most programs that are tried while shrinking one; with --aws the default is 0, because each is billed
+    #[arg(long, value_name = "N", default_value = "1500", default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
     pub shrink_tries: u32,
     /// Where shrunk programs are written as cases [default: traces/ of the corpus]
     #[arg(long, value_name = "DIR", help_heading = SHRINKING)]
@@ -185,6 +193,8 @@ impl ExploreArgs {
             "recovery programs are compared with the model; leave out --against, or add --focus items"
         } else if self.choices.is_some() && (focus != Focus::Recovery || self.url().is_some()) {
             "--choices is for recovery programs on the model or the embedded server; leave it out"
+        } else if self.aws.aws && self.at.endpoint.as_deref() == Some(MODEL) {
+            "--aws cannot explore the model; leave out --endpoint"
         } else if self.sdk && focus == Focus::Items {
             "--sdk checks recovery programs; use --focus recovery"
         } else {
@@ -227,6 +237,7 @@ impl ExploreArgs {
         &self,
         seed: u64,
         has_movable_clock: bool,
+        prefix: Option<&str>,
     ) -> Result<recovery::Settings, CommandError> {
         let lacks = Lacks::declare(&self.lacks, &[])
             .map_err(|error| CommandError(format!("--lacks: {error}")))?;
@@ -237,9 +248,17 @@ impl ExploreArgs {
         settings.shard = self.shard;
         settings.jobs = self.jobs.map_or(settings.jobs, usize::from);
         settings.keeps_going = self.keeps_going();
-        settings.wait_s_max = self.max_wait.unwrap_or(settings.wait_s_max);
+        settings.wait_s_max = self.max_wait.unwrap_or(if self.aws.aws {
+            1800
+        } else {
+            settings.wait_s_max
+        });
         settings.programs.has_small_data = self.small_data;
-        settings.shared = Arc::new(Shared::lacking(lacks));
+        let shared = Shared::lacking(lacks);
+        settings.shared = Arc::new(match prefix {
+            Some(prefix) => shared.with_prefix(prefix),
+            None => shared,
+        });
         Ok(settings)
     }
 
@@ -306,7 +325,7 @@ impl ExploreArgs {
                 quote(value.as_deref().filter(|it| !it.is_empty())?)
             ))
         });
-        format!("lookback {name}{}", String::from_iter(words))
+        format!("lookback {name}{}", String::from_iter(words)) + &self.aws.repeat_options()
     }
 }
 

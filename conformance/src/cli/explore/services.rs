@@ -4,10 +4,17 @@ use std::sync::Arc;
 
 use lookback_reference::Settings;
 
-use super::args::MODEL;
+use super::Session;
+use super::args::{Focus, MODEL};
+use crate::aws::cost::Estimate;
+use crate::case::Case;
 use crate::cli::CommandError;
 use crate::cli::at::At;
-use crate::explore::campaign::TargetFactory;
+use crate::cli::aws::settling::SettlingTarget;
+use crate::cli::aws::{AwsRun, plan};
+use crate::explore::campaign::{CampaignControl, TargetFactory, explore_shard};
+use crate::explore::known::Matchers;
+use crate::explore::recovery::{Explorer, Summary};
 use crate::server::Running;
 use crate::target::model::Model;
 use crate::target::{Target, reference};
@@ -19,11 +26,41 @@ pub struct Service {
     /// Whether each program gets an instance of its own.
     pub is_in_process: bool,
     pub has_movable_clock: bool,
+    /// On AWS, the prefix of all names, which the final sweep deletes.
+    pub prefix: Option<String>,
     /// Keeps the reference server alive.
     _running: Option<Running>,
 }
 
 impl Service {
+    fn like_aws(factory: TargetFactory, name: &str, prefix: Option<String>) -> Self {
+        Self {
+            factory,
+            name: name.to_owned(),
+            is_in_process: false,
+            has_movable_clock: false,
+            prefix,
+            _running: None,
+        }
+    }
+
+    /// The targets of item programs.
+    pub fn item_factory(&self) -> TargetFactory {
+        let factory = self.factory.clone();
+        match self.prefix {
+            Some(_) => Arc::new(move || Arc::new(SettlingTarget::new(factory()))),
+            None => factory,
+        }
+    }
+
+    /// The prefix of the tables of item programs. On AWS, recovery programs have the numbers from 1.
+    pub fn item_prefix(&self) -> String {
+        self.prefix.as_ref().map_or_else(
+            || crate::run::Options::new().prefix,
+            |prefix| format!("{prefix}-0"),
+        )
+    }
+
     /// The service at `at.endpoint`: a URL, the model, or by default a new reference server.
     pub async fn connect(mut at: At, settings: Settings) -> Result<Self, CommandError> {
         at.settle(false, None).await?;
@@ -36,6 +73,7 @@ impl Service {
                     name: MODEL.to_owned(),
                     is_in_process: true,
                     has_movable_clock: true,
+                    prefix: None,
                     _running: None,
                 });
             }
@@ -53,7 +91,77 @@ impl Service {
             factory: Arc::new(move || shared.clone()),
             name: at.endpoint.unwrap_or_else(|| "reference".to_owned()),
             is_in_process: false,
+            prefix: None,
             _running: running,
         })
+    }
+}
+
+impl Session<'_> {
+    /// Explores real DynamoDB, between the consent and the final sweep.
+    pub(super) async fn explore_aws(
+        &mut self,
+        matchers: Matchers,
+        seed: u64,
+        saved: &[Case],
+    ) -> Result<u8, CommandError> {
+        let (args, mut at) = (self.args, self.args.at.clone());
+        crate::cli::settle(&mut at, &args.aws).await?;
+        plan::agree(
+            &args.aws,
+            args.budget,
+            &at.region,
+            self.estimate(seed, saved),
+        )
+        .await?;
+        let run = AwsRun::start(&args.aws, &at).await?;
+        let target = run.target.clone();
+        let service = Service::like_aws(
+            Arc::new(move || target.clone()),
+            at.endpoint.as_deref().unwrap_or("aws"),
+            Some(run.prefix.clone()),
+        );
+        run.guard(self.explore_service(service, matchers, seed, saved))
+            .await
+    }
+
+    /// Runs the same programs on the model.
+    async fn estimate(
+        &self,
+        seed: u64,
+        saved: &[Case],
+    ) -> Result<(String, Estimate), CommandError> {
+        let (args, estimate) = (self.args, Estimate::default());
+        let shared = estimate.clone();
+        let metered = Service::like_aws(Arc::new(move || plan::metered(&shared)), MODEL, None);
+        let mut settings = args.recovery_settings(seed, false, None)?;
+        settings.keeps_going = true;
+        let (explorer, mut summary) = (
+            Explorer::new(metered.factory.clone(), settings),
+            Summary::default(),
+        );
+        explorer.replay(saved, &mut summary).await;
+        if args.focus()? != Focus::Items {
+            explorer.explore(&mut summary).await;
+        }
+        if args.focus()? != Focus::Recovery {
+            let model = Service::connect(
+                At {
+                    endpoint: Some(MODEL.to_owned()),
+                    ..At::default()
+                },
+                Settings::default(),
+            )
+            .await?;
+            let (pair, mut items) = self.item_campaign(
+                &metered,
+                &model,
+                super::corpus::load(&self.source, args)?.1,
+                seed,
+            )?;
+            items.keeps_going = true;
+            explore_shard(&pair, &items, args.shard, &CampaignControl::default()).await;
+        }
+        Ok((format!("an exploration with --seed {seed}"), estimate))
     }
 }

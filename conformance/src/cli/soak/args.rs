@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::ArgPredicate::IsPresent;
 
+use crate::cli::args::{AwsArgs, BudgetArgs};
 use crate::cli::at::At;
 use crate::serve::ChoiceMode;
 
@@ -15,6 +16,7 @@ Examples:
   lookback soak --choices adversarial --seed 7     the worst that the documentation allows
   lookback soak --endpoint http://127.0.0.1:8000 --seconds 300 --history run.jsonl --html run.html
   lookback soak --endpoint http://127.0.0.1:8000 --restart-cmd 'docker restart db'
+  lookback soak --aws --region eu-west-1           the plan for real DynamoDB, and its cost
   lookback soak --sql postgres                                    a PostgreSQL of its own: dumps, and restores to many times
   lookback soak --sql ours.toml --url postgresql://db/empty       your own backup and restore commands: docs/postgresql.md
 
@@ -32,10 +34,15 @@ const MODEL: &str = "Reference model, where no endpoint is given";
 /// The options of `lookback soak`.
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
+#[command(mut_arg("aws", |arg| arg.conflicts_with_all(["sql", "faults", "restart_cmd", "choices"])))]
 pub struct SoakArgs {
     /// Where the target listens
     #[command(flatten)]
     pub at: At,
+    #[command(flatten)]
+    pub aws: AwsArgs,
+    #[command(flatten)]
+    pub budget: BudgetArgs,
     /// Check a store that speaks PostgreSQL's protocol, by the commands of a profile: postgres, pgbackrest, barman,
     /// yugabyte, or a TOML file (docs/postgresql.md)
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["endpoint", "clock_url", "choices", "profile", "regressions", "faults"])]
@@ -86,8 +93,8 @@ pub struct SoakArgs {
     #[arg(long, value_name = "NAME|FILE", default_value = "drawn", help_heading = LOAD)]
     pub profile: String,
     /// How long unfinished backups, restores and exports may take after the load, in seconds; on a movable clock they have
-    /// hours
-    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, default_value_if("sql", IsPresent, "300"), value_parser = positive, help_heading = LOAD)]
+    /// hours, and with --aws the default is 1800
+    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "1800"), value_parser = positive, help_heading = LOAD)]
     pub max_wait: f64,
     /// The most steps of one search for an order of an item's operations; raise it where a search was given up
     #[arg(long, value_name = "N", default_value_t = lookback_checker::Options::default().steps_max, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Checker")]

@@ -20,7 +20,9 @@ pub fn of(args: &SoakArgs, load: &Load, contract: &Contract) -> String {
     option("clock-url", args.at.clock_url.clone());
     option("s3-endpoint", args.at.s3_endpoint.clone());
     let other = |value: &String, default: &str| (value != default).then(|| value.clone());
-    if args.at.endpoint.is_some() {
+    if args.aws.aws {
+        option("region", Some(args.at.region.clone()));
+    } else if args.at.endpoint.is_some() {
         option("access-key", other(&args.at.access_key, ACCESS_KEY));
         option("region", other(&args.at.region, REGION));
     } else {
@@ -57,5 +59,5 @@ pub fn of(args: &SoakArgs, load: &Load, contract: &Contract) -> String {
     if load.faults {
         words.push("--faults".to_owned());
     }
-    words.join(" ")
+    words.join(" ") + &args.aws.repeat_options()
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::Load;
 use super::args::SoakArgs;
+use crate::cli::aws::AwsRun;
 use crate::cli::{CommandError, setup};
 use crate::serve::ChoiceMode;
 use crate::server::clock::ClockKind;
@@ -23,6 +24,8 @@ pub struct Loaded {
     pub url: Option<String>,
     /// Whether it is the embedded server, whose data ends with the run.
     pub is_own: bool,
+    /// Set on real DynamoDB.
+    pub aws: Option<AwsRun>,
     /// Keeps the reference server alive.
     _running: Option<Running>,
 }
@@ -33,6 +36,22 @@ impl Loaded {
     /// # Errors
     /// It does not answer, or cannot be reached through a proxy.
     pub async fn start(args: &SoakArgs, load: &Load) -> Result<Self, CommandError> {
+        if args.aws.aws {
+            if load.faults {
+                return Err(CommandError("a saved run with faults cannot be repeated with --aws; leave out --regressions".to_owned()));
+            }
+            let run = AwsRun::start(&args.aws, &args.at).await?;
+            let url = args.at.endpoint.clone();
+            return Ok(Self {
+                target: run.target.clone(),
+                faulty: None,
+                name: url.clone().unwrap_or_else(|| "aws".to_owned()),
+                url,
+                is_own: false,
+                aws: Some(run),
+                _running: None,
+            });
+        }
         let (url, running, name) = match &args.at.endpoint {
             Some(url) => (url.clone(), None, url.clone()),
             None => {
@@ -70,6 +89,7 @@ impl Loaded {
             is_own: running.is_some(),
             url: Some(url),
             name,
+            aws: None,
             _running: running,
         })
     }

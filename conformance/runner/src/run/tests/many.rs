@@ -105,7 +105,7 @@ async fn an_unexpected_verdict_causes_a_rerun() {
 async fn a_case_that_has_waited_overtakes_unstarted_ones() {
     let slots = Slots::new(1);
     let resumed = slots.admit().await;
-    resumed.release().await;
+    resumed.release();
     let running = slots.admit().await;
     let (mut next, mut later, mut resuming) = (
         pin!(slots.admit()),
@@ -118,8 +118,44 @@ async fn a_case_that_has_waited_overtakes_unstarted_ones() {
             && poll!(&mut resuming).is_pending()
     );
     drop(running);
-    drop(next.await);
-    assert!(poll!(&mut later).is_pending() && poll!(&mut resuming).is_ready());
+    assert!(poll!(&mut next).is_pending() && poll!(&mut later).is_pending());
+    assert!(poll!(&mut resuming).is_ready());
+}
+
+#[tokio::test]
+async fn a_slow_case_delays_new_cases_but_not_one_that_has_waited() {
+    let slots = Slots::new(1);
+    let resumed = slots.admit().await;
+    resumed.release();
+    let restoring = slots.admit().await;
+    restoring.lend();
+    let mut next = pin!(slots.admit());
+    assert!(poll!(&mut next).is_pending());
+    assert!(poll!(pin!(resumed.acquire())).is_ready());
+    drop(restoring);
+    assert!(poll!(&mut next).is_pending());
+    drop(resumed);
+    assert!(poll!(&mut next).is_ready());
+}
+
+#[tokio::test]
+async fn a_concurrency_quota_of_aws_never_fails_a_case() {
+    let quota = || {
+        Ok((
+            400,
+            json!({ "__type": "LimitExceededException", "message": "Only 50 restore operations can be done simultaneously" }),
+        ))
+    };
+    for (name, then, verdict) in [
+        ("aws", Ok((200, json!({}))), Verdict::Pass),
+        ("aws", quota(), Verdict::Indeterminate),
+        ("emulator", quota(), Verdict::Fail),
+    ] {
+        let mut fake = Fake::new([quota(), then]);
+        name.clone_into(&mut fake.description.name);
+        let run = run_case(&fake, &case("", LIST), 0, &Options::new()).await;
+        assert_eq!(run.unwrap().verdict, verdict);
+    }
 }
 
 #[tokio::test]

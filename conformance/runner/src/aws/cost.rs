@@ -1,0 +1,380 @@
+//! Estimates the bill of a run by running it on the reference model first, and counting what AWS charges for.
+//!
+//! Request units are those that the model reports. Sizes are upper bounds: each backup, restore, export and import is assumed to
+//! hold everything that its case has written so far.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use lookback_client::prices::{self, Dollars, gigabytes};
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use crate::case::Need;
+use crate::target::buckets::Buckets;
+use crate::target::{Description, RawAnswer, Request, Target, Unreachable};
+
+/// The S3 requests of one export or import, apart from its source objects: manifests, data files, listings and the bucket.
+const S3_REQUESTS_PER_TRANSFER: f64 = 20.0;
+
+/// A line of the bill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Charge {
+    Writes,
+    Reads,
+    Tables,
+    Capacity,
+    Backups,
+    Restores,
+    Exports,
+    Imports,
+    S3,
+    Transfer,
+}
+
+impl Charge {
+    fn unit(self) -> &'static str {
+        match self {
+            Self::Writes => "write request units",
+            Self::Reads => "read request units",
+            Self::Tables => "tables",
+            Self::Capacity => "provisioned capacity units",
+            Self::Backups => "backups",
+            Self::Restores => "restores",
+            Self::Exports => "exports",
+            Self::Imports => "imports",
+            Self::S3 => "S3 requests",
+            Self::Transfer => "MB downloaded",
+        }
+    }
+}
+
+/// Quantities and their prices. Clones add to the same estimate.
+#[derive(Clone, Debug, Default)]
+pub struct Estimate(Arc<Mutex<BTreeMap<Charge, (f64, f64)>>>);
+
+impl Estimate {
+    /// The sum of all charges.
+    pub fn total(&self) -> Dollars {
+        Dollars(self.lines().values().map(|(_, dollars)| dollars).sum())
+    }
+
+    /// Wraps a fresh model so that its calls are added. Like AWS, the result has one account and no movable clock, but its waits
+    /// take no time.
+    pub fn meter(&self, model: impl Target + 'static) -> Arc<dyn Target> {
+        let description = Description {
+            movable_clock: false,
+            http: true,
+            lacks: [Need::MovableClock, Need::TwoAccounts].into(),
+            ..model.describe().clone()
+        };
+        Arc::new(Meter {
+            model: Box::new(model),
+            description,
+            estimate: self.clone(),
+            held: Mutex::default(),
+        })
+    }
+
+    /// Adds a sample of a load, with its requests multiplied by `factor`.
+    pub fn add_sample(&self, sample: &Self, factor: f64) {
+        let lines = sample.lines().clone();
+        for (charge, (count, dollars)) in lines {
+            let factor = if charge == Charge::Tables {
+                1.0
+            } else {
+                factor
+            };
+            self.add(charge, count * factor, dollars * factor);
+        }
+    }
+
+    /// Adds `count` times the most expensive check of a table of this size: a backup, a restore and a Scan, with the S3 requests of an export.
+    pub fn add_restores(&self, count: f64, bytes: u64) {
+        let units = count * bytes.div_ceil(prices::READ_UNIT_BYTES) as f64;
+        self.add(
+            Charge::Restores,
+            count,
+            count
+                * gigabytes(bytes)
+                * (prices::RESTORE_GB + prices::BACKUP_GB_MONTH / prices::MONTH_HOURS),
+        );
+        self.add(Charge::Reads, units, units * prices::READ_REQUEST_UNIT);
+        self.add_s3_requests(count * S3_REQUESTS_PER_TRANSFER);
+        self.add_download((count * bytes as f64) as u64);
+    }
+
+    fn add_s3_requests(&self, count: f64) {
+        self.add(
+            Charge::S3,
+            count,
+            count * (prices::S3_WRITE_REQUEST + prices::S3_READ_REQUEST),
+        );
+    }
+
+    fn add_download(&self, bytes: u64) {
+        self.add(
+            Charge::Transfer,
+            gigabytes(bytes) * 1024.0,
+            gigabytes(bytes) * prices::TRANSFER_OUT_GB,
+        );
+    }
+
+    fn add(&self, charge: Charge, count: f64, dollars: f64) {
+        let mut lines = self.lines();
+        let line = lines.entry(charge).or_default();
+        *line = (line.0 + count, line.1 + dollars);
+    }
+
+    fn lines(&self) -> MutexGuard<'_, BTreeMap<Charge, (f64, f64)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl fmt::Display for Estimate {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (charge, (count, dollars)) in self.lines().iter().filter(|(_, (count, _))| *count > 0.0)
+        {
+            writeln!(
+                formatter,
+                "{:>10} {:<27} ${dollars:.4}",
+                count.ceil(),
+                charge.unit()
+            )?;
+        }
+        writeln!(
+            formatter,
+            "estimate: {} ({})",
+            self.total(),
+            prices::source()
+        )
+    }
+}
+
+struct Meter {
+    model: Box<dyn Target>,
+    description: Description,
+    estimate: Estimate,
+    held: Mutex<Held>,
+}
+
+/// What is billed by the hour. All of it is assumed to exist from the start of the case to its end.
+#[derive(Default)]
+struct Held {
+    bytes: u64,
+    copies: f64,
+    backups: f64,
+    capacity_units: f64,
+    capacity_dollars_per_hour: f64,
+    waited: Duration,
+}
+
+/// The sum of all numbers of this name, at any depth.
+fn sum(value: &Value, name: &str) -> f64 {
+    match value {
+        Value::Array(values) => values.iter().map(|it| sum(it, name)).sum(),
+        Value::Object(members) => members
+            .get(name)
+            .and_then(Value::as_f64)
+            .unwrap_or_else(|| members.values().map(|it| sum(it, name)).sum()),
+        _ => 0.0,
+    }
+}
+
+impl Meter {
+    fn held(&self) -> MutexGuard<'_, Held> {
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Asks the model for the consumed capacity, and hides it from a caller that has not asked.
+    async fn call_on_items(
+        &self,
+        request: &Request,
+        charge: Charge,
+        price: f64,
+    ) -> Result<RawAnswer, Unreachable> {
+        let mut request = request.clone();
+        let adds_member = request.body.starts_with(b"{\"")
+            && !String::from_utf8_lossy(&request.body).contains("ReturnConsumedCapacity");
+        if adds_member {
+            request
+                .body
+                .splice(1..1, *br#""ReturnConsumedCapacity":"TOTAL","#);
+        }
+        let mut answer = self.model.call(&request).await?;
+        let mut members: BTreeMap<String, &RawValue> =
+            serde_json::from_slice(&answer.body).unwrap_or_default();
+        let consumed = members
+            .remove("ConsumedCapacity")
+            .and_then(|it| serde_json::from_str(it.get()).ok());
+        // A failed condition is billed too, but its answer has no figure.
+        let units = consumed.as_ref().map_or(
+            (request.body.len() as u64).div_ceil(prices::WRITE_UNIT_BYTES) as f64,
+            |it| sum(it, "CapacityUnits"),
+        );
+        if adds_member && consumed.is_some() {
+            answer.body = serde_json::to_vec(&members).unwrap_or_default();
+        }
+        self.estimate.add(charge, units, units * price);
+        if charge == Charge::Writes {
+            self.held().bytes += units as u64 * prices::WRITE_UNIT_BYTES;
+        }
+        Ok(answer)
+    }
+
+    async fn charge_resources(&self, request: &Request, answer: &RawAnswer) {
+        let (charge, price_gb) = match request.operation.as_str() {
+            "CreateTable" => (Charge::Tables, 0.0),
+            "UpdateTable" => (Charge::Capacity, 0.0),
+            "CreateBackup" => (Charge::Backups, 0.0),
+            "RestoreTableFromBackup" | "RestoreTableToPointInTime" => {
+                (Charge::Restores, prices::RESTORE_GB)
+            }
+            "ExportTableToPointInTime" => (Charge::Exports, prices::FULL_EXPORT_GB),
+            "ImportTable" => (Charge::Imports, prices::IMPORT_GB),
+            _ => return,
+        };
+        let [input, output] = [&request.body, &answer.body]
+            .map(|it| serde_json::from_slice::<Value>(it).unwrap_or_default());
+        let text = |pointer| {
+            input
+                .pointer(pointer)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+        };
+        if let (Charge::Imports, Some(s3)) = (charge, self.model.buckets()) {
+            let sources = s3
+                .list(
+                    text("/S3BucketSource/S3Bucket"),
+                    text("/S3BucketSource/S3KeyPrefix"),
+                )
+                .await
+                .unwrap_or_default();
+            self.estimate
+                .add_s3_requests(S3_REQUESTS_PER_TRANSFER + sources.len() as f64);
+            self.held().bytes += sources.iter().map(|it| it.size).sum::<u64>();
+        }
+        let mut held = self.held();
+        let [reads, writes] = ["ReadCapacityUnits", "WriteCapacityUnits"]
+            .map(|name| sum(&input, name).max(sum(&output, name)));
+        held.capacity_units += reads + writes;
+        held.capacity_dollars_per_hour +=
+            reads * prices::READ_CAPACITY_UNIT_HOUR + writes * prices::WRITE_CAPACITY_UNIT_HOUR;
+        match charge {
+            Charge::Capacity => return,
+            Charge::Backups => held.backups += 1.0,
+            Charge::Exports => {
+                self.estimate.add_s3_requests(S3_REQUESTS_PER_TRANSFER);
+                self.estimate.add_download(held.bytes);
+            }
+            _ => held.copies += 1.0,
+        }
+        let dollars = match text("/ExportType") {
+            "INCREMENTAL_EXPORT" => {
+                gigabytes(held.bytes.max(prices::INCREMENTAL_EXPORT_BYTES_MIN))
+                    * prices::INCREMENTAL_EXPORT_GB
+            }
+            _ => gigabytes(held.bytes) * price_gb,
+        };
+        self.estimate.add(charge, 1.0, dollars);
+    }
+}
+
+impl Drop for Meter {
+    fn drop(&mut self) {
+        let held = self.held();
+        let hours = (held.waited.as_secs_f64() / 3600.0).ceil().max(1.0);
+        let gb_months = gigabytes(held.bytes) * hours / prices::MONTH_HOURS;
+        self.estimate.add(
+            Charge::Capacity,
+            held.capacity_units,
+            held.capacity_dollars_per_hour * hours,
+        );
+        self.estimate.add(
+            Charge::Tables,
+            0.0,
+            held.copies * gb_months * (prices::STORAGE_GB_MONTH + prices::PITR_GB_MONTH),
+        );
+        self.estimate.add(
+            Charge::Backups,
+            0.0,
+            held.backups * gb_months * prices::BACKUP_GB_MONTH,
+        );
+    }
+}
+
+impl Target for Meter {
+    fn describe(&self) -> &Description {
+        &self.description
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            let answer = match request.operation.as_str() {
+                "GetItem" | "BatchGetItem" | "TransactGetItems" | "Query" | "Scan" => {
+                    self.call_on_items(request, Charge::Reads, prices::READ_REQUEST_UNIT)
+                        .await?
+                }
+                name if name.contains("Item") => {
+                    self.call_on_items(request, Charge::Writes, prices::WRITE_REQUEST_UNIT)
+                        .await?
+                }
+                _ => self.model.call(request).await?,
+            };
+            if answer.status == 200 {
+                self.charge_resources(request, &answer).await;
+            }
+            self.estimate.add_download(answer.body.len() as u64);
+            Ok(answer)
+        })
+    }
+
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
+        self.held().waited += time;
+        self.model.wait(time)
+    }
+
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
+        self.model.now()
+    }
+
+    fn buckets(&self) -> Option<&dyn Buckets> {
+        self.model.buckets()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::case::load::parse;
+    use crate::run::{Options, Verdict, run_case};
+    use crate::target::model::Model;
+
+    #[tokio::test]
+    async fn loops_item_sizes_and_provisioned_hours_are_counted() {
+        let text = r#"{"title": "t", "clauses": ["ITEM-001"],
+            "tables": {"t": {"with": {"BillingMode": "PROVISIONED", "ProvisionedThroughput": {"ReadCapacityUnits": 100, "WriteCapacityUnits": 1000}}}},
+            "steps": [{"each": {"key": ["a", "b"]}, "do": [
+                {"call": "PutItem", "in": {"TableName": "${t}", "Item": {"pk": {"S": "${key}"}, "v": {"S": "${repeat:x:2500}"}}},
+                 "expect": {"absent": ["/ConsumedCapacity"]}}]}, {"wait_s": 4000}]}"#;
+        let (case, estimate) = (parse("g/n", "n.json", text).unwrap(), Estimate::default());
+        let options = Options {
+            wait_s_max: 7200.0,
+            ..Options::new()
+        };
+        let run = run_case(
+            estimate.meter(Model::new(Default::default())).as_ref(),
+            &case,
+            0,
+            &options,
+        )
+        .await;
+        assert_eq!(run.unwrap().verdict, Verdict::Pass);
+        assert_eq!(estimate.lines()[&Charge::Writes].0, 6.0);
+        // Two started hours of $0.65 and $0.013.
+        assert_eq!(estimate.total().to_string(), "$1.33");
+    }
+}

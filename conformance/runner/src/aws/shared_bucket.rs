@@ -1,0 +1,431 @@
+//! `--bucket`: each bucket of a run becomes a folder in an existing bucket.
+//!
+//! Locations are translated in requests, and translated back in answers and manifests, so cases and programs need no changes.
+//! Data files pass through untouched. A request that cannot be confined to a folder never names the real bucket.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use lookback_formats::Md5;
+use serde_json::Value;
+
+use super::names::PREFIX;
+use crate::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
+use crate::target::{Description, RawAnswer, Request, Target, Unreachable, adapt_headers};
+
+/// The empty object that makes a folder exist, also for a later invocation.
+const MARKER: &str = ".lookback";
+/// The longest prefix of `--bucket`. It leaves room for the longest valid prefix that a case sends.
+const ROOT_BYTES_MAX: usize = 200;
+/// The shortest S3Prefix that DynamoDB accepts.
+const EXPORT_PREFIX_CHARS_MIN: usize = 3;
+
+/// An existing bucket and a prefix in it, parsed from `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BucketLocation {
+    name: String,
+    /// Empty, or ends with a slash.
+    root: String,
+}
+
+impl FromStr for BucketLocation {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let text = text
+            .strip_prefix("s3://")
+            .unwrap_or(text)
+            .trim_end_matches('/');
+        let (name, root) = text
+            .split_once('/')
+            .map_or((text, String::new()), |(name, root)| {
+                (name, format!("{root}/"))
+            });
+        let is_plain = |part: &str| {
+            !matches!(part, "" | "." | "..")
+                && part
+                    .chars()
+                    .all(|it| it.is_ascii_alphanumeric() || "._=-".contains(it))
+        };
+        if !text.split('/').all(is_plain)
+            || !(3..=63).contains(&name.len())
+            || root.len() > ROOT_BYTES_MAX
+        {
+            return Err(format!(
+                "give NAME or NAME/PREFIX in letters, digits and . _ = -, with a prefix of at most {ROOT_BYTES_MAX} characters"
+            ));
+        }
+        Ok(Self {
+            name: name.to_owned(),
+            root,
+        })
+    }
+}
+
+impl fmt::Display for BucketLocation {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "s3://{}/{}", self.name, self.root)
+    }
+}
+
+/// The pointers to the bucket and the prefix in a request.
+fn pointers(operation: &str) -> Option<(&'static str, &'static str)> {
+    match operation {
+        "ExportTableToPointInTime" => Some(("/S3Bucket", "/S3Prefix")),
+        "ImportTable" => Some(("/S3BucketSource/S3Bucket", "/S3BucketSource/S3KeyPrefix")),
+        _ => None,
+    }
+}
+
+/// Whether a request has no prefix, or one that would mean something else inside a folder.
+pub(crate) fn needs_own_bucket(request: &Request) -> bool {
+    let Some((bucket, prefix)) = pointers(&request.operation) else {
+        return false;
+    };
+    let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+    let text = |pointer| {
+        body.pointer(pointer)
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+    };
+    let chars_min = if request.operation == "ImportTable" {
+        1
+    } else {
+        EXPORT_PREFIX_CHARS_MIN
+    };
+    text(bucket).starts_with(PREFIX)
+        && (text(prefix).chars().count() < chars_min
+            || text(prefix).starts_with(['/', '.'])
+            || leaves_folder(text(prefix)))
+}
+
+/// URL normalisation would resolve `..` to an object that is not the run's.
+fn leaves_folder(key: &str) -> bool {
+    key.split(['/', '\\']).any(|part| part == "..")
+}
+
+/// A target whose buckets are folders at a [`BucketLocation`].
+pub struct SharedBucket {
+    inner: Arc<dyn Target>,
+    location: BucketLocation,
+}
+
+impl SharedBucket {
+    /// Wraps a target that has S3.
+    pub fn new(inner: Arc<dyn Target>, location: BucketLocation) -> Self {
+        Self { inner, location }
+    }
+
+    fn s3(&self) -> Result<&dyn Buckets, S3Error> {
+        self.inner
+            .buckets()
+            .ok_or_else(|| S3Error::NoS3(self.location.to_string()))
+    }
+
+    fn key(&self, bucket: &str, key: &str) -> Result<String, S3Error> {
+        if !bucket.starts_with(PREFIX) || bucket.contains('/') || leaves_folder(key) {
+            return Err(S3Error::Refused(format!(
+                "{bucket}/{key} is outside the run's folders in {}",
+                self.location
+            )));
+        }
+        Ok(format!("{}{bucket}/{key}", self.location.root))
+    }
+
+    /// Lists a folder, including its marker, with keys relative to it.
+    async fn list_folder(&self, bucket: &str, prefix: &str) -> Result<Vec<ListedObject>, S3Error> {
+        let folder = self.key(bucket, "")?;
+        let listed = self
+            .s3()?
+            .list(&self.location.name, &self.key(bucket, prefix)?)
+            .await?;
+        let relative = |object: ListedObject| {
+            Some(ListedObject {
+                key: object.key.strip_prefix(&folder)?.to_owned(),
+                ..object
+            })
+        };
+        Ok(listed.into_iter().filter_map(relative).collect())
+    }
+
+    /// The request with the real location, if it names a folder that exists.
+    async fn translate(&self, request: &Request) -> Result<Option<Request>, S3Error> {
+        let Some((bucket_at, prefix_at)) = pointers(&request.operation) else {
+            return Ok(None);
+        };
+        let mut body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let text = |pointer| {
+            body.pointer(pointer)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+        };
+        let Ok(prefix) = self.key(text(bucket_at), text(prefix_at)) else {
+            return Ok(None);
+        };
+        if needs_own_bucket(request) || self.list_folder(text(bucket_at), MARKER).await?.is_empty()
+        {
+            return Ok(None);
+        }
+        for (pointer, real) in [(bucket_at, self.location.name.clone()), (prefix_at, prefix)] {
+            if let Some(value) = body.pointer_mut(pointer) {
+                *value = real.into();
+            }
+        }
+        Ok(Some(Request {
+            body: body.to_string().into_bytes(),
+            ..request.clone()
+        }))
+    }
+
+    /// Translates each description of an export or import back.
+    fn restore_locations(&self, value: &mut Value) {
+        let prefix = value.get("S3Prefix").or_else(|| value.get("S3KeyPrefix"));
+        let folder = prefix.and_then(|it| {
+            it.as_str()?
+                .strip_prefix(&self.location.root)?
+                .split_once('/')
+        });
+        if let Some((bucket, _)) = folder.filter(|(bucket, _)| bucket.starts_with(PREFIX)) {
+            *value = serde_json::from_str(&self.restore_text(bucket, &value.to_string()))
+                .unwrap_or_default();
+            return;
+        }
+        match value {
+            Value::Array(values) => values.iter_mut().for_each(|it| self.restore_locations(it)),
+            Value::Object(members) => members
+                .values_mut()
+                .for_each(|it| self.restore_locations(it)),
+            _ => {}
+        }
+    }
+
+    /// Works on the text, because cases also check the layout of manifests.
+    fn restore_text(&self, bucket: &str, text: &str) -> String {
+        let BucketLocation { name, root } = &self.location;
+        ["3Bucket\":", "3Bucket\": "].iter().fold(
+            text.replace(&format!("\"{root}{bucket}/"), "\""),
+            |text, member| {
+                text.replace(
+                    &format!("{member}\"{name}\""),
+                    &format!("{member}\"{bucket}\""),
+                )
+            },
+        )
+    }
+
+    fn restore_manifest(&self, bucket: &str, bytes: Vec<u8>) -> Vec<u8> {
+        String::from_utf8(bytes).map_or_else(
+            |error| error.into_bytes(),
+            |text| self.restore_text(bucket, &text).into_bytes(),
+        )
+    }
+
+    async fn fetch(&self, bucket: &str, key: &str) -> Result<FetchedObject, S3Error> {
+        let (s3, name, key) = (self.s3()?, &self.location.name, self.key(bucket, key)?);
+        let mut object = s3.get(name, &key).await?;
+        match key.rsplit_once('.').filter(|(stem, _)| {
+            stem.ends_with("/manifest-summary") || stem.ends_with("/manifest-files")
+        }) {
+            Some((_, "json")) => object.bytes = self.restore_manifest(bucket, object.bytes),
+            Some((stem, _)) => {
+                let manifest = match s3.get(name, &format!("{stem}.json")).await {
+                    Err(S3Error::Missing(_)) => return Ok(object),
+                    other => other?.bytes,
+                };
+                // Only a checksum that is right for the real manifest becomes right for the translated one.
+                let (real, translated) = (
+                    Md5::of(&manifest),
+                    Md5::of(self.restore_manifest(bucket, manifest)),
+                );
+                object.bytes = String::from_utf8_lossy(&object.bytes)
+                    .replace(&real.to_base64(), &translated.to_base64())
+                    .into_bytes();
+            }
+            None => {}
+        }
+        Ok(object)
+    }
+}
+
+impl Target for SharedBucket {
+    fn describe(&self) -> &Description {
+        self.inner.describe()
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            let translated = self
+                .translate(request)
+                .await
+                .map_err(|error| Unreachable::Broken(error.to_string()))?;
+            let mut answer = self
+                .inner
+                .call(translated.as_ref().unwrap_or(request))
+                .await?;
+            let has_locations =
+                request.operation.contains("Export") || request.operation.contains("Import");
+            if has_locations
+                && answer.status == 200
+                && let Ok(mut body) = serde_json::from_slice(&answer.body)
+            {
+                self.restore_locations(&mut body);
+                let old = std::mem::replace(&mut answer.body, body.to_string().into_bytes());
+                adapt_headers(&mut answer.headers, &old, &answer.body);
+            }
+            Ok(answer)
+        })
+    }
+
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
+        self.inner.wait(time)
+    }
+
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
+        self.inner.now()
+    }
+
+    fn buckets(&self) -> Option<&dyn Buckets> {
+        Some(self)
+    }
+}
+
+impl Buckets for SharedBucket {
+    fn are_prefixes(&self) -> bool {
+        true
+    }
+
+    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        self.put(bucket, MARKER, Vec::new())
+    }
+
+    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
+        Box::pin(async move {
+            let BucketLocation { name, root } = &self.location;
+            let listed = self.s3()?.list(name, &format!("{root}{PREFIX}")).await?;
+            let folders = listed
+                .iter()
+                .filter_map(|object| Some(object.key.strip_prefix(root)?.split_once('/')?.0));
+            Ok(BTreeSet::from_iter(folders)
+                .into_iter()
+                .map(str::to_owned)
+                .collect())
+        })
+    }
+
+    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            for object in self.list_folder(bucket, "").await? {
+                self.delete(bucket, &object.key).await?;
+            }
+            Ok(())
+        })
+    }
+
+    fn put<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+        bytes: Vec<u8>,
+    ) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            self.s3()?
+                .put(&self.location.name, &self.key(bucket, key)?, bytes)
+                .await
+        })
+    }
+
+    fn get<'a>(
+        &'a self,
+        bucket: &'a str,
+        key: &'a str,
+    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
+        Box::pin(self.fetch(bucket, key))
+    }
+
+    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            self.s3()?
+                .delete(&self.location.name, &self.key(bucket, key)?)
+                .await
+        })
+    }
+
+    fn list<'a>(
+        &'a self,
+        bucket: &'a str,
+        prefix: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
+        Box::pin(async move {
+            let mut listed = self.list_folder(bucket, prefix).await?;
+            listed.retain(|object| object.key != MARKER);
+            Ok(listed)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::target::model::Model;
+
+    async fn shared() -> SharedBucket {
+        let model = Model::new(Default::default());
+        model.buckets().unwrap().create("ours").await.unwrap();
+        SharedBucket::new(Arc::new(model), "s3://ours/tests/".parse().unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_wrong_checksum_of_a_manifest_stays_wrong() {
+        let (shared, manifest) = (
+            shared().await,
+            r#"{"s3Bucket":"ours","s3Prefix":"tests/lb-1/x"}"#,
+        );
+        shared
+            .put("lb-1", "x/manifest-summary.json", manifest.into())
+            .await
+            .unwrap();
+        let read = shared
+            .get("lb-1", "x/manifest-summary.json")
+            .await
+            .unwrap()
+            .bytes;
+        assert_eq!(read, br#"{"s3Bucket":"lb-1","s3Prefix":"x"}"#);
+        for (content, is_right) in [(manifest, true), ("other", false)] {
+            shared
+                .put(
+                    "lb-1",
+                    "x/manifest-summary.md5",
+                    Md5::of(content).to_base64().into(),
+                )
+                .await
+                .unwrap();
+            let checksum = shared
+                .get("lb-1", "x/manifest-summary.md5")
+                .await
+                .unwrap()
+                .bytes;
+            assert_eq!(checksum == Md5::of(&read).to_base64().as_bytes(), is_right);
+        }
+    }
+
+    #[tokio::test]
+    async fn nothing_outside_the_folders_can_be_named() {
+        let shared = shared().await;
+        shared.create("lb-1").await.unwrap();
+        for (bucket, key) in [("lb-1", "../payroll"), ("payroll", "x"), ("lb-1/..", "x")] {
+            assert!(shared.delete(bucket, key).await.is_err(), "{bucket} {key}");
+        }
+        let whole_bucket = Request::of(
+            "ImportTable",
+            &serde_json::json!({ "S3BucketSource": { "S3Bucket": "lb-1" } }),
+        );
+        assert!(shared.translate(&whole_bucket).await.unwrap().is_none());
+        for text in ["", "s3://", "ours/../x", "ours//x", "https://ours"] {
+            assert!(text.parse::<BucketLocation>().is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! Records the requests and answers of cases, and judges them again offline.
+//!
+//! Each case has a `tape` of its exchanges and of the clock readings that the runner used. A [`Recorder`] passes finished tapes
+//! through `redact` and appends them to a `file`. A [`Recording`] runs today's cases with the tapes in place of the service, and
+//! `evidence` compares the recorded answers with those of the reference model.
+
+#[cfg(feature = "embedded")]
+mod evidence;
+mod file;
+mod redact;
+#[cfg(feature = "embedded")]
+mod replay;
+mod tape;
+mod target;
+#[cfg(test)]
+mod tests;
+
+pub use file::{Recorder, Recording};
+#[cfg(feature = "embedded")]
+pub use replay::Replay;
+pub(crate) use tape::{Event, Tape};

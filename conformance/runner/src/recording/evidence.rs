@@ -1,0 +1,279 @@
+//! What a recording teaches: where the reference model answers differently, and the answers to unspecified cases.
+//!
+//! The case runs on the model, and the last answers of each step are compared, including what the case does not check.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use lookback_client::shortened;
+use lookback_reference::{Choices, Settings};
+use regex::Regex;
+use serde_json::Value;
+
+use super::tape::{Event, Received, Sent, Tape, decisive};
+use crate::case::Case;
+use crate::run::{CaseRun, Options, Verdict, run_on_tape};
+use crate::target::model::Model;
+
+const SHOWN_CHARS: usize = 240;
+/// Larger answers hold generated data, which the case itself compares.
+const COMPARED_BYTES_MAX: usize = 16 << 10;
+/// The endings of members whose values differ between two runs on one service.
+const VOLATILE_MEMBERS: [&str; 9] = [
+    "Time",
+    "Bytes",
+    "ItemCount",
+    "Token",
+    "Id",
+    "Arn",
+    "Label",
+    "Address",
+    "Timestamp",
+];
+
+/// ARNs, resource names, identifiers, times and regions inside texts.
+static VOLATILE_TEXT: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    Regex::new(r"arn:[!-~]+|lb-[0-9a-z]+-[0-9]+(-?x+)?|[0-9]{4}-[0-9-]{5}T[0-9:.]+|[0-9a-f][0-9a-f.-]{9,}|[a-z]{2}(-gov)?-[a-z]+-[0-9]").ok()
+});
+
+/// The findings of one case.
+#[derive(Debug, Default)]
+pub(super) struct Evidence {
+    /// Set if the service fails the case.
+    failure: Option<String>,
+    disagreements: BTreeSet<String>,
+    is_compared: bool,
+    /// For an unspecified case that reached its question: the service's answers.
+    settled: Vec<String>,
+    /// For any other unspecified case: why it did not.
+    open: Option<String>,
+}
+
+impl Evidence {
+    pub async fn of(case: &Case, run: &CaseRun, recorded: &[Event]) -> Self {
+        let mut evidence = Self {
+            failure: run.failure.as_ref().map(|it| it.summary()),
+            ..Self::default()
+        };
+        let reason = run.reason.as_deref().unwrap_or_default();
+        // A case with an open question ends at the first answer that it does not expect.
+        let stop = reason.split_once("; recorded at ").map(|(_, stop)| stop);
+        let last_step = format!("steps/{} ", case.steps.len().saturating_sub(1));
+        if run.verdict == Verdict::Unspecified
+            && !run.is_not_shown()
+            && stop.is_none_or(|it| it.starts_with(&last_step))
+        {
+            let answers = run
+                .observed
+                .iter()
+                .map(|it| format!("{}: {}", it.step, it.answer));
+            evidence.settled = answers
+                .chain([stop.map_or_else(|| format!("question: {reason}"), str::to_owned)])
+                .collect();
+        } else if case.unspecified.is_some() {
+            evidence.open = Some(stop.unwrap_or(reason).to_owned());
+        }
+        if run.verdict == Verdict::Indeterminate
+            || last_answers(recorded).is_empty()
+            || case.has_bulk_data()
+        {
+            return evidence;
+        }
+        let (model, tape) = (
+            Model::new(Settings {
+                choices: Choices::typical(),
+                ..Settings::default()
+            }),
+            Tape::recording(),
+        );
+        drop(run_on_tape(&tape.around(&model), case, &Options::new(), &tape).await);
+        let modelled = tape.into_events();
+        let modelled = last_answers(&modelled);
+        for (key, (request, answer)) in last_answers(recorded) {
+            if let Some((_, expected)) = modelled.get(&key) {
+                evidence.is_compared = true;
+                evidence
+                    .disagreements
+                    .extend(differences(request, answer, expected));
+            }
+        }
+        evidence
+    }
+}
+
+/// The last DynamoDB exchange of each step and operation.
+fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&Sent, &Received)> {
+    let (mut answers, mut step) = (BTreeMap::new(), "");
+    for event in decisive(events) {
+        match event {
+            Event::Step(name) => step = name,
+            Event::Exchange {
+                request,
+                answer: Ok(answer),
+            } if !request.operation.starts_with("s3:") => {
+                answers.insert((step, request.operation.as_str()), (request, answer));
+            }
+            _ => {}
+        }
+    }
+    answers
+}
+
+/// The values at each path of an answer, regardless of the order of lists.
+type Members = BTreeMap<String, BTreeSet<String>>;
+
+fn flatten(path: &str, value: &Value, members: &mut Members) {
+    match value {
+        Value::Object(object) if !object.is_empty() || path.is_empty() => {
+            object.iter().for_each(|(name, value)| {
+                let name = if name.starts_with("lb-") || name.starts_with("arn:") {
+                    "~"
+                } else {
+                    name
+                };
+                flatten(&format!("{path}/{name}"), value, members);
+            })
+        }
+        Value::Array(values) if !values.is_empty() => values
+            .iter()
+            .for_each(|value| flatten(path, value, members)),
+        _ => {
+            let is_volatile = VOLATILE_MEMBERS.iter().any(|it| path.ends_with(it));
+            members
+                .entry(path.to_owned())
+                .or_default()
+                .insert(if is_volatile {
+                    "a value".to_owned()
+                } else {
+                    value.to_string()
+                });
+        }
+    }
+}
+
+fn shown(values: Option<&BTreeSet<String>>) -> String {
+    let masked = |text: &String| {
+        VOLATILE_TEXT
+            .as_ref()
+            .map_or_else(|| text.clone(), |it| it.replace_all(text, "~").into_owned())
+    };
+    values.map_or_else(
+        || "nothing".to_owned(),
+        |it| Vec::from_iter(BTreeSet::from_iter(it.iter().map(masked))).join(", "),
+    )
+}
+
+fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<String> {
+    let line = |path: &str, service: &str, model: &str| {
+        format!(
+            "{}{path}: the service returns {}, the model {}",
+            request.operation,
+            shortened(service, SHOWN_CHARS),
+            shortened(model, SHOWN_CHARS)
+        )
+    };
+    let is_large = |answer: &Received| answer.body.bytes().len() > COMPARED_BYTES_MAX;
+    let [found, expected] = [service, model].map(|answer| {
+        let mut members = Members::new();
+        if !is_large(answer) {
+            flatten(
+                "",
+                &serde_json::from_slice(answer.body.bytes()).unwrap_or_default(),
+                &mut members,
+            );
+        }
+        members
+    });
+    if service.status != model.status {
+        let outline = |answer: &Received, members: &Members| {
+            format!(
+                "HTTP {}{}",
+                answer.status,
+                members
+                    .get("/__type")
+                    .map_or_else(String::new, |it| format!(" {}", shown(Some(it))))
+            )
+        };
+        return vec![line(
+            "",
+            &outline(service, &found),
+            &outline(model, &expected),
+        )];
+    }
+    // Listings include other cases' resources, and pages may end anywhere.
+    let is_page = request.operation.starts_with("List")
+        || (matches!(request.operation.as_str(), "Scan" | "Query")
+            && ["ExclusiveStartKey", "Segment", "Limit"]
+                .iter()
+                .any(|it| String::from_utf8_lossy(request.body.bytes()).contains(it)));
+    if (service.status == 200 && is_page) || is_large(service) || is_large(model) {
+        return Vec::new();
+    }
+    let mut paths: BTreeSet<&String> = found
+        .keys()
+        .chain(expected.keys())
+        .filter(|path| found.get(*path) != expected.get(*path))
+        .collect();
+    // In another status, other members differ as a consequence.
+    let is_status = |path: &&String| {
+        path.ends_with("Status") && found.contains_key(*path) && expected.contains_key(*path)
+    };
+    if paths.iter().any(is_status) {
+        paths.retain(is_status);
+    }
+    paths
+        .into_iter()
+        .filter_map(|path| {
+            let (service, model) = (shown(found.get(path)), shown(expected.get(path)));
+            (service != model).then(|| line(&format!(" {path}"), &service, &model))
+        })
+        .collect()
+}
+
+/// The findings of all cases. Each disagreement is listed once.
+pub(super) fn text(cases: &BTreeMap<String, Evidence>) -> String {
+    let one_line = |text: &str| shortened(&text.replace('\n', " "), SHOWN_CHARS);
+    let mut causes: BTreeMap<&str, (&str, usize)> = BTreeMap::new();
+    let (mut failed, mut settled, mut open) = (Vec::new(), Vec::new(), Vec::new());
+    for (id, case) in cases {
+        case.disagreements
+            .iter()
+            .for_each(|it| causes.entry(it).or_insert((id, 0)).1 += 1);
+        failed.extend(
+            case.failure
+                .iter()
+                .map(|it| format!("  {id}: {}\n", one_line(it))),
+        );
+        open.extend(
+            case.open
+                .iter()
+                .map(|it| format!("  {id}: {}\n", one_line(it))),
+        );
+        if !case.settled.is_empty() {
+            let model = match (case.is_compared, case.disagreements.is_empty()) {
+                (false, _) => "not compared with the model",
+                (true, true) => "no difference from the model found",
+                (true, false) => "the model disagrees",
+            };
+            let answers: String = case
+                .settled
+                .iter()
+                .map(|it| format!("      {}\n", one_line(it)))
+                .collect();
+            settled.push(format!("  {id} ({model})\n{answers}"));
+        }
+    }
+    let causes = causes.iter().map(|(cause, (id, count))| match count - 1 {
+        0 => format!("  {cause} ({id})\n"),
+        more => format!("  {cause} ({id} and {more} more)\n"),
+    });
+    [
+        ("Cases whose expectations the service contradicts", failed),
+        ("Answers in which the model disagrees", causes.collect()),
+        ("Unspecified cases that the run settles", settled),
+        ("Unspecified cases that stay open", open),
+    ]
+    .iter()
+    .map(|(title, lines)| format!("\n{title}: {}\n{}", lines.len(), lines.concat()))
+    .collect()
+}

@@ -1,0 +1,265 @@
+//! The file of a recording: JSON Lines with a header and one line for each run of a case, optionally compressed.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use flate2::Compression;
+use flate2::bufread::MultiGzDecoder;
+use flate2::write::GzEncoder;
+use lookback_command::CommandError;
+use serde::{Deserialize, Serialize};
+
+use super::redact::Redactor;
+use super::tape::{Event, Tape};
+use crate::case::{Case, Need};
+use crate::run::{CaseRun, Options, Verdict};
+use crate::target::Target;
+
+const VERSION: u32 = 1;
+const HEADER_MIB_MAX: u64 = 16;
+const LINE_MIB_MAX: u64 = 1024;
+
+/// The settings that affect verdicts.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Header {
+    #[serde(default)]
+    version: u32,
+    pub lookback: String,
+    pub started: String,
+    pub target: String,
+    /// Whether the requests went to AWS's own endpoints. A URL is not kept, because it may be private.
+    pub is_aws: bool,
+    pub region: String,
+    pub prefix: String,
+    pub other_account: String,
+    pub movable_clock: bool,
+    pub http: bool,
+    pub shared_bucket: Option<bool>,
+    pub unmet_needs: BTreeSet<Need>,
+    pub lacks: Vec<String>,
+    pub wait_s_max: f64,
+    pub poll_s_max: Option<f64>,
+    /// The cases that the run selected.
+    pub cases: BTreeSet<String>,
+}
+
+/// One run of a case. A later entry replaces an earlier one.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Entry {
+    pub case: String,
+    pub verdict: Verdict,
+    /// Why the answers do not count: the target was found broken afterwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub void: Option<String>,
+    pub events: Vec<Event>,
+}
+
+/// Appends each finished case to a file, so that a killed run keeps the earlier ones.
+#[derive(Debug)]
+pub struct Recorder {
+    path: PathBuf,
+    output: Mutex<(File, Redactor)>,
+    error: OnceLock<String>,
+}
+
+fn encode_line(path: &Path, value: &impl Serialize) -> io::Result<Vec<u8>> {
+    let mut line = serde_json::to_vec(value)?;
+    line.push(b'\n');
+    if path.extension().is_none_or(|it| it != "gz") {
+        return Ok(line);
+    }
+    let mut member = GzEncoder::new(Vec::new(), Compression::fast());
+    member.write_all(&line)?;
+    member.finish()
+}
+
+impl Recorder {
+    /// Starts the recording of a run. `lacks` are the names of `--lacks`; `caller` is a text with the caller's ARN, or empty.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn create(
+        path: &Path,
+        target: &dyn Target,
+        cases: &[&Case],
+        options: &Options,
+        lacks: &[String],
+        caller: &str,
+    ) -> Result<Arc<Self>, CommandError> {
+        let description = target.describe();
+        let header = Header {
+            version: VERSION,
+            lookback: env!("CARGO_PKG_VERSION").to_owned(),
+            started: format!("{:.0}", jiff::Timestamp::now()),
+            target: description.name.clone(),
+            is_aws: description.http && description.url.is_none(),
+            region: description.identities.region.clone(),
+            other_account: description.identities.other_account.clone(),
+            movable_clock: description.movable_clock,
+            http: description.http,
+            shared_bucket: target.buckets().map(|it| it.are_prefixes()),
+            unmet_needs: description.lacks.clone(),
+            lacks: lacks.to_vec(),
+            prefix: options.prefix.clone(),
+            wait_s_max: options.wait_s_max,
+            poll_s_max: options.poll_s_max,
+            cases: cases.iter().map(|case| case.id.clone()).collect(),
+        };
+        let file =
+            encode_line(path, &header).and_then(|line| lookback_command::replace(path, &line));
+        let file = file.map_err(|error| {
+            CommandError(format!(
+                "cannot write {}: {error}; give another file",
+                path.display()
+            ))
+        })?;
+        Ok(Arc::new(Self {
+            path: path.to_owned(),
+            output: Mutex::new((file, Redactor::new(caller, &header.other_account))),
+            error: OnceLock::new(),
+        }))
+    }
+
+    pub(crate) async fn append(
+        self: &Arc<Self>,
+        case: &Case,
+        run: &CaseRun,
+        is_void: bool,
+        tape: Tape,
+    ) {
+        let mut entry = Entry {
+            case: case.id.clone(),
+            verdict: run.verdict,
+            void: run.reason.clone().filter(|_| is_void),
+            events: tape.into_events(),
+        };
+        let (recorder, case) = (self.clone(), case.source.to_string());
+        // All cases share one task, and a large tape would delay the others.
+        let written = tokio::task::spawn_blocking(move || {
+            let (file, redactor) = &mut *recorder
+                .output
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
+            redactor.events(&mut entry.events, &case);
+            entry.void = entry.void.map(|why| redactor.message(&why, &case));
+            file.write_all(&encode_line(&recorder.path, &entry)?)
+        });
+        if let Err(error) = written.await.unwrap_or_else(|error| Err(error.into()))
+            && self.error.set(error.to_string()).is_ok()
+        {
+            tracing::warn!("cannot write {}: {error}", self.path.display());
+        }
+    }
+
+    /// Describes the first write error, if there was one.
+    pub fn problem(&self) -> Option<String> {
+        self.error.get().map(|error| {
+            format!(
+                "the recording {} is incomplete: {error}",
+                self.path.display()
+            )
+        })
+    }
+}
+
+/// A recording that is read one case at a time.
+pub struct Recording {
+    pub(super) header: Header,
+    lines: Lines,
+}
+
+struct Lines {
+    path: PathBuf,
+    reader: Box<dyn BufRead + Send>,
+    number: usize,
+}
+
+impl Lines {
+    fn open(path: &Path) -> io::Result<Self> {
+        let mut file = BufReader::new(File::open(path)?);
+        let reader: Box<dyn BufRead + Send> = if file.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+            Box::new(BufReader::new(MultiGzDecoder::new(file)))
+        } else {
+            Box::new(file)
+        };
+        Ok(Self {
+            path: path.to_owned(),
+            reader,
+            number: 0,
+        })
+    }
+
+    /// The next line that is not blank; empty at the end.
+    fn next(&mut self, mib_max: u64) -> Result<Vec<u8>, CommandError> {
+        loop {
+            self.number += 1;
+            let mut line = Vec::new();
+            match self
+                .reader
+                .by_ref()
+                .take(mib_max << 20)
+                .read_until(b'\n', &mut line)
+            {
+                Ok(length) if length as u64 == mib_max << 20 => {
+                    return Err(self.error(format!("the line exceeds the limit of {mib_max} MiB")));
+                }
+                Ok(1..) if line.trim_ascii().is_empty() => {}
+                Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => {
+                    return Err(self.error(error));
+                }
+                _ => return Ok(line),
+            }
+        }
+    }
+
+    fn error(&self, why: impl ToString) -> CommandError {
+        let why = lookback_client::shortened(
+            &why.to_string().replace(" at line 1 column", " at column"),
+            300,
+        );
+        CommandError(format!(
+            "{}:{}: {why}; give a file that check --record wrote",
+            self.path.display(),
+            self.number
+        ))
+    }
+}
+
+impl Recording {
+    /// Opens a recording and reads its header.
+    ///
+    /// # Errors
+    /// The file is unreadable, is no recording, or has a later version.
+    pub fn open(path: &Path) -> Result<Self, CommandError> {
+        let mut lines = Lines::open(path)
+            .map_err(|error| CommandError(format!("cannot read {}: {error}", path.display())))?;
+        let line = lines.next(HEADER_MIB_MAX)?;
+        let text = lookback_files::text(line).map_err(|error| lines.error(error))?;
+        let header: Header =
+            lookback_files::read(&text, VERSION).map_err(|error| lines.error(error))?;
+        if header.wait_s_max.min(header.poll_s_max.unwrap_or(0.0)) < 0.0 {
+            return Err(lines.error("a time limit is negative"));
+        }
+        Ok(Self { header, lines })
+    }
+
+    /// The ids of the cases that the recorded run selected.
+    pub fn case_ids(&self) -> &BTreeSet<String> {
+        &self.header.cases
+    }
+
+    pub(super) fn next_entry(&mut self) -> Result<Option<Entry>, CommandError> {
+        let line = self.lines.next(LINE_MIB_MAX)?;
+        match serde_json::from_slice(&line) {
+            Ok(entry) => Ok(Some(entry)),
+            // The end of the file, or the line that a killed run was writing.
+            Err(error) if error.is_eof() && !line.ends_with(b"\n") => Ok(None),
+            Err(error) => Err(self.lines.error(error)),
+        }
+    }
+}

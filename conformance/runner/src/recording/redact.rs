@@ -1,0 +1,232 @@
+//! Removes account numbers and secrets from a tape without changing its verdict.
+//!
+//! Requests are recorded before they are signed, so a secret only appears where an error repeats it. Different accounts get
+//! different placeholders, and a checksum over changed text is right afterwards only if it was right before.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use lookback_formats::Md5;
+use regex::{Captures, Regex};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::tape::{Body, Event, Received, Sent};
+use crate::target::adapt_headers;
+
+/// The placeholder of the first account. Further ones count up from it.
+const FIRST_PLACEHOLDER: u64 = 111_122_223_333;
+const ACCOUNT_DIGITS: usize = 12;
+const SECRET_HEADERS: [&str; 4] = ["authorization", "cookie", "token", "credential"];
+
+/// A label and the secret or the caller's name after it; or an access key; or the user and password of a URL.
+static SECRET: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    Regex::new(concat!(
+        r"((?i:security-token)[:=] ?|Credential=|Signature=|<(?:Token-0|AWSAccessKeyId|SignatureProvided)>|:(?:user|assumed-role|federated-user)/)",
+        r#"(?:\\/|\\u00|[^\s"'<\\])+|(?:AKIA|ASIA|AIDA|AROA)[A-Z0-9]{12,}|(://)[^\s/@"]+@"#
+    )).ok()
+});
+
+/// Replaces each run of exactly twelve digits for which `replace`, given the text before it and the digits, has a result.
+fn replace_accounts(text: &str, mut replace: impl FnMut(&str, &str) -> Option<String>) -> String {
+    let (mut result, mut start) = (text.to_owned(), 0);
+    for run in text.as_bytes().split(|byte| !byte.is_ascii_digit()) {
+        let range = start..start + run.len();
+        if run.len() == ACCOUNT_DIGITS
+            && let (Some(before), Some(digits)) = (text.get(..start), text.get(range.clone()))
+            && let Some(new) = replace(before, digits)
+        {
+            result.replace_range(range, &new);
+        }
+        start += run.len() + 1;
+    }
+    result
+}
+
+pub(super) fn without_accounts(text: &str) -> String {
+    replace_accounts(text, |_, _| Some(FIRST_PLACEHOLDER.to_string()))
+}
+
+/// Whether the account field of an ARN follows this text.
+fn ends_in_arn(before: &str) -> bool {
+    before.ends_with(':')
+        && before
+            .rsplit(':')
+            .nth(4)
+            .is_some_and(|it| it.ends_with("arn"))
+}
+
+fn hex(text: &str) -> String {
+    text.bytes().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Applies `change` to each string in a value.
+fn map_strings<T: Serialize + DeserializeOwned>(
+    value: &mut T,
+    change: &mut dyn FnMut(&str) -> String,
+) {
+    fn walk(value: &mut Value, change: &mut dyn FnMut(&str) -> String) {
+        match value {
+            Value::String(text) => *text = change(text),
+            Value::Array(values) => values.iter_mut().for_each(|it| walk(it, change)),
+            Value::Object(members) => members.values_mut().for_each(|it| walk(it, change)),
+            _ => {}
+        }
+    }
+    let mut tree = serde_json::json!(value);
+    walk(&mut tree, change);
+    if let Ok(changed) = serde_json::from_value(tree) {
+        *value = changed;
+    }
+}
+
+/// The accounts of a recording and their placeholders.
+#[derive(Debug)]
+pub(super) struct Redactor {
+    accounts: BTreeMap<String, String>,
+}
+
+impl Redactor {
+    /// `caller` is a text with the caller's ARN, if known. `other_account` is the made-up number that cases use.
+    pub fn new(caller: &str, other_account: &str) -> Self {
+        let mut redactor = Self {
+            accounts: [(other_account.to_owned(), other_account.to_owned())].into(),
+        };
+        redactor.learn(caller, "");
+        redactor
+    }
+
+    /// Finds the accounts of ARNs, except those that the case itself spells out.
+    fn learn(&mut self, text: &str, case: &str) {
+        if !text.contains("arn:") {
+            return;
+        }
+        replace_accounts(text, |before, digits| {
+            if ends_in_arn(before) && !case.contains(&format!(":{digits}:")) {
+                let next = FIRST_PLACEHOLDER + self.accounts.len() as u64 - 1;
+                self.accounts
+                    .entry(digits.to_owned())
+                    .or_insert_with(|| next.to_string());
+            }
+            None
+        });
+    }
+
+    /// Among items only ARNs change: a generated number may equal an emulator's account, such as 123456789012.
+    fn accounts(&self, text: &str, has_items: bool) -> String {
+        if has_items && !text.contains("arn:") {
+            return text.to_owned();
+        }
+        let text = replace_accounts(text, |before, digits| {
+            self.accounts
+                .get(digits)
+                .filter(|_| !has_items || ends_in_arn(before))
+                .cloned()
+        });
+        // Pagination tokens may be ARNs in hexadecimal.
+        self.accounts.iter().fold(text, |text, (real, new)| {
+            text.replace(&hex(&format!(":{real}:")), &hex(&format!(":{new}:")))
+        })
+    }
+
+    /// Redacts a message. `case` is the text of the case, whose own made-up keys are kept.
+    pub fn message(&mut self, text: &str, case: &str) -> String {
+        self.learn(text, case);
+        let Some(secret) = &*SECRET else {
+            return String::new();
+        };
+        let text = secret.replace_all(text, |found: &Captures| match found.get_match().as_str() {
+            whole if case.contains(whole) => whole.to_owned(),
+            _ => format!(
+                "{}REDACTED",
+                found.get(1).or(found.get(2)).map_or("", |it| it.as_str())
+            ),
+        });
+        self.accounts(&text, false)
+    }
+
+    pub fn events(&mut self, events: &mut [Event], case: &str) {
+        for event in events.iter() {
+            match event {
+                Event::Exchange {
+                    answer:
+                        Ok(Received {
+                            body: Body::Text(text),
+                            ..
+                        }),
+                    ..
+                } => self.learn(text, case),
+                Event::Input(_, value) => {
+                    if let Some(account) = value.get("account").and_then(Value::as_str) {
+                        self.learn(&format!("arn::::{account}:"), "");
+                    }
+                }
+                _ => {}
+            }
+        }
+        let mut checksums = Vec::new();
+        for event in events.iter_mut() {
+            match event {
+                Event::Exchange { request, answer } => {
+                    request.address = self.accounts(&request.address, false);
+                    if let Body::Text(text) = &request.body {
+                        request.body = Body::Text(self.accounts(text, request.carries_items()));
+                    }
+                    match answer {
+                        Ok(answer) => self.answer(request, answer, case, &mut checksums),
+                        Err(error) => map_strings(error, &mut |text| self.message(text, case)),
+                    }
+                }
+                Event::Input(_, value) if value.is_object() => {
+                    map_strings(value, &mut |text| self.accounts(text, false))
+                }
+                Event::Step(step) => *step = self.accounts(step, true),
+                _ => {}
+            }
+        }
+    }
+
+    /// `checksums` has the old and new digests of the objects so far. A manifest is read before its checksum file.
+    fn answer(
+        &mut self,
+        request: &Sent,
+        answer: &mut Received,
+        case: &str,
+        checksums: &mut Vec<(Md5, Md5)>,
+    ) {
+        answer
+            .headers
+            .retain(|(name, _)| !SECRET_HEADERS.iter().any(|it| name.contains(it)));
+        for (name, value) in &mut answer.headers {
+            *value = if answer.status != 200 && name.contains("error") {
+                self.message(value, case)
+            } else {
+                self.accounts(value, false)
+            };
+        }
+        let Body::Text(old) = &answer.body else {
+            return;
+        };
+        let mut new = if answer.status != 200 || old.contains("\"FailureMessage\"") {
+            self.message(old, case)
+        } else {
+            self.accounts(old, request.carries_items())
+        };
+        if request.operation == "s3:GetObject" {
+            new = checksums.iter().fold(new, |text, (old, new)| {
+                text.replace(&old.to_base64(), &new.to_base64())
+            });
+            let (old, new) = (Md5::of(old), Md5::of(&new));
+            answer
+                .headers
+                .iter_mut()
+                .for_each(|(_, etag)| *etag = etag.replace(&old.to_hex(), &new.to_hex()));
+            checksums.push((old, new));
+        }
+        if new != *old {
+            adapt_headers(&mut answer.headers, old.as_bytes(), new.as_bytes());
+            answer.body = Body::Text(new);
+        }
+    }
+}

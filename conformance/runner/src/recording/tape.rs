@@ -1,0 +1,300 @@
+//! The events of one case, in order.
+
+use std::collections::VecDeque;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::{Value, json};
+use tokio::sync::OnceCell;
+
+use super::redact::without_accounts;
+use crate::target::buckets::S3Error;
+use crate::target::{Caller, Unreachable};
+
+/// A body: text where it is UTF-8, so that a recording can be searched before it is shared.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum Body {
+    Text(String),
+    Binary {
+        #[serde(
+            rename = "base64",
+            serialize_with = "encode",
+            deserialize_with = "decode"
+        )]
+        bytes: Vec<u8>,
+    },
+}
+
+fn encode<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&STANDARD.encode(bytes))
+}
+
+fn decode<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+    STANDARD
+        .decode(String::deserialize(deserializer)?)
+        .map_err(serde::de::Error::custom)
+}
+
+impl From<Vec<u8>> for Body {
+    fn from(bytes: Vec<u8>) -> Self {
+        String::from_utf8(bytes).map_or_else(
+            |error| Self::Binary {
+                bytes: error.into_bytes(),
+            },
+            Self::Text,
+        )
+    }
+}
+
+impl Body {
+    pub fn bytes(&self) -> &[u8] {
+        match self {
+            Self::Text(text) => text.as_bytes(),
+            Self::Binary { bytes } => bytes,
+        }
+    }
+}
+
+/// A request before it is signed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Sent {
+    /// A DynamoDB operation, or one of S3 with the prefix `s3:`.
+    pub operation: String,
+    pub caller: Caller,
+    /// For S3, the bucket and the key. For DynamoDB, what the case overrides of method, path and headers.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub address: String,
+    pub body: Body,
+}
+
+impl Sent {
+    /// Whether the request or a successful answer holds items.
+    pub fn carries_items(&self) -> bool {
+        match self.operation.as_str() {
+            "s3:GetObject" => !self.address.contains("/manifest-"),
+            "s3:PutObject" | "Query" | "Scan" => true,
+            other => other.contains("Item"),
+        }
+    }
+
+    fn matches(&self, other: &Self) -> bool {
+        let has_same_body = self.body == other.body
+            || match (&self.body, &other.body) {
+                // A case may spell out an account that the recording has replaced.
+                (Body::Text(one), Body::Text(other)) => {
+                    !self.carries_items() && without_accounts(one) == without_accounts(other)
+                }
+                _ => false,
+            };
+        has_same_body
+            && (&self.operation, self.caller, &self.address)
+                == (&other.operation, other.caller, &other.address)
+    }
+}
+
+/// An answer.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Received {
+    pub status: u16,
+    pub headers: Vec<(String, String)>,
+    pub body: Body,
+    pub latency_ms: u64,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub(crate) enum Event {
+    /// The case starts, or starts again. The last attempt decides its verdict.
+    Attempt,
+    /// The following exchanges belong to this step.
+    Step(String),
+    /// A value that the runner read from a clock, or from the state that cases share.
+    Input(String, Value),
+    Exchange {
+        request: Sent,
+        answer: Result<Received, S3Error>,
+    },
+    /// The following exchanges do not affect the verdict.
+    CleanUp,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Mode {
+    #[default]
+    Off,
+    Record,
+    Replay,
+}
+
+/// Records events, or returns recorded ones. The default does neither.
+#[derive(Debug, Default)]
+pub(crate) struct Tape {
+    mode: Mode,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    events: VecDeque<Event>,
+    /// The first thing that the replayed case did and the recorded one did not.
+    divergence: Option<String>,
+    is_cleaning_up: bool,
+}
+
+impl State {
+    fn diverge(&mut self, what: String) {
+        self.events.clear();
+        if !self.is_cleaning_up {
+            self.divergence.get_or_insert(what);
+        }
+    }
+}
+
+/// The events that decide the verdict: those of the last attempt, without its clean-up.
+pub(super) fn decisive(events: &[Event]) -> impl Iterator<Item = &Event> {
+    let last = events.rsplit(|it| matches!(it, Event::Attempt)).next();
+    last.into_iter()
+        .flatten()
+        .take_while(|it| !matches!(it, Event::CleanUp))
+}
+
+impl Tape {
+    pub fn recording() -> Self {
+        Self {
+            mode: Mode::Record,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn replaying(events: &[Event]) -> Self {
+        Self {
+            mode: Mode::Replay,
+            state: Mutex::new(State {
+                events: decisive(events).cloned().collect(),
+                ..State::default()
+            }),
+        }
+    }
+
+    pub fn is_replay(&self) -> bool {
+        self.mode == Mode::Replay
+    }
+
+    pub(super) fn divergence(&self) -> Option<String> {
+        self.state().divergence.clone()
+    }
+
+    pub(super) fn into_events(self) -> Vec<Event> {
+        std::mem::take(&mut self.state().events).into()
+    }
+
+    /// Notes the progress of the case.
+    pub fn mark(&self, event: impl FnOnce() -> Event) {
+        match self.mode {
+            Mode::Off => {}
+            Mode::Record => self.state().events.push_back(event()),
+            Mode::Replay => self.state().is_cleaning_up |= matches!(event(), Event::CleanUp),
+        }
+    }
+
+    /// Returns `live`, or in a replay the value that was recorded between the same two exchanges.
+    pub fn input<T: Serialize + DeserializeOwned>(&self, name: &str, live: T) -> T {
+        if !self.is_replay() {
+            self.mark(|| Event::Input(name.to_owned(), json!(live)));
+            return live;
+        }
+        let mut state = self.state();
+        let position = state
+            .events
+            .iter()
+            .take_while(|it| !matches!(it, Event::Exchange { .. }))
+            .position(|it| matches!(it, Event::Input(known, _) if known == name));
+        if let Some(Event::Input(_, value)) =
+            position.and_then(|position| state.events.remove(position))
+            && let Ok(value) = serde_json::from_value(value)
+        {
+            return value;
+        }
+        state.diverge(format!("a value of {name}"));
+        live
+    }
+
+    /// Like [`Self::input`], stored as text because parsing a JSON number may change its last bit.
+    pub fn seconds(&self, name: &str, live: f64) -> f64 {
+        self.input(name, live.to_string())
+            .parse()
+            .ok()
+            .filter(|it: &f64| it.is_finite())
+            .unwrap_or(live)
+    }
+
+    /// Records a duration that the answers depend on. A replay with another one diverges.
+    pub fn require(&self, name: &str, seconds: f64) {
+        if self.seconds(name, seconds) != seconds {
+            self.state().diverge(format!("{name} {seconds}"));
+        }
+    }
+
+    /// An input that the first case to need it measures for all. A replay skips the exchanges of that measurement.
+    pub async fn shared_input<T: Clone + Serialize + DeserializeOwned, E>(
+        &self,
+        name: &str,
+        cell: &OnceCell<T>,
+        measure: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        if self.is_replay() {
+            let events = &mut self.state().events;
+            let position = events
+                .iter()
+                .position(|it| matches!(it, Event::Input(known, _) if known == name));
+            if let Some(Event::Input(_, value)) =
+                position.and_then(|position| events.drain(..=position).next_back())
+                && let Ok(value) = serde_json::from_value(value)
+            {
+                return Ok(value);
+            }
+        }
+        Ok(self.input(name, cell.get_or_try_init(|| measure).await?.clone()))
+    }
+
+    /// Records the result of `live`. A replay returns the next recorded answer instead, if that is to the same request.
+    pub(super) async fn exchange(
+        &self,
+        request: Sent,
+        live: impl Future<Output = Result<Received, S3Error>>,
+    ) -> Result<Received, S3Error> {
+        if !self.is_replay() {
+            let answer = live.await;
+            self.mark(|| Event::Exchange {
+                request,
+                answer: answer.clone(),
+            });
+            return answer;
+        }
+        let mut state = self.state();
+        while let Some(event) = state.events.pop_front() {
+            match event {
+                Event::Exchange {
+                    request: recorded,
+                    answer,
+                } if recorded.matches(&request) => return answer,
+                Event::Exchange { .. } => break,
+                // The answer came after a wait that the case no longer has.
+                Event::Input(name, _) if name == "wait_s" => break,
+                _ => {}
+            }
+        }
+        state.diverge(format!("this {} request", request.operation));
+        Err(Unreachable::Broken("not recorded".to_owned()).into())
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

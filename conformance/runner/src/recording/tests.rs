@@ -1,0 +1,120 @@
+use std::sync::Arc;
+
+use serde_json::json;
+
+use super::redact::Redactor;
+use super::*;
+use crate::case::{Case, load};
+use crate::run::{Options, Shared, Verdict, run_many};
+use crate::target::Target;
+use crate::target::model::Model;
+
+const CASE: &str = r#"{"title": "t", "clauses": ["ITEM-001"], "tables": {"t": {"items": [{"pk": {"S": "a"}, "v": {"S": "right"}}]}},
+    "steps": [{"wait_s": 5}, {"call": "GetItem", "in": {"TableName": "${t}", "Key": {"pk": {"S": "a"}}, "ConsistentRead": true},
+    "expect": {"body": {"Item": {"v": {"S": "right"}}}}}]}"#;
+
+fn case(text: &str) -> Case {
+    load::parse("g/n", "n.json", text).unwrap()
+}
+
+async fn record() -> String {
+    let (file, case) = (tempfile::NamedTempFile::new().unwrap(), case(CASE));
+    let model: Arc<dyn Target> = Arc::new(Model::new(Default::default()));
+    let mut options = Options::new();
+    let recorder =
+        Recorder::create(file.path(), model.as_ref(), &[&case], &options, &[], "").unwrap();
+    options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
+    run_many(|| model.clone(), &[&case], 1, &options, |_| {})
+        .await
+        .unwrap();
+    std::fs::read_to_string(file.path()).unwrap()
+}
+
+async fn replay(recording: &str, text: &str) -> Replay {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), recording).unwrap();
+    Recording::open(file.path())
+        .unwrap()
+        .replay(&[&case(text)], |_| {})
+        .await
+        .unwrap()
+}
+
+#[tokio::test]
+async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
+    let recording = record().await;
+    assert_eq!(
+        replay(&recording, CASE).await.runs[0].verdict,
+        Verdict::Pass
+    );
+    let (before, after) = recording.rsplit_once("right").unwrap();
+    let damaged = format!("{before}wrong{after}");
+    let replayed = replay(&damaged, CASE).await;
+    assert_eq!(replayed.changed, ["  g/n: recorded as pass, now fail\n"]);
+    assert!(
+        replayed
+            .text
+            .contains(r#"GetItem /Item/v/S: the service returns "wrong", the model "right""#),
+        "{}",
+        replayed.text
+    );
+    let text = replay(
+        &damaged,
+        &CASE.replacen('{', r#"{"unspecified": "unknown","#, 1),
+    )
+    .await
+    .text;
+    assert!(
+        text.contains("settles: 1\n  g/n (the model disagrees)"),
+        "{text}"
+    );
+}
+
+#[tokio::test]
+async fn what_was_not_recorded_never_passes() {
+    let recording = record().await;
+    for (recording, case) in [
+        (&recording[..], CASE.replace("true", "false")),
+        (&recording[..], CASE.replace(": 5}", ": 6}")),
+        (&recording[..], CASE.replace(r#"{"wait_s": 5},"#, "")),
+        (&recording[..recording.len() - 9], CASE.to_owned()),
+    ] {
+        let replayed = replay(recording, &case).await;
+        assert_eq!(
+            (replayed.runs[0].verdict, replayed.unrecorded),
+            (Verdict::Indeterminate, 1),
+            "{case}"
+        );
+    }
+}
+
+#[test]
+fn secrets_that_an_error_repeats_are_removed() {
+    let message = r"User: arn:aws-cn:sts::210987654321:assumed-role/Admin/ann@example.org of 210987654321, not arn:aws:iam::310987654321:root
+        ASIAEXAMPLEEXAMPLE12 x-amz-security-token:Fwo\/GZ+=\nhost <Token-0>Fwo</Token-0>";
+    let expected = r"User: arn:aws-cn:sts::111122223333:assumed-role/REDACTED of 111122223333, not arn:aws:iam::111122223334:root
+        REDACTED x-amz-security-token:REDACTED\nhost <Token-0>REDACTED</Token-0>";
+    assert_eq!(
+        Redactor::new("", "444455556666").message(message, ""),
+        expected
+    );
+}
+
+#[test]
+fn redaction_keeps_items_and_wrong_checksums() {
+    let body = "arn:aws:dynamodb:eu-west-1:123456789012:table/t 123456789012";
+    for error in [0, 1] {
+        let exchange = |body: &str| {
+            json!([{ "exchange": {
+            "request": { "operation": "Scan", "caller": "own", "body": "" },
+            "answer": { "Ok": { "status": 200, "headers": [["x-amz-crc32", (crc32fast::hash(body.as_bytes()) ^ error).to_string()]], "body": body, "latency_ms": 0 } },
+        } }])
+        };
+        let mut events: Vec<Event> = serde_json::from_value(exchange(body)).unwrap();
+        Redactor::new("", "444455556666").events(&mut events, "");
+        assert_eq!(
+            json!(events),
+            exchange(&body.replacen("123456789012", "111122223333", 1))
+        );
+    }
+}

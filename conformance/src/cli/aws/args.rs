@@ -1,0 +1,64 @@
+//! The options of runs on real DynamoDB.
+
+use clap::Args;
+use lookback_client::prices::Dollars;
+use lookback_command::quote;
+
+use crate::aws::shared_bucket::BucketLocation;
+
+const AWS: &str = "Real DynamoDB";
+
+/// Whether and how real DynamoDB is checked.
+#[derive(Clone, Debug, Default, Args)]
+pub struct AwsArgs {
+    /// Real DynamoDB, with the credentials that the AWS SDKs find (docs/aws.md); not yet run on AWS. With --endpoint: a
+    /// stand-in at that URL
+    #[arg(
+        long,
+        requires = "region",
+        conflicts_with_all = ["clock_url", "access_key", "secret_key"],
+        help_heading = AWS
+    )]
+    pub aws: bool,
+    /// With --aws: agree that tables are created, and billed
+    #[arg(long, requires = "aws", help_heading = AWS)]
+    pub i_accept_costs: bool,
+    /// With --aws: a profile of ~/.aws/config
+    #[arg(long, value_name = "NAME", requires = "aws", help_heading = AWS)]
+    pub profile_name: Option<String>,
+    /// With --aws: an existing bucket for the files of exports and imports [default: buckets that the run creates]
+    #[arg(long, value_name = "NAME[/PREFIX]", requires = "aws", help_heading = AWS)]
+    pub bucket: Option<BucketLocation>,
+}
+
+impl AwsArgs {
+    /// These options for a printed command, each after a space.
+    pub(in crate::cli) fn command_options(&self) -> String {
+        let values = [
+            ("profile-name", self.profile_name.clone()),
+            ("bucket", self.bucket.as_ref().map(ToString::to_string)),
+        ];
+        values
+            .iter()
+            .filter_map(|(name, value)| Some(format!(" --{name} {}", quote(value.as_ref()?))))
+            .collect()
+    }
+
+    /// The end of a command that repeats a run; empty without `--aws`.
+    pub(in crate::cli) fn repeat_options(&self) -> String {
+        if self.aws {
+            format!("{} --aws --i-accept-costs", self.command_options())
+        } else {
+            String::new()
+        }
+    }
+}
+
+/// The limit on the estimated bill.
+#[derive(Clone, Copy, Debug, Default, Args)]
+#[non_exhaustive]
+pub struct BudgetArgs {
+    /// With --aws: refuse a plan whose estimate is above this many US dollars, such as 2 or 0.50
+    #[arg(long, value_name = "USD", requires = "aws", help_heading = AWS)]
+    pub budget: Option<Dollars>,
+}

@@ -1,0 +1,62 @@
+//! Gives real DynamoDB the time that item programs do not allow for: they expect every read to be current.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+
+use crate::target::{Description, RawAnswer, Request, Target, Unreachable};
+
+/// The usual bound on the delay of replicas and global indexes. It is not guaranteed.
+const PROPAGATION: Duration = Duration::from_secs(1);
+/// Stretches the polls for an ACTIVE table from about a minute to half an hour, which a new index may need.
+const POLL_FACTOR: u32 = 25;
+
+/// The target of one item program.
+pub struct SettlingTarget {
+    inner: Arc<dyn Target>,
+    has_recent_write: AtomicBool,
+}
+
+impl SettlingTarget {
+    pub fn new(inner: Arc<dyn Target>) -> Self {
+        Self {
+            inner,
+            has_recent_write: AtomicBool::new(false),
+        }
+    }
+}
+
+impl Target for SettlingTarget {
+    fn describe(&self) -> &Description {
+        self.inner.describe()
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            let operation = request.operation.as_str();
+            let is_read = ["Get", "Query", "Scan", "List", "Describe"]
+                .iter()
+                .any(|it| operation.contains(it));
+            // Each table of a batch has its own setting.
+            let is_consistent = operation != "BatchGetItem"
+                && String::from_utf8_lossy(&request.body).contains(r#""ConsistentRead":true"#);
+            if is_read && !is_consistent && self.has_recent_write.swap(false, Ordering::Relaxed) {
+                self.inner.wait(PROPAGATION).await?;
+            }
+            let answer = self.inner.call(request).await?;
+            self.has_recent_write
+                .fetch_or(!is_read && answer.status == 200, Ordering::Relaxed);
+            Ok(answer)
+        })
+    }
+
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
+        self.inner.wait(time * POLL_FACTOR)
+    }
+
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
+        self.inner.now()
+    }
+}

@@ -1,0 +1,91 @@
+//! `lookback check --replay`: reports on a recording as on a run.
+
+use std::path::Path;
+use std::time::Instant;
+
+use lookback_runner::check::Selection;
+use lookback_runner::recording::Recording;
+
+use crate::cli::args::CheckArgs;
+use crate::cli::progress::Progress;
+use crate::cli::{CommandError, print};
+use crate::corpus::{Corpus, Source};
+use crate::report::Outcome;
+use crate::report::outcome::NOT_JUDGED;
+use crate::run::Options;
+
+/// Judges the selected cases of the recording, and returns the exit status.
+pub async fn run(
+    args: &CheckArgs,
+    path: &Path,
+    source: &Source,
+    corpus: &Corpus,
+    selection: &Selection,
+) -> Result<u8, CommandError> {
+    let output = args.output(selection)?;
+    let mut expected = args.expectation_file(source)?;
+    let recording = Recording::open(path)?;
+    let mut cases = selection.apply(&corpus.cases)?;
+    // A case that is asked for by id or by level counts as not judged if it was not recorded.
+    if selection.ids.is_empty() && selection.level.is_none() {
+        cases.retain(|case| recording.case_ids().contains(&case.id));
+    }
+    let is_unknown =
+        |id: &&String| !selection.is_by_name() && !corpus.cases.iter().any(|case| case.id == **id);
+    let unknown = recording.case_ids().iter().find(is_unknown);
+    let unknown = unknown.map(|id| {
+        format!(
+            "the recorded case {id:?} is not in the catalogue: give its --case-file or --corpus"
+        )
+    });
+
+    let (started, options) = (Instant::now(), Options::new());
+    let mut progress = Progress::new(cases.len(), &options);
+    let replay = recording.replay(&cases, |run| progress.done(run)).await;
+    progress.finish();
+    let replay = replay?;
+    print(&replay.text);
+    if replay.unrecorded == 0 {
+        print(&expected.update(
+            &args.target_version,
+            &replay.runs,
+            &corpus.cases,
+            &replay.prefix,
+        )?);
+    }
+
+    let info = args.run_info(
+        selection,
+        &expected,
+        replay.target,
+        started.elapsed().as_secs_f64(),
+    );
+    let report = output.report(
+        corpus,
+        &replay.runs,
+        &args.policy(corpus, &expected, None),
+        info,
+    );
+    let gaps = [
+        unknown,
+        (replay.unrecorded > 0).then(|| {
+            format!(
+                "the recording cannot decide {} of the cases",
+                replay.unrecorded
+            )
+        }),
+        selection
+            .level
+            .filter(|level| level.soak)
+            .map(|_| "the level needs a soak, which is not recorded".to_owned()),
+    ];
+    let outcome = gaps
+        .iter()
+        .flatten()
+        .fold(Outcome::of(&report), |outcome, gap| {
+            outcome.and(NOT_JUDGED, gap)
+        });
+    output.print(&report, &outcome);
+    output.write(&report, &outcome, corpus)?;
+    Ok(outcome.status)
+}

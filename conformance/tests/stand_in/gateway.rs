@@ -1,0 +1,204 @@
+//! Plays AWS's front end before a reference server: it knows one partition, lets session tokens expire, and notes which
+//! permissions the requests need.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use lookback_client::credentials::{Credentials, SharedCredentialsProvider};
+use lookback_client::endpoint::Endpoint;
+use lookback_client::http::HttpClient;
+use lookback_client::partition;
+use lookback_conformance::aws::clean::dry_run;
+use lookback_conformance::aws::names::ResourceFilter;
+use lookback_conformance::server::clock::ClockKind;
+use lookback_conformance::server::{Config, Running, Server};
+use lookback_reference::Settings;
+use serde_json::json;
+
+use crate::command::{Lookback, plain};
+use crate::policy::{self, Access};
+
+/// The account, which is also the access key.
+pub const ACCOUNT: &str = "210987654321";
+pub const TOKEN: &str = "session-token-of-the-test";
+
+#[derive(Default)]
+pub struct Log {
+    /// What the successful requests have needed.
+    pub accesses: BTreeSet<Access>,
+    /// After how many requests a session token expires.
+    pub token_requests_max: Option<usize>,
+    pub requests_by_token: BTreeMap<String, usize>,
+}
+
+struct Shared {
+    upstream: String,
+    region: &'static str,
+    http: HttpClient,
+    log: Mutex<Log>,
+}
+
+pub struct Gateway {
+    pub url: String,
+    pub server: Running,
+    shared: Arc<Shared>,
+}
+
+impl Gateway {
+    pub async fn start(region: &'static str, settings: Settings) -> Self {
+        let server = Server::start(Config {
+            clock: ClockKind::Real,
+            settings,
+            ..Config::default()
+        })
+        .await
+        .unwrap();
+        let shared = Arc::new(Shared {
+            upstream: server.url(),
+            region,
+            http: HttpClient::default(),
+            log: Mutex::default(),
+        });
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let router = axum::Router::new()
+            .fallback(forward)
+            .with_state(shared.clone());
+        // The test's runtime ends it with the test.
+        tokio::spawn(async move { axum::serve(listener, router).await });
+        Self {
+            url,
+            server,
+            shared,
+        }
+    }
+
+    pub fn log(&self) -> MutexGuard<'_, Log> {
+        self.shared.log.lock().unwrap()
+    }
+
+    /// `lookback` with these words, on this stand-in and with consent.
+    pub fn lookback(&self, words: &str) -> Lookback {
+        let mut command = plain(&Vec::from_iter(words.split_whitespace()));
+        command.args(&[
+            "--aws",
+            "--i-accept-costs",
+            "--region",
+            self.shared.region,
+            "--endpoint",
+            &self.url,
+        ]);
+        command
+            .env("AWS_ACCESS_KEY_ID", ACCOUNT)
+            .env("AWS_SESSION_TOKEN", TOKEN);
+        command
+    }
+
+    pub fn client(&self, url: &str) -> Endpoint {
+        Endpoint::aws(
+            SharedCredentialsProvider::new(Credentials::new(ACCOUNT, "x", None, None, "test")),
+            self.shared.region,
+            Some(url),
+        )
+    }
+
+    /// The tables, backups and buckets of runs.
+    pub async fn left(&self) -> Vec<String> {
+        dry_run(
+            &self.client(&self.server.url()),
+            &ResourceFilter::of_run("lb"),
+        )
+        .await
+        .unwrap()
+        .0
+    }
+
+    /// Asserts that nothing is left, and that the documented policy has allowed every request.
+    pub async fn assert_clean(&self, has_shared_bucket: bool) {
+        assert_eq!(self.left().await, [""; 0]);
+        assert_eq!(
+            policy::denied(
+                &self.log().accesses,
+                partition::of(self.shared.region).name,
+                has_shared_bucket
+            ),
+            []
+        );
+    }
+}
+
+fn rejection(service: &str, code: &str) -> Response {
+    let body = match service {
+        "s3" => format!("<Error><Code>{code}</Code></Error>"),
+        _ => json!({ "__type": format!("com.amazon.coral.service#{code}Exception"), "message": "The security token is not valid" }).to_string(),
+    };
+    (axum::http::StatusCode::BAD_REQUEST, body).into_response()
+}
+
+async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+    let (head, body) = request.into_parts();
+    let body = axum::body::to_bytes(body, usize::MAX)
+        .await
+        .unwrap_or_default();
+    let header = |name: &str| head.headers.get(name).map_or("", |it| it.to_str().unwrap());
+    let mut scope = header("authorization").split('/').skip(2);
+    let (region, service) = (
+        scope.next().unwrap_or(shared.region),
+        scope.next().unwrap_or_default(),
+    );
+    let partition = partition::of(shared.region).name;
+    if partition::of(region).name != partition {
+        return rejection(service, "UnrecognizedClient");
+    }
+    {
+        let log = &mut *shared.log.lock().unwrap();
+        let count = log
+            .requests_by_token
+            .entry(header("x-amz-security-token").to_owned())
+            .or_default();
+        *count += 1;
+        if log.token_requests_max.is_some_and(|limit| *count > limit) {
+            return rejection(service, "ExpiredToken");
+        }
+    }
+    let mut headers = Vec::from_iter(
+        head.headers
+            .keys()
+            .map(|name| (name.to_string(), header(name.as_str()).to_owned())),
+    );
+    // AWS never holds a poll.
+    headers.push((
+        lookback_client::clock::AT_ONCE.to_owned(),
+        "true".to_owned(),
+    ));
+    let url = format!("{}{}", shared.upstream, head.uri);
+    let Ok(answer) = shared
+        .http
+        .request(head.method.as_str(), &url, headers, Some(body.to_vec()))
+        .await
+    else {
+        return axum::http::StatusCode::BAD_GATEWAY.into_response();
+    };
+    let accesses = match (service, header("x-amz-target").split_once('.')) {
+        ("s3", _) => vec![policy::of_s3(
+            head.method.as_str(),
+            head.uri.path(),
+            partition,
+        )],
+        (_, Some((_, operation))) if answer.status == 200 => policy::of_dynamodb(
+            operation,
+            &serde_json::from_slice(&body).unwrap_or_default(),
+            partition,
+            region,
+        ),
+        _ => Vec::new(),
+    };
+    shared.log.lock().unwrap().accesses.extend(accesses);
+    let response = answer.headers.iter().fold(
+        Response::builder().status(answer.status),
+        |response, (name, value)| response.header(name, value),
+    );
+    response.body(answer.body.into()).unwrap()
+}

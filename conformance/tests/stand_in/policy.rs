@@ -1,0 +1,210 @@
+//! The policy of docs/aws.md, compared with requests.
+
+use std::collections::BTreeSet;
+
+use lookback_conformance::case::Step;
+use lookback_conformance::corpus::{Corpus, Source};
+use serde_json::Value;
+
+use crate::gateway::ACCOUNT;
+
+/// An IAM action and its resource.
+pub type Access = (String, String);
+
+/// The pairs of action and resource pattern in the page, after the replacements that it asks for.
+fn documented(partition: &str, has_shared_bucket: bool) -> Vec<Access> {
+    let page = include_str!("../../../docs/aws.md")
+        .replace("arn:aws:", &format!("arn:{partition}:"))
+        .replace("111122223333", ACCOUNT);
+    let policy = page
+        .split("```json")
+        .nth(1)
+        .unwrap()
+        .split("```")
+        .next()
+        .unwrap();
+    let policy: Value = serde_json::from_str(policy).unwrap();
+    let texts = |value: &Value| -> Vec<String> {
+        serde_json::from_value(value.clone())
+            .unwrap_or_else(|_| vec![value.as_str().unwrap().to_owned()])
+    };
+    let unused = if has_shared_bucket {
+        "OwnBuckets"
+    } else {
+        "SharedBucket"
+    };
+    let mut allowed = Vec::new();
+    for statement in policy["Statement"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|it| !it["Sid"].as_str().unwrap().starts_with(unused))
+    {
+        for action in texts(&statement["Action"]) {
+            allowed.extend(
+                texts(&statement["Resource"])
+                    .into_iter()
+                    .map(|resource| (action.clone(), resource)),
+            );
+        }
+    }
+    allowed
+}
+
+/// The accesses that the documented policy does not allow.
+pub fn denied(
+    accesses: &BTreeSet<Access>,
+    partition: &str,
+    has_shared_bucket: bool,
+) -> Vec<Access> {
+    let allowed = documented(partition, has_shared_bucket);
+    let is_allowed = |(action, resource): &Access| {
+        allowed
+            .iter()
+            .any(|it| it.0 == *action && wildmatch::WildMatch::new(&it.1).matches(resource))
+    };
+    accesses
+        .iter()
+        .filter(|it| !is_allowed(it))
+        .cloned()
+        .collect()
+}
+
+/// The actions that IAM checks for a DynamoDB operation.
+fn actions(operation: &str) -> Vec<String> {
+    let names = match operation {
+        "TransactGetItems" => vec!["GetItem"],
+        "TransactWriteItems" => vec!["PutItem", "UpdateItem", "DeleteItem", "ConditionCheckItem"],
+        other => vec![other],
+    };
+    names
+        .iter()
+        .map(|name| format!("dynamodb:{name}"))
+        .collect()
+}
+
+/// The tables, backups, exports and imports that a request names.
+fn names(value: &Value) -> Vec<&str> {
+    match value {
+        Value::Array(values) => values.iter().flat_map(names).collect(),
+        Value::Object(members) => members
+            .iter()
+            .flat_map(|(name, value)| match value {
+                Value::String(text)
+                    if name.ends_with("TableName")
+                        || (name.ends_with("Arn") && name != "StreamArn") =>
+                {
+                    vec![text.as_str()]
+                }
+                Value::Object(tables) if name == "RequestItems" => {
+                    tables.keys().map(String::as_str).collect()
+                }
+                _ => names(value),
+            })
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// What a DynamoDB request needs, including what the service does in S3 on the caller's behalf.
+pub fn of_dynamodb(operation: &str, body: &Value, partition: &str, region: &str) -> Vec<Access> {
+    let arn = |name: &str| {
+        if name.starts_with("arn:") {
+            name.to_owned()
+        } else {
+            format!("arn:{partition}:dynamodb:{region}:{ACCOUNT}:table/{name}")
+        }
+    };
+    let mut resources: Vec<String> = names(body).into_iter().map(arn).collect();
+    if resources.is_empty() {
+        resources.push("*".to_owned());
+    }
+    let mut accesses: Vec<Access> = actions(operation)
+        .iter()
+        .flat_map(|action| resources.iter().map(|it| (action.clone(), it.clone())))
+        .collect();
+    for (method, source, prefix) in [
+        ("PUT", body, "S3Prefix"),
+        ("GET", &body["S3BucketSource"], "S3KeyPrefix"),
+    ] {
+        if let Some(bucket) = source["S3Bucket"].as_str() {
+            accesses.push(of_s3(
+                method,
+                &format!(
+                    "/{bucket}/{}file",
+                    source[prefix].as_str().unwrap_or_default()
+                ),
+                partition,
+            ));
+        }
+    }
+    accesses
+}
+
+/// What a path-style S3 request needs.
+pub fn of_s3(method: &str, path: &str, partition: &str) -> Access {
+    let path = path.trim_matches('/');
+    let action = match (method, path.contains('/')) {
+        ("GET", _) if path.is_empty() => "ListAllMyBuckets",
+        ("GET", false) => "ListBucket",
+        ("PUT", false) => "CreateBucket",
+        ("DELETE", false) => "DeleteBucket",
+        ("GET", true) => "GetObject",
+        ("PUT", true) => "PutObject",
+        ("DELETE", true) => "DeleteObject",
+        (other, _) => other,
+    };
+    (
+        format!("s3:{action}"),
+        format!("arn:{partition}:s3:::{path}"),
+    )
+}
+
+#[test]
+fn the_policy_has_exactly_the_dynamodb_actions_of_the_catalogue() {
+    fn called(step: &Step) -> Vec<String> {
+        match step {
+            Step::Call(step) if !step.call.starts_with('$') => actions(&step.call),
+            Step::Pages(step) => actions(&step.pages),
+            Step::Each(each) => each.steps.iter().flat_map(called).collect(),
+            _ => Vec::new(),
+        }
+    }
+    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    let used: BTreeSet<String> = corpus
+        .cases
+        .iter()
+        .flat_map(|case| &case.steps)
+        .flat_map(called)
+        .collect();
+    let allowed: BTreeSet<String> = documented("aws", false)
+        .into_iter()
+        .map(|it| it.0)
+        .filter(|it| it.starts_with("dynamodb:"))
+        .collect();
+    let different = Vec::from_iter(used.symmetric_difference(&allowed));
+    assert!(
+        different.is_empty(),
+        "update the policy in docs/aws.md: {different:?}"
+    );
+}
+
+#[test]
+fn the_policy_denies_what_is_not_a_runs() {
+    let mut foreign = BTreeSet::from_iter(of_dynamodb(
+        "DeleteTable",
+        &serde_json::json!({ "TableName": "orders" }),
+        "aws",
+        "eu-west-1",
+    ));
+    foreign.extend(
+        ["/my-bucket/payroll", "/my-bucket", "/other/lb-1"]
+            .map(|path| of_s3("DELETE", path, "aws")),
+    );
+    for has_shared_bucket in [false, true] {
+        assert_eq!(
+            denied(&foreign, "aws", has_shared_bucket).len(),
+            foreign.len()
+        );
+    }
+}

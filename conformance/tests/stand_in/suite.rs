@@ -1,0 +1,290 @@
+//! Exports, imports, recordings, soaks, explorations and expiring credentials with `--aws`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use lookback_client::clock::{self, MovableClock};
+use lookback_client::s3::Buckets;
+use lookback_client::{
+    Description, Need, RateLimitedTarget, RawAnswer, Request, Target, Unreachable,
+};
+use lookback_conformance::cli::args::CheckArgs;
+use lookback_conformance::corpus::{Corpus, Source};
+use lookback_conformance::run::{Options, Shared, Verdict, run_many};
+use lookback_reference::{Choices, Settings, Throttling};
+use lookback_runner::recording::{Recorder, Recording};
+
+use crate::command::{CommandOutput, name_of_a_run_that_started_s_ago, plain};
+use crate::gateway::{ACCOUNT, Gateway, TOKEN};
+
+/// Cases with S3 that do not wait. The last one in the order of ids sends no prefix.
+const TRANSFERS: &str = "check --case export-format/checksums-of-manifests --case export-format/members-of-a-full-summary \
+    --case import/defaults-are-told --case import/without-a-prefix";
+
+fn verdicts(ended: &CommandOutput) -> Vec<&str> {
+    ended.report["cases"]
+        .as_array()
+        .expect(&ended.text)
+        .iter()
+        .map(|case| case["verdict"].as_str().unwrap())
+        .collect()
+}
+
+#[tokio::test]
+async fn exports_and_imports_run_within_the_policy_and_their_recording_replays() {
+    let gateway = Gateway::start("us-gov-west-1", Settings::default()).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().to_str().unwrap();
+    let mut command = gateway.lookback(TRANSFERS).reporting("recorded");
+    command.args(&["--budget", "1", "--record", path]);
+    let ended = command.end().await;
+    assert_eq!(verdicts(&ended), ["pass"; 4], "{}", ended.text);
+    assert!(!ended.text.contains("cannot list"), "{}", ended.text);
+    gateway.assert_clean(false).await;
+    gateway.server.shutdown().await;
+    let recording = std::fs::read_to_string(path).unwrap();
+    assert!(
+        recording.contains("tableArn")
+            && !recording.contains(ACCOUNT)
+            && !recording.contains(TOKEN)
+    );
+    let replayed = plain(&["check", "--replay", path])
+        .reporting("replayed")
+        .end()
+        .await;
+    replayed.is(0, &["no evidence about DynamoDB"]);
+    assert_eq!(verdicts(&replayed), verdicts(&ended));
+}
+
+#[tokio::test]
+async fn a_run_and_a_sweep_stay_below_the_prefix_of_a_shared_bucket() {
+    let gateway = Gateway::start("cn-north-1", Settings::default()).await;
+    let run = |words: &str| gateway.lookback(&format!("{words} --bucket my-bucket/lookback"));
+    run(TRANSFERS)
+        .end()
+        .await
+        .is(2, &["there is no bucket my-bucket"]);
+    let client = gateway.client(&gateway.server.url());
+    let s3 = client.buckets().unwrap();
+    s3.create("my-bucket").await.unwrap();
+    let old = name_of_a_run_that_started_s_ago(7200.0);
+    let kept = [format!("{old}/x"), "lookback/lb-production/x".to_owned()];
+    for key in kept.iter().chain([&format!("lookback/{old}/x")]) {
+        s3.put("my-bucket", key, Vec::new()).await.unwrap();
+    }
+    let ended = run(TRANSFERS).reporting("shared-bucket").end().await;
+    assert_eq!(
+        verdicts(&ended),
+        ["pass", "pass", "pass", "unsupported"],
+        "{}",
+        ended.text
+    );
+    run("sweep").end().await.is(0, &["1 deleted, 0 left"]);
+    assert_eq!(
+        Vec::from_iter(
+            s3.list("my-bucket", "")
+                .await
+                .unwrap()
+                .into_iter()
+                .map(|it| it.key)
+        ),
+        kept
+    );
+    gateway.assert_clean(true).await;
+}
+
+const SOAK: &str = "soak --seed 1 --profile steady --seconds 1 --clients 2";
+const EXPLORE: &str = "explore --seed 1 --steps 20 --small-data --max-wait 20";
+
+#[tokio::test]
+async fn a_soak_and_an_exploration_run_within_the_policy_and_leave_nothing() {
+    let gateway = Gateway::start("eu-west-1", Settings::default()).await;
+    for words in [SOAK, EXPLORE] {
+        gateway.log().accesses.clear();
+        let ended = gateway.lookback(words).end().await;
+        assert!(matches!(ended.status, 0 | 3), "{}", ended.text);
+        gateway.assert_clean(false).await;
+        // The printed sweep would have found every table.
+        let prefix = ended
+            .text
+            .split("--prefix ")
+            .nth(1)
+            .unwrap()
+            .split(' ')
+            .next()
+            .unwrap();
+        let log = gateway.log();
+        let created = Vec::from_iter(
+            log.accesses
+                .iter()
+                .filter(|it| it.0 == "dynamodb:CreateTable"),
+        );
+        let is_swept = |arn: &str| {
+            arn.split_once(prefix)
+                .is_some_and(|(_, rest)| rest.starts_with(|it: char| it.is_ascii_digit()))
+        };
+        assert!(
+            !created.is_empty() && created.iter().all(|it| is_swept(&it.1)),
+            "{created:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn expired_credentials_end_a_run_at_once() {
+    for words in ["check --filter restore/*", SOAK, EXPLORE] {
+        let gateway = Gateway::start("eu-west-1", Settings::default()).await;
+        gateway.log().token_requests_max = Some(15);
+        let ended = gateway.lookback(words).end().await;
+        ended.is(
+            2,
+            &[
+                "the credentials have expired",
+                "to delete what is left: lookback sweep --aws",
+            ],
+        );
+        // Only the requests that were already under way.
+        assert!(gateway.log().requests_by_token[TOKEN] < 40, "{words}");
+        assert!(!gateway.left().await.is_empty());
+    }
+}
+
+/// The documented recipe for IAM Identity Center, with a script in place of the AWS CLI.
+#[tokio::test]
+async fn a_credential_process_renews_expired_credentials() {
+    let gateway = Gateway::start("eu-west-1", Settings::default()).await;
+    gateway.log().token_requests_max = Some(1);
+    let folder = tempfile::tempdir().unwrap();
+    let (script, config) = (folder.path().join("keys"), folder.path().join("config"));
+    std::fs::write(&script, format!(r#"echo '{{"Version": 1, "AccessKeyId": "{ACCOUNT}", "SecretAccessKey": "x", "SessionToken": "'$$'"}}'"#)).unwrap();
+    std::fs::write(
+        &config,
+        format!(
+            "[profile lookback]\ncredential_process = sh '{}'\n",
+            script.display()
+        ),
+    )
+    .unwrap();
+    let mut command = gateway
+        .lookback("check --case import/defaults-are-told --profile-name lookback")
+        .reporting("renewed");
+    command.env("AWS_CONFIG_FILE", config);
+    assert_eq!(verdicts(&command.end().await), ["pass"]);
+    gateway.assert_clean(false).await;
+}
+
+/// The client of `--aws`, whose clock is real as far as the runner knows. Its sleeps move the server's clock instead.
+struct WithoutSleeps(RateLimitedTarget, MovableClock);
+
+impl Target for WithoutSleeps {
+    fn describe(&self) -> &Description {
+        self.0.describe()
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        self.0.call(request)
+    }
+
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
+        Box::pin(async move { self.1.advance(time.as_secs_f64()).await.map(drop) })
+    }
+
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
+        Box::pin(self.1.now())
+    }
+
+    fn buckets(&self) -> Option<&dyn Buckets> {
+        self.0.buckets()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes minutes; .ci/run full runs it"]
+async fn the_whole_catalogue_runs_within_the_policy_and_replays() {
+    let (corpus, mut args) = (
+        Corpus::load(&Source::BuiltIn).unwrap(),
+        CheckArgs::default(),
+    );
+    args.aws.aws = true;
+    let (cases, long): (Vec<_>, Vec<_>) = corpus
+        .cases
+        .iter()
+        .filter(|case| case.needs.iter().all(|need| *need == Need::TwoRegions))
+        .partition(|case| case.waits_s() <= args.wait_s_max());
+    assert!(long.iter().all(|case| case.waits_s() >= 86_400.0));
+    // Each lane has its own server, because its cases move the clock.
+    let lanes = cases.chunks(25).map(async |cases| {
+        let gateway = Gateway::start(
+            "eu-west-1",
+            Settings {
+                choices: Choices::typical(),
+                throttling: Throttling::Documented,
+            },
+        )
+        .await;
+        let clock = MovableClock::probe(&(gateway.server.url() + clock::PATH))
+            .await
+            .unwrap();
+        let target: Arc<dyn Target> = Arc::new(WithoutSleeps(
+            RateLimitedTarget::new(Arc::new(gateway.client(&gateway.url))),
+            clock,
+        ));
+        let (mut problems, file) = (Vec::new(), tempfile::NamedTempFile::new().unwrap());
+        for case in cases.chunks(1) {
+            // Without a limit, each wait is a single move of the clock.
+            let mut options = Options {
+                wait_s_max: args.wait_s_max(),
+                poll_s_max: Some(args.wait_s_max()),
+                ..Options::new()
+            };
+            let recorder =
+                Recorder::create(file.path(), target.as_ref(), case, &options, &[], "").unwrap();
+            options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
+            options.wait_s_max = f64::INFINITY;
+            let run = run_many(|| target.clone(), case, 1, &options, |_| {})
+                .await
+                .unwrap()
+                .remove(0);
+            let polls_for_a_day = case[0].source.to_string().contains("within a day");
+            if !matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
+                && !(run.is_not_shown() && polls_for_a_day)
+            {
+                problems.push(format!(
+                    "{} {:?} {:?}",
+                    run.id,
+                    run.reason,
+                    run.failure.map(|it| it.summary())
+                ));
+            }
+            assert!(
+                !std::fs::read_to_string(file.path())
+                    .unwrap()
+                    .contains(&format!(":{ACCOUNT}:")),
+                "{}",
+                run.id
+            );
+            problems.extend(
+                Recording::open(file.path())
+                    .unwrap()
+                    .replay(case, |_| {})
+                    .await
+                    .unwrap()
+                    .changed,
+            );
+        }
+        problems.extend(
+            crate::policy::denied(&gateway.log().accesses, "aws", false)
+                .iter()
+                .map(|it| format!("denied: {it:?}")),
+        );
+        gateway.server.shutdown().await;
+        problems
+    });
+    let problems = futures::stream::iter(lanes)
+        .buffer_unordered(4)
+        .concat()
+        .await;
+    assert!(problems.is_empty(), "{problems:#?}");
+}
