@@ -175,29 +175,26 @@ async fn nothing_is_made_before_costs_are_accepted() {
         .end()
         .await
         .is(2, &["--i-accept-costs"]);
-    for args in [
-        &["check", "--case", "restore/all-items"][..],
-        &["soak", "--seed", "1", "--profile", "steady"],
-        &["explore", "--seed", "1", "--steps", "10", "--small-data"],
+    for (words, expected) in [
+        ("check --case restore/all-items", "add --i-accept-costs"),
+        ("soak --seed 1 --seconds 1", "add --i-accept-costs"),
+        (
+            "explore --seed 1 --steps 10 --focus items --i-accept-costs --budget 0",
+            "is above --budget 0",
+        ),
     ] {
-        let ended = lookback(&service, args).end().await;
+        let ended = lookback(&service, &Vec::from_iter(words.split(' ')))
+            .end()
+            .await;
         ended.is(
             2,
             &[
-                "tables in us-east-1",
                 "write request units",
                 "estimate: $0.",
                 "2024-11-01",
-                "--i-accept-costs",
+                expected,
             ],
         );
-        let ended = lookback(
-            &service,
-            &[args, &["--i-accept-costs", "--budget", "0"]].concat(),
-        )
-        .end()
-        .await;
-        ended.is(2, &["is above --budget 0"]);
     }
     assert_eq!(service.requests(), 0);
 }

@@ -177,9 +177,14 @@ fn names_a_policy(message: &str) -> bool {
     .any(|phrase| message.contains(phrase))
 }
 
-/// Whether the keys have expired or were revoked. A request that overrides headers may provoke that answer on purpose.
+/// Whether the keys have expired or were revoked. A request that overrides them may provoke that answer on purpose.
 fn rejects_credentials(request: &Request, raw: &RawAnswer) -> bool {
-    if raw.status == 200 || !request.headers.is_empty() {
+    let is_credential = |name: &str| {
+        ["authorization", "x-amz-security-token"]
+            .iter()
+            .any(|it| name.eq_ignore_ascii_case(it))
+    };
+    if raw.status == 200 || request.headers.iter().any(|(name, _)| is_credential(name)) {
         return false;
     }
     let answer = Answer::new(raw.clone());

@@ -229,7 +229,11 @@ impl Load {
             eprintln!("saved as {}", path.display());
         }
         Ok(RunOutcome {
-            status: worse(status, ending.status(status)),
+            status: if status == VIOLATION {
+                status
+            } else {
+                ending.status(status)
+            },
             interrupted: report.recorded.interrupted || !ending.is_complete(),
         })
     }

@@ -62,7 +62,7 @@ async fn exports_and_imports_run_within_the_policy_and_their_recording_replays()
 async fn a_run_and_a_sweep_stay_below_the_prefix_of_a_shared_bucket() {
     let gateway = Gateway::start("cn-north-1", Settings::default()).await;
     let run = |words: &str| gateway.lookback(&format!("{words} --bucket my-bucket/lookback"));
-    run(TRANSFERS)
+    run(SOAK)
         .end()
         .await
         .is(2, &["there is no bucket my-bucket"]);
@@ -248,9 +248,9 @@ async fn the_whole_catalogue_runs_within_the_policy_and_replays() {
                 .unwrap()
                 .remove(0);
             let polls_for_a_day = case[0].source.to_string().contains("within a day");
-            if !matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
-                && !(run.is_not_shown() && polls_for_a_day)
-            {
+            let is_fine = matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
+                || (run.is_not_shown() && polls_for_a_day);
+            if !is_fine {
                 problems.push(format!(
                     "{} {:?} {:?}",
                     run.id,

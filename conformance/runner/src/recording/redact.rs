@@ -17,6 +17,8 @@ use crate::target::adapt_headers;
 
 /// The placeholder of the first account. Further ones count up from it.
 const FIRST_PLACEHOLDER: u64 = 111_122_223_333;
+/// The accounts of emulators. They are no secret, and generated items contain the same digits.
+const EXAMPLE_ACCOUNTS: [&str; 2] = ["123456789012", "000000000000"];
 const ACCOUNT_DIGITS: usize = 12;
 const SECRET_HEADERS: [&str; 4] = ["authorization", "cookie", "token", "credential"];
 
@@ -103,7 +105,10 @@ impl Redactor {
             return;
         }
         replace_accounts(text, |before, digits| {
-            if ends_in_arn(before) && !case.contains(&format!(":{digits}:")) {
+            if ends_in_arn(before)
+                && !EXAMPLE_ACCOUNTS.contains(&digits)
+                && !case.contains(&format!(":{digits}:"))
+            {
                 let next = FIRST_PLACEHOLDER + self.accounts.len() as u64 - 1;
                 self.accounts
                     .entry(digits.to_owned())
@@ -113,17 +118,8 @@ impl Redactor {
         });
     }
 
-    /// Among items only ARNs change: a generated number may equal an emulator's account, such as 123456789012.
-    fn accounts(&self, text: &str, has_items: bool) -> String {
-        if has_items && !text.contains("arn:") {
-            return text.to_owned();
-        }
-        let text = replace_accounts(text, |before, digits| {
-            self.accounts
-                .get(digits)
-                .filter(|_| !has_items || ends_in_arn(before))
-                .cloned()
-        });
+    fn accounts(&self, text: &str) -> String {
+        let text = replace_accounts(text, |_, digits| self.accounts.get(digits).cloned());
         // Pagination tokens may be ARNs in hexadecimal.
         self.accounts.iter().fold(text, |text, (real, new)| {
             text.replace(&hex(&format!(":{real}:")), &hex(&format!(":{new}:")))
@@ -143,20 +139,21 @@ impl Redactor {
                 found.get(1).or(found.get(2)).map_or("", |it| it.as_str())
             ),
         });
-        self.accounts(&text, false)
+        self.accounts(&text)
     }
 
     pub fn events(&mut self, events: &mut [Event], case: &str) {
         for event in events.iter() {
             match event {
+                // ARNs inside items are test data.
                 Event::Exchange {
+                    request,
                     answer:
                         Ok(Received {
                             body: Body::Text(text),
                             ..
                         }),
-                    ..
-                } => self.learn(text, case),
+                } if !request.carries_items() => self.learn(text, case),
                 Event::Input(_, value) => {
                     if let Some(account) = value.get("account").and_then(Value::as_str) {
                         self.learn(&format!("arn::::{account}:"), "");
@@ -169,9 +166,9 @@ impl Redactor {
         for event in events.iter_mut() {
             match event {
                 Event::Exchange { request, answer } => {
-                    request.address = self.accounts(&request.address, false);
+                    request.address = self.accounts(&request.address);
                     if let Body::Text(text) = &request.body {
-                        request.body = Body::Text(self.accounts(text, request.carries_items()));
+                        request.body = Body::Text(self.accounts(text));
                     }
                     match answer {
                         Ok(answer) => self.answer(request, answer, case, &mut checksums),
@@ -179,9 +176,9 @@ impl Redactor {
                     }
                 }
                 Event::Input(_, value) if value.is_object() => {
-                    map_strings(value, &mut |text| self.accounts(text, false))
+                    map_strings(value, &mut |text| self.accounts(text))
                 }
-                Event::Step(step) => *step = self.accounts(step, true),
+                Event::Step(step) => *step = self.accounts(step),
                 _ => {}
             }
         }
@@ -202,7 +199,7 @@ impl Redactor {
             *value = if answer.status != 200 && name.contains("error") {
                 self.message(value, case)
             } else {
-                self.accounts(value, false)
+                self.accounts(value)
             };
         }
         let Body::Text(old) = &answer.body else {
@@ -211,7 +208,7 @@ impl Redactor {
         let mut new = if answer.status != 200 || old.contains("\"FailureMessage\"") {
             self.message(old, case)
         } else {
-            self.accounts(old, request.carries_items())
+            self.accounts(old)
         };
         if request.operation == "s3:GetObject" {
             new = checksums.iter().fold(new, |text, (old, new)| {

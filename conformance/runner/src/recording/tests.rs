@@ -102,7 +102,7 @@ fn secrets_that_an_error_repeats_are_removed() {
 
 #[test]
 fn redaction_keeps_items_and_wrong_checksums() {
-    let body = "arn:aws:dynamodb:eu-west-1:123456789012:table/t 123456789012";
+    let body = "arn:aws:dynamodb:eu-west-1:210987654321:table/t arn:aws:dynamodb:us-east-1:999999999999:table/a";
     for error in [0, 1] {
         let exchange = |body: &str| {
             json!([{ "exchange": {
@@ -111,10 +111,10 @@ fn redaction_keeps_items_and_wrong_checksums() {
         } }])
         };
         let mut events: Vec<Event> = serde_json::from_value(exchange(body)).unwrap();
-        Redactor::new("", "444455556666").events(&mut events, "");
+        Redactor::new("arn:aws:iam::210987654321:root", "444455556666").events(&mut events, "");
         assert_eq!(
             json!(events),
-            exchange(&body.replacen("123456789012", "111122223333", 1))
+            exchange(&body.replacen("210987654321", "111122223333", 1))
         );
     }
 }
