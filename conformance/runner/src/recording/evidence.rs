@@ -86,7 +86,20 @@ impl Evidence {
             }),
             Tape::recording(),
         );
-        drop(run_on_tape(&tape.around(&model), case, &Options::new(), &tape).await);
+        // Names get the recorded length, because messages mention lengths and columns.
+        let recorded_prefix = decisive(recorded).find_map(|event| match event {
+            Event::Input(name, value) if name == "prefix" => value.as_str(),
+            _ => None,
+        });
+        let id_chars = recorded_prefix
+            .unwrap_or_default()
+            .len()
+            .saturating_sub("lb--0".len());
+        let options = Options {
+            prefix: format!("lb-{}", "z".repeat(id_chars)),
+            ..Options::new()
+        };
+        drop(run_on_tape(&tape.around(&model), case, &options, &tape).await);
         let modelled = tape.into_events();
         let modelled = last_answers(&modelled);
         for (key, (request, answer)) in last_answers(recorded) {
