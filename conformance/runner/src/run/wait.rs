@@ -1,6 +1,6 @@
 //! `wait_s`: lets time pass.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::session::{Session, Stop};
 use super::suspend::Pause;
@@ -41,7 +41,7 @@ impl Session<'_> {
     }
 
     pub(super) async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
-        let mut left_s = seconds;
+        let (started, mut left_s) = (Instant::now(), seconds);
         // An estimate simulates waits of months, which must not take millions of steps.
         let interval_s = if self.options.wait_s_max.is_finite() && !self.attempt.tape.is_replay() {
             INTERRUPT_CHECK_S
@@ -52,6 +52,10 @@ impl Session<'_> {
             self.check_interrupted()?;
             self.sleep(left_s.min(interval_s)).await?;
             left_s -= interval_s;
+            if !self.is_virtual() {
+                // Each sleep ends a little late, which adds up over a thousand of them.
+                left_s = left_s.min(seconds - started.elapsed().as_secs_f64());
+            }
         }
         Ok(())
     }
