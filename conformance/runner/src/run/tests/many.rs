@@ -69,7 +69,11 @@ async fn long_waits_overlap_even_with_one_job() {
         )
     };
     let (one, other) = (waits("g/one"), waits("g/other"));
-    let options = Options::new();
+    // Without a limit, each case sleeps exactly once.
+    let options = Options {
+        wait_s_max: f64::INFINITY,
+        ..Options::new()
+    };
     let cases = [&one, &other];
     let runs = run_many(|| target.clone(), &cases, 1, &options, |_| {});
     let runs = tokio::time::timeout(Duration::from_secs(60), runs).await;
