@@ -1,15 +1,15 @@
 //! Injects faults into S3 calls.
 
-use axum::body::Body;
 use axum::extract::Request;
+use axum::http::StatusCode;
 use axum::http::request::Parts;
-use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use http_body_util::BodyExt;
 use lookback_faults::Fault;
 
 use super::connections::ConnectionDropped;
 use super::s3_api::S3Api;
+use super::xml;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Resource {
@@ -148,14 +148,7 @@ async fn reject(request: Request, status: StatusCode, code: &str, message: &str)
     // With its upload unread, the client would see a broken connection instead of the error.
     let mut upload = request.into_body();
     while let Some(Ok(_)) = upload.frame().await {}
-    let body = format!("<Error><Code>{code}</Code><Message>{message}</Message></Error>");
-    let mut response = Response::new(Body::from(body));
-    *response.status_mut() = status;
-    response.headers_mut().insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/xml"),
-    );
-    response
+    xml::response(status, xml::error(code, message))
 }
 
 #[cfg(test)]
