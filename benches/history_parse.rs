@@ -3,6 +3,8 @@
 //!
 //! Half the calls are PutItem and half GetItem; every thousandth is a backup of a hundred items. A line has about a hundred
 //! bytes, because short lines are the slow case. Dropping the parsed history is not measured.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 #![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 

@@ -13,7 +13,8 @@ use recorder::Recorder;
 pub enum Kind {
     /// Writes of unique values alternate with reads: the checker's fast path.
     Plain,
-    /// Counters, deletions, conditions, transactions, scans and lost answers: the search and the rules across items.
+    /// Counters, deletions, conditions, transactions, scans and lost responses, which need the checker's search and
+    /// multi-item rules.
     Mixed,
 }
 
@@ -111,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mixed_history_passes_and_ties_items() {
+    fn a_mixed_history_passes_and_exercises_multi_item_rules() {
         let rules = rules_of(Kind::Mixed);
         let tied = rules
             .iter()

@@ -71,7 +71,7 @@ impl Model {
         self.service.apply(self.now_us, &self.caller, request)
     }
 
-    /// Answers JSON with JSON. `target` is the X-Amz-Target header.
+    /// Executes a JSON request and returns the JSON response. `target` is the X-Amz-Target header.
     pub fn answer(&mut self, target: &str, body: &[u8]) -> Answer {
         self.now_us += 1;
         self.service

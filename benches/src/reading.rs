@@ -12,9 +12,9 @@ use lookback_protocol::wire::{Request, WireItem, WireValue};
 use crate::item::{HASH_ATTRIBUTE, item};
 use crate::request::TABLE;
 
-/// The table whose items are one collection.
+/// The name of the table whose items all share one partition key value.
 const SHELVES: &str = "Shelves";
-const SHELF_ATTRIBUTE: &str = "Shelf";
+const PARTITION_ATTRIBUTE: &str = "Shelf";
 
 /// Which of the examined items a read returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ impl ReadMode {
 
 /// CreateTable of the table whose items are one collection.
 pub fn collection_table() -> Request {
-    let keys = [(SHELF_ATTRIBUTE, "HASH"), (HASH_ATTRIBUTE, "RANGE")];
+    let keys = [(PARTITION_ATTRIBUTE, "HASH"), (HASH_ATTRIBUTE, "RANGE")];
     let definition = |(name, _): (&str, _)| AttributeDefinition {
         attribute_name: name.to_owned(),
         attribute_type: "S".to_owned(),
@@ -64,14 +64,14 @@ pub fn collection_table() -> Request {
     })
 }
 
-fn shelf() -> WireValue {
+fn partition_key_value() -> WireValue {
     WireValue::S("A".to_owned())
 }
 
 /// PutItem into that table.
 pub fn put_in_collection(number: u32) -> Request {
     let mut item = item(number);
-    item.insert(SHELF_ATTRIBUTE.to_owned(), shelf());
+    item.insert(PARTITION_ATTRIBUTE.to_owned(), partition_key_value());
     Request::from(PutItemInput {
         table_name: SHELVES.to_owned(),
         item,
@@ -94,7 +94,7 @@ pub fn scan_page(reading: ReadMode) -> Request {
 /// The first page of a Query of its collection.
 pub fn query_page(reading: ReadMode) -> Request {
     let mut values = reading.values();
-    values.insert(":shelf".to_owned(), shelf());
+    values.insert(":shelf".to_owned(), partition_key_value());
     Request::from(QueryInput {
         table_name: SHELVES.to_owned(),
         key_condition_expression: Some("Shelf = :shelf".to_owned()),

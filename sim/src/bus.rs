@@ -34,7 +34,7 @@ pub struct Links {
     pub loss_per_mille: u32,
     /// How many messages between replicas in a thousand arrive twice.
     pub duplicates_per_mille: u32,
-    /// Links that are cut: from, to.
+    /// The failed links, as pairs of sender and recipient.
     pub cut: BTreeSet<(NodeId, NodeId)>,
     /// Latency multipliers of slow nodes.
     pub slow: BTreeMap<NodeId, i64>,

@@ -58,7 +58,7 @@ pub struct SeedResult {
     pub virtual_us: i64,
     /// Calls of clients.
     pub calls: u64,
-    /// Artefacts that were read.
+    /// Backups, restores and exports that were read.
     pub artefacts: u64,
     /// Injected faults.
     pub faults: usize,

@@ -146,7 +146,8 @@ impl Job {
         crate::router::resolve_lock(&self.caller, meta, lock).await
     }
 
-    /// A table's items at `at_us`, by storage key. First seals and archives the logs up to that time.
+    /// A table's items at `at_us`, by storage key. First seals the logs (forbids further records up to that time) and
+    /// archives them.
     async fn items_of(&self, table: &Table, at_us: i64) -> Option<BTreeMap<String, AnswerItem>> {
         let mut all = BTreeMap::new();
         let sources = table.sources(at_us);

@@ -10,8 +10,8 @@
 //! ```
 //!
 //! The specimen follows DynamoDB's published design: a backup request records a timestamp, and the backup is built
-//! later from the last snapshot and the log up to that timestamp. Each item is cut when its leader's clock showed the
-//! timestamp, so clock skew alone determines how far cuts lie apart. With hybrid logical clocks the cuts are consistent.
+//! later from the last snapshot and the log up to that timestamp. Each item is captured when its leader's clock showed
+//! the timestamp, so only clock skew separates those instants. With hybrid logical clocks the backup is consistent.
 //!
 //! A run is deterministic: one OS thread, virtual time, seeded randomness and no hashed collections. Its [`Report`] has
 //! the history, the verdict and a digest of the event log. A safety phase with faults is followed by a liveness phase

@@ -83,7 +83,7 @@ pub struct Partition {
     pub meta: PartitionMeta,
     /// Its lifecycle state.
     pub status: PartitionStatus,
-    /// The latest time of a record or a seal.
+    /// The latest time of a record or of a *seal*, which guarantees that all future records are later.
     pub timestamp_us: i64,
     /// The number of the last record.
     pub last: u64,

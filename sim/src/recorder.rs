@@ -79,7 +79,7 @@ impl Recorder {
         self.push(Entry::Return(returned));
     }
 
-    /// Records an artefact and assigns its id.
+    /// Records the content of a backup, restore or export (an *artefact*) and assigns its id.
     pub fn artefact(&self, artefact: Artefact) {
         let id = self.artefacts.get() + 1;
         self.artefacts.set(id);

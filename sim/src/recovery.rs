@@ -20,7 +20,7 @@ use crate::system::System;
 pub use scenario::Scenario;
 pub use shrink::{ShrunkScenario, shrink};
 
-/// The profile name of campaigns of the reference model.
+/// The profile name under which runs of the reference model are reported.
 pub const PROFILE: &str = "reference";
 
 /// The `FailureCode` of an export or import that an injected fault ended. Any other failure is a finding.
@@ -39,7 +39,7 @@ pub fn run(
     let mut report = run_and_judge(system, &plan, options, |context, store| {
         driver::run(context, store, scenario)
     })?;
-    // These runs are small enough to be judged completely, so an open question must not pass.
+    // These runs are small enough to be checked completely, so an unknown verdict must not pass.
     report.broken.extend(
         report
             .verdict

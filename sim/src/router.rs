@@ -178,7 +178,7 @@ impl TableRoute {
     }
 }
 
-/// Asks the decider about a lock's transaction, and commits or aborts it on this partition accordingly. An undecided transaction
+/// Asks the deciding partition about a lock's transaction, and commits or aborts it here accordingly. An undecided transaction
 /// is aborted.
 pub async fn resolve_lock(caller: &GroupClient, meta: &PartitionMeta, lock: &Lock) -> Option<()> {
     let id = lock.transaction.clone();

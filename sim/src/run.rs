@@ -47,7 +47,7 @@ impl RunOptions {
 pub struct Report {
     /// The plan that was run.
     pub plan: Plan,
-    /// The calls and artefacts that the clients observed.
+    /// The calls that the clients made, and the content of their backups, restores and exports.
     pub history: History,
     /// The checker's verdict on the history.
     pub verdict: Verdict,
@@ -72,7 +72,7 @@ pub struct Stats {
     pub virtual_us: i64,
     /// Recorded calls.
     pub calls: u64,
-    /// Artefacts that were read.
+    /// Backups, restores and exports that were read.
     pub artefacts: u64,
     /// Messages that were sent.
     pub messages: u64,

@@ -1,4 +1,4 @@
-//! Coverage counters ("sometimes" assertions) for rare situations that a large campaign must reach.
+//! Coverage counters ("sometimes" assertions) for rare situations that a large *campaign* (a run of many seeds) must reach.
 //!
 //! To add one, add a line to the table and count it where it happens. A campaign sums the counts of its runs.
 

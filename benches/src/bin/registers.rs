@@ -1,4 +1,4 @@
-//! Histories of registers, for other checkers: `benches/porcupine/run.sh` uses this.
+//! Writes and checks register histories, for the comparison with other checkers in `benches/porcupine/run.sh`.
 //!
 //! `registers write CALLS KEYS CLIENTS FILE` writes a history, one call on a line: key, client, 1 for a write or 0 for a
 //! read, value, and when it began and ended in microseconds. `registers judge FILE` judges such a file as calls of

@@ -67,7 +67,7 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
         let input = format!(r#"{{{},"ConsistentRead":true}}"#, table_and_key(key));
         let output = match self.state.get(&key) {
             Some(row) => format!(r#"{{"Item":{}}}"#, item(key, row)),
-            None => done(),
+            None => empty_response(),
         };
         self.recorder.call("GetItem", input, Answer::Output(output))
     }
@@ -91,7 +91,7 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
         let output = if returns_value {
             format!(r#"{{"Attributes":{{"n":{{"N":"{counter}"}}}}}}"#)
         } else {
-            done()
+            empty_response()
         };
         self.recorder
             .call("UpdateItem", input, Answer::Output(output))
@@ -100,7 +100,8 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
     fn put(&mut self, key: u64, value: u64) -> Result<(), serde_json::Error> {
         let row = self.replace(key, value);
         let input = format!(r#"{{"TableName":"t","Item":{}}}"#, item(key, &row));
-        self.recorder.call("PutItem", input, Answer::Output(done()))
+        self.recorder
+            .call("PutItem", input, Answer::Output(empty_response()))
     }
 
     fn put_lost(
@@ -109,7 +110,7 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
         value: u64,
         took_effect: bool,
     ) -> Result<(), serde_json::Error> {
-        let row = written(value);
+        let row = row_with_value(value);
         if took_effect {
             self.state.insert(key, row);
         }
@@ -120,13 +121,13 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
     fn put_if_absent(&mut self, key: u64, value: u64) -> Result<(), serde_json::Error> {
         let input = format!(
             r#"{{"TableName":"t","Item":{},"ConditionExpression":"attribute_not_exists(pk)"}}"#,
-            item(key, &written(value))
+            item(key, &row_with_value(value))
         );
         let answer = if self.state.contains_key(&key) {
             Answer::Rejected("ConditionalCheckFailedException")
         } else {
             self.replace(key, value);
-            Answer::Output(done())
+            Answer::Output(empty_response())
         };
         self.recorder.call("PutItem", input, answer)
     }
@@ -140,15 +141,18 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
         };
         let members = [one, other].map(|key| member(key, self.replace(key, value)));
         let input = format!(r#"{{"TransactItems":[{}]}}"#, members.join(","));
-        self.recorder
-            .call("TransactWriteItems", input, Answer::Output(done()))
+        self.recorder.call(
+            "TransactWriteItems",
+            input,
+            Answer::Output(empty_response()),
+        )
     }
 
     fn delete(&mut self, key: u64) -> Result<(), serde_json::Error> {
         self.state.remove(&key);
         let input = format!("{{{}}}", table_and_key(key));
         self.recorder
-            .call("DeleteItem", input, Answer::Output(done()))
+            .call("DeleteItem", input, Answer::Output(empty_response()))
     }
 
     fn scan(&mut self) -> Result<(), serde_json::Error> {
@@ -163,7 +167,7 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
     }
 
     fn replace(&mut self, key: u64, value: u64) -> Row {
-        let row = written(value);
+        let row = row_with_value(value);
         self.state.insert(key, row);
         row
     }
@@ -174,14 +178,14 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
     }
 }
 
-fn written(value: u64) -> Row {
+fn row_with_value(value: u64) -> Row {
     Row {
         counter: None,
         value: Some(value),
     }
 }
 
-fn done() -> String {
+fn empty_response() -> String {
     "{}".to_owned()
 }
 

@@ -1,4 +1,6 @@
 //! Emits calls, responses and backups in time order.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 use lookback_checker::history::{Artefact, Call, End, Entry, Return, Table};
 use serde_json::value::RawValue;

@@ -1,6 +1,6 @@
-//! Prints a picture of a sample witness: `cargo run -p lookback-checker --example picture lost-write svg`.
+//! Draws a sample counterexample: `cargo run -p lookback-checker --example picture lost-write svg`.
 //!
-//! The picture of the README is made by it: `... lost-write svg > docs/lost-write.svg`.
+//! It generates the README's picture: `... lost-write svg > docs/lost-write.svg`.
 
 #[path = "../tests/picture/samples.rs"]
 mod samples;

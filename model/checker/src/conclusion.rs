@@ -8,7 +8,7 @@ pub const VIOLATION: u8 = 1;
 /// The exit status of a run without a violation in which something could not be judged.
 pub const UNKNOWN: u8 = 3;
 
-/// Everything that stands against a pass.
+/// The reasons, if any, why a run does not pass.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Conclusion {

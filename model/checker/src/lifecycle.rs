@@ -2,6 +2,8 @@
 //!
 //! Most of them apply only under [`Contract::dynamodb_exclusive`]: a client that was not recorded
 //! could have deleted a backup or used up a rate limit.
+//!
+//! A *witness* is a violation's counterexample.
 
 mod rates;
 mod retention;
@@ -200,7 +202,7 @@ impl ControlCall {
     }
 }
 
-/// [`Rule`] cannot grow, so the clause is what distinguishes these violations.
+/// Adding a variant to [`Rule`] would break the API, so these violations are distinguished by their requirement id (clause).
 fn violation(clause: &str, grade: Grade, summary: String, facts: Vec<Fact>) -> Violation {
     Violation {
         rule: Rule::ItemOrder,

@@ -135,7 +135,7 @@ pub struct Violation {
     pub grade: Grade,
     /// The clauses of the promise that is broken.
     pub clauses: Vec<String>,
-    /// How many more items have the same violation. They get no witness.
+    /// How many more items have the same violation. They get no counterexample.
     pub also: u64,
     /// The counterexample.
     pub witness: Witness,

@@ -125,7 +125,7 @@ impl ErrorCode {
         }
     }
 
-    /// The namespaced `__type` (WIRE-006; record S14).
+    /// The namespaced `__type` (WIRE-006; AWS record S14 in `corpus/records`).
     pub fn wire_type(self) -> String {
         let namespace = match self.namespace() {
             Namespace::Service => SERVICE_NAMESPACE,

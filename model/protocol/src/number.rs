@@ -100,8 +100,8 @@ impl Number {
             (other, self)
         };
         let shift = u32::from(high.exponent.abs_diff(low.exponent));
-        // The lower operand's last digit is not zero, so a raised operand past the range of u128 (39 digits
-        // and more) leaves more than 38 digits whatever is added.
+        // The operand with the lower exponent ends in a non-zero digit. So if scaling the other one overflows u128,
+        // the sum has more than 38 significant digits.
         let raised = 10u128
             .checked_pow(shift)
             .and_then(|factor| high.coefficient().checked_mul(factor))
@@ -148,7 +148,7 @@ impl Number {
 
     /// The bytes this number counts towards an item's size: one for two digits, one more, and one more below
     /// zero (ITEM-006). The pairs are counted from the decimal point, so 100.5 has three of them and 100 one
-    /// (record 13.13).
+    /// (AWS record 13.13 in `corpus/records`).
     pub fn size_bytes(&self) -> usize {
         if self.is_zero() {
             return 1;

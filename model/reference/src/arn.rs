@@ -116,7 +116,7 @@ pub(crate) fn table_arn(caller: &Caller, table: &str) -> String {
     )
 }
 
-/// The constraint that a malformed table ARN violates (record 14.32).
+/// The constraint that a malformed table ARN violates (AWS record 14.32 in `corpus/records`).
 pub(crate) fn table_arn_violation(text: &str) -> &'static str {
     let fields: Vec<&str> = text.splitn(6, ':').collect();
     let is_whole = fields.len() == 6 && fields.iter().all(|field| !field.is_empty());

@@ -1,4 +1,4 @@
-//! A backup consists of a name, a copy of its table's description, and a cut that selects its item versions.
+//! A backup consists of a name, a copy of its table's description, and a snapshot (*cut*) of its item versions.
 
 use std::sync::Arc;
 

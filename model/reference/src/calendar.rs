@@ -9,7 +9,7 @@ pub(crate) fn iso_8601_millis(instant_us: i64) -> String {
 }
 
 /// `2026-09-18T15:07:55.095Z`, with as many digits of the fraction as it has and none for a whole second
-/// (record S10).
+/// (AWS record S10 in `corpus/records`).
 pub(crate) fn iso_8601_shortest(instant_us: i64) -> String {
     at(instant_us).to_string()
 }

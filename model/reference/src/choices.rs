@@ -3,6 +3,8 @@
 //! A conforming service may take milliseconds or minutes for an operation, and may read each item of a backup up to a
 //! minute before or after the request. The rules ask [`Choices`] for every such value. The `subject` argument
 //! identifies the table, backup or call, so that each gets its own reproducible value.
+//!
+//! A backup's *band* is the interval in which it may read its items.
 
 mod durations;
 mod kinds;
@@ -111,7 +113,7 @@ impl Choices {
     }
 
     /// Whether ExportTime may be later than the latest restorable time. One record shows a rejection, and another
-    /// source reports success (EXPORT-FULL-007, -008, A-32, conflict C8).
+    /// source reports success (EXPORT-FULL-007, -008, A-32 in `ambiguities.json`, conflict C8).
     pub(crate) fn admits_recent_export_time(&self, subject: u64) -> bool {
         self.choose("recent export", subject, 0, 0, (0, 1)) == 1
     }
@@ -254,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn an_adversarial_backup_is_creating_until_its_last_cut_has_passed() {
+    fn an_adversarial_backup_is_creating_until_its_last_item_is_read() {
         for seed in 0..200 {
             assert!(Choices::adversarial(seed).backup_creation_us(seed) >= BAND_US);
         }

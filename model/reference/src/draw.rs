@@ -11,7 +11,7 @@ fn mix(mut x: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// A number from a seed and a subject.
+/// Hashes a seed and a `subject`, which identifies what the number is for.
 pub(crate) fn draw(seed: u64, subject: &[u8]) -> u64 {
     let mut state = mix(seed);
     for chunk in subject.chunks(8) {

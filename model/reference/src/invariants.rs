@@ -1,4 +1,6 @@
 //! Cross-checks the model's redundant state.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use std::collections::BTreeMap;
 

@@ -27,7 +27,7 @@ const DECREASES_MAX: u64 = 27;
 /// Decreases per UTC day that need no waiting period (TABLE-022).
 const FREE_DECREASES: u64 = 4;
 /// The waiting period before each further decrease.
-const QUIET_US: i64 = 3_600 * SECOND_US;
+const DECREASE_INTERVAL_US: i64 = 3_600 * SECOND_US;
 /// Changes of the table class within [`CLASS_CHANGES_SPAN_US`] (TABLE-020).
 pub(crate) const CLASS_CHANGES_MAX: usize = 2;
 /// The period over which table class changes are counted.
@@ -137,7 +137,7 @@ pub(crate) fn admit_decrease(
     let today = changes.decreases_today(now_us);
     let quiet = changes
         .last_decrease_us(now_us)
-        .is_none_or(|last_us| now_us >= last_us + QUIET_US);
+        .is_none_or(|last_us| now_us >= last_us + DECREASE_INTERVAL_US);
     let admitted = today < FREE_DECREASES || today < DECREASES_MAX && quiet;
     if throttling != Throttling::Documented || admitted {
         return Ok(());

@@ -2,7 +2,7 @@
 //!
 //! The contract:
 //!
-//! - Each table has a [`Store`], a log of item versions. A [`Cut`] selects one version of each key.
+//! - Each table has a [`Store`], a log of item versions. A [`Cut`] is a snapshot: it selects one version of each key.
 //! - A cut can be read while it is pinned ([`Storage::pin`]) or inside the table's recovery window.
 //! - A store outlives its table ([`Storage::drop_table`]) until its last pin is released.
 //!

@@ -1,4 +1,6 @@
 //! A table's identity and settings, and the timestamps that determine its status.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 mod capacity;
 mod create;
@@ -143,7 +145,7 @@ pub(crate) struct Table {
     pub class_was_named: bool,
     /// When UpdateTable last changed the deletion protection (TABLE-015).
     pub protection_changed_us: Option<i64>,
-    /// The previous capacity, which is reported until the update finishes (record 16.52).
+    /// The previous capacity, which is reported until the update finishes (AWS record 16.52 in `corpus/records`).
     pub throughput_before: Option<Throughput>,
     /// When throughput was last raised and lowered, and how often it was lowered today.
     pub throughput_changes: ThroughputChanges,

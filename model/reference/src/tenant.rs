@@ -37,7 +37,8 @@ pub(crate) struct Tenant {
 }
 
 impl Tenant {
-    /// Finds a table for item operations, which see DELETING but not CREATING tables (TABLE-026, record 13.37).
+    /// Finds a table for item operations, which see DELETING but not CREATING tables (TABLE-026, AWS record 13.37 in
+    /// `corpus/records`).
     pub fn data_table(&mut self, name: &str, now_us: i64) -> Result<&mut Table, ServiceError> {
         match self.tables.get_mut(name) {
             Some(table) if table.status(now_us) != Status::Creating => {

@@ -1,6 +1,8 @@
-//! The call sequences of backups, restores and exports, shared by `soak` and the simulation.
+//! The call sequences of backups, restores and exports (*artefacts*), shared by `lookback soak` and the simulation.
 //!
 //! The caller implements [`Admin`], which supplies the transport, the clock and the history.
+//!
+//! The *anchor* of a backup, restore or export is its nominal time.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The requests of each family.
+//! Generates the requests of each family of operations.
 
 mod batch;
 mod conditional;

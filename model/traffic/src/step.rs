@@ -1,11 +1,11 @@
-//! One step of a stream.
+//! One step of a generated workload.
 
 use lookback_protocol::wire::Request;
 
 use crate::admin::AdminOperation;
 use crate::mix::Family;
 
-/// One step of a stream.
+/// One step of a client, or of the stream of admin operations.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
     /// Send a request and wait for its response.
@@ -19,7 +19,7 @@ pub enum Step {
 /// A generated request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Call {
-    /// Its family.
+    /// Its family of operations.
     pub family: Family,
     /// The request.
     pub request: Request,

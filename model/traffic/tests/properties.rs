@@ -72,7 +72,7 @@ proptest! {
     }
 
     #[test]
-    fn hard_keys_change_neither_operations_nor_pauses(seed: u64) {
+    fn edge_case_keys_change_neither_operations_nor_pauses(seed: u64) {
         let outline = |traffic: Traffic| -> Vec<String> {
             traffic.client(0).take(100).map(|step| match step {
                 Step::Call(call) => format!("{:?}", call.family),

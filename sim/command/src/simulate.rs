@@ -1,4 +1,6 @@
 //! `lookback simulate`: a small distributed store or the reference model under virtual time and faults, judged by the checker.
+//!
+//! A *mutant* is a planted bug. A *campaign* runs many seeds with one configuration.
 
 mod args;
 mod campaign;

@@ -88,7 +88,7 @@ fn a_bug_is_shrunk_and_its_saved_plan_and_history_show_it() {
 }
 
 #[test]
-fn options_of_the_specimen_are_rejected() {
+fn options_of_the_distributed_store_are_rejected() {
     assert!(simulate("--system reference --profile swarm", 2).contains("--profile"));
     assert!(simulate("--system reference --bug no-sync", 2).contains("other system"));
 }

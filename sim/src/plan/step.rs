@@ -43,7 +43,7 @@ pub struct Step {
     pub doing: Action,
 }
 
-/// A sequence of steps with one actor. In files: `client-3`, `expiring`, `deeds`.
+/// A sequence of steps with one actor. In files: `client-3`, `expiring`, or `deeds` for admin operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Lane {

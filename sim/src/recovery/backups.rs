@@ -13,7 +13,7 @@ use super::situations::Situation;
 use super::tables::Table;
 use crate::runtime::{Sleep, now_us, sleep_us};
 
-/// SYSTEM-BACKUP-004.
+/// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004).
 const RETENTION_US: i64 = 35 * DAY_US;
 /// The age from which a time is restorable, whatever the service's lag (PITR-CFG-014).
 const RESTORABLE_AGE_US: i64 = 601 * SECOND_US;

@@ -22,7 +22,7 @@ const WRITE_DELAY_US_MAX: i64 = 90 * SECOND_US;
 /// The liveness bound: four times the longest export that the contract allows (EXPORT-FULL-018).
 const DEADLINE_US: i64 = 2 * HOUR_US;
 
-/// Errors that waiting removes.
+/// Errors that a later retry can resolve.
 const TRANSIENT: [ErrorCode; 3] = [
     ErrorCode::ThrottlingException,
     ErrorCode::BackupInUseException,

@@ -1,4 +1,4 @@
-//! Steps that export tables. The items of the exported files become artefacts of the history.
+//! Steps that export tables. The exported items are recorded in the history (as *artefacts*) for the checker.
 
 use std::rc::Rc;
 use std::sync::Arc;

@@ -58,7 +58,7 @@ pub fn shrink(
         for simplify in SIMPLIFICATIONS {
             search.attempt(simplify);
         }
-        // Removing a step also removes those that depend on it, so early steps promise the most.
+        // Removing a step also removes those that depend on it, so early steps give the largest reductions.
         let mut index = 0;
         while index < search.best.scenario.steps.len() {
             let removed = search.attempt(|it| {

@@ -1,4 +1,4 @@
-//! The edges that a campaign of recovery runs must reach.
+//! The edge cases that a large set of recovery runs must reach.
 
 #![cfg_attr(
     not(test),

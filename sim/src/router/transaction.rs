@@ -64,7 +64,8 @@ impl Router {
                 members: members.clone(),
             }))
         };
-        // Prepare the decider first, because it aborts transactions that it does not know.
+        // Prepare the decider (the partition that records the commit decision) first: it aborts transactions that it
+        // does not know.
         let mut outcomes = Vec::new();
         if let Some((meta, members)) = parts.get(&decider.group) {
             outcomes.push((meta, self.command(meta, prepare(meta, members)).await));

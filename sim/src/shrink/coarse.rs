@@ -19,7 +19,7 @@ pub(super) fn truncate(search: &mut Search<'_>) {
         let Some(last_us) = middle.checked_sub(1).and_then(|at| times.get(at)) else {
             break;
         };
-        let plan = cut(&search.plan, search.listed(), *last_us);
+        let plan = truncated_plan(&search.plan, search.listed(), *last_us);
         if search.try_plan(plan) {
             long_enough = middle;
         } else {
@@ -30,14 +30,14 @@ pub(super) fn truncate(search: &mut Search<'_>) {
         }
     }
     let last_us = long_enough.checked_sub(1).and_then(|at| times.get(at));
-    let plan = cut(&search.plan, search.listed(), last_us.copied().unwrap_or(0));
+    let plan = truncated_plan(&search.plan, search.listed(), last_us.copied().unwrap_or(0));
     if plan != search.plan {
         search.try_plan(plan);
     }
 }
 
 /// The plan up to a time.
-fn cut(plan: &Plan, mut listed: StepList, last_us: i64) -> Plan {
+fn truncated_plan(plan: &Plan, mut listed: StepList, last_us: i64) -> Plan {
     listed.steps.retain(|step| step.at_us <= last_us);
     let mut plan = plan.clone();
     plan.faults

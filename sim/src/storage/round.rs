@@ -83,7 +83,7 @@ impl Storage {
             if let Some(replica) = replicas.get_mut(&message.group()) {
                 groups.insert(replica.group);
                 let abstains = replica.untrusted && is_vote(&message);
-                if !abstains && !disrupts(replica, &message, now_us) {
+                if !abstains && !is_disruptive_vote(replica, &message, now_us) {
                     replica.receive(&message, now_us);
                 }
                 if is_work(&message) {
@@ -213,7 +213,7 @@ impl Storage {
 }
 
 /// Whether to ignore a vote request because the current leader was heard recently.
-fn disrupts(replica: &Replica, message: &RaftMessage, now_us: i64) -> bool {
+fn is_disruptive_vote(replica: &Replica, message: &RaftMessage, now_us: i64) -> bool {
     is_vote(message)
         && !replica.leads()
         && now_us < replica.heard_us.saturating_add(ELECTION_US.0 / 2)

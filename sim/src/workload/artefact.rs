@@ -1,4 +1,4 @@
-//! Connects the backup, restore and export procedures of `lookback-traffic` to the simulation.
+//! Connects the procedures of `lookback-traffic` for backups, restores and exports (*artefacts*) to the simulation.
 
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use crate::system::CallResult;
 const PAGES_MAX: usize = 20;
 
 impl Caller {
-    /// Executes the steps of a lane until the load ends.
+    /// Executes the steps of a *lane* (one actor's sequence of steps) until the load ends.
     pub(super) async fn run_lane(self, lane: Lane) {
         let workload = &self.workload;
         for (delay, doing) in workload.script(lane) {

@@ -1,4 +1,4 @@
-//! Yields the steps of each lane, generated or taken from the plan.
+//! Yields the steps of each *lane* (one actor's sequence of steps), generated or taken from the plan.
 
 use lookback_traffic::{Pause, Step as Drawn};
 

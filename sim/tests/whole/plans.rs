@@ -29,7 +29,7 @@ fn a_plan_read_from_a_file_is_the_plan_that_was_written() {
     }
 }
 
-/// As commit 81a9360 wrote them.
+/// The files are in the format of the first release (commit 81a9360).
 #[test]
 fn plans_and_results_of_the_first_release_are_read_whole() {
     let plan = include_str!("../../../conformance/tests/compatibility/plan.json");

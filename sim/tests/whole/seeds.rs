@@ -1,4 +1,6 @@
 //! Runs without a planted bug have no findings.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use lookback_sim::{Plan, Profile, Report, RunOptions, Specimen, run, run_on};
 
@@ -49,7 +51,7 @@ fn a_leader_that_lost_synced_data_recovers() {
 }
 
 #[test]
-fn with_hybrid_time_the_cuts_are_consistent() {
+fn with_hybrid_time_backups_are_consistent_snapshots() {
     let reports = assert_pass(1..=10, |seed| Profile::quick(seed).hybrid());
     let rules = |report: &Report| {
         report

@@ -1,4 +1,6 @@
 //! Counts and latencies of a history.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,6 +3,7 @@
 //! [`super::shared_instants`] checks each group alone, so it misses a read during a transaction that shows one item changed
 //! and another unchanged. This rule compares the two groups. A read is *after* a write if only that write can have produced
 //! the value. It is *before* the write if everything that can have produced the value ended before the write began.
+//! A *witness* is a violation's counterexample.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -69,7 +69,7 @@ fn not_listed(trace: &Trace, missing: &MissingSystemBackup) -> Violation {
     }
 }
 
-/// A violation of a documented clause that needs no search: the facts contradict it directly.
+/// A violation of a documented requirement that needs no search: the counterexample (`witness`) contradicts it directly.
 pub(super) fn violation(
     trace: &Trace,
     clause: &str,

@@ -1,5 +1,7 @@
 //! Computes the *band* of each backup, restore or export: the interval in which the contract permits its items to have been
 //! read, on the recorder's clock.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time. A *witness* is a violation's counterexample.
 
 use super::{Findings, requested_time};
 use crate::contract::{Anchor, Contract, Promise, TimeMargins};
@@ -11,7 +13,7 @@ use crate::witness::{artefact_fact, artefact_name, seconds};
 /// The interval in which the items of an artefact may have been read.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Band<'a> {
-    /// The promise that it comes from.
+    /// The contract's guarantee from which the interval is derived.
     pub promise: &'a Promise,
     /// The first and the last instant, in microseconds on the recorder's clock.
     pub lo_us: i64,

@@ -1,4 +1,6 @@
 //! The indexes of a restored table must match its items: local ones immediately, global ones eventually (CONSISTENCY-008).
+//!
+//! An *artefact* is the recorded content of a backup, restore or export. A *witness* is a violation's counterexample.
 
 use super::{CheckContext, Findings};
 use crate::contract::Grade;

@@ -1,4 +1,6 @@
 //! Checks artefacts that are defined by a log position: they must hold exactly the writes up to it.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export. A *witness* is a violation's counterexample.
 
 use super::{CheckContext, Findings};
 use crate::contract::Grade;

@@ -1,5 +1,7 @@
 //! Checks that the service used the requested time. If it reports another one, it restored the wrong state, even if the
 //! data is right for the reported time.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time. A *witness* is a violation's counterexample.
 
 use super::Findings;
 use crate::contract::{Grade, Promise};

@@ -4,7 +4,8 @@
 //! The possible instants of all members must intersect. This condition is necessary. For a single group it is also
 //! sufficient if each value that was read comes from exactly one write.
 //!
-//! The *band* of a backup, restore or export is the interval in which it may read its items.
+//! The *band* of a backup, restore or export (an *artefact*) is the interval in which it may read its items.
+//! A *witness* is a violation's counterexample.
 
 use super::CheckContext;
 use super::Findings;

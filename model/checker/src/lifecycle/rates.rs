@@ -1,6 +1,6 @@
 //! No call is throttled below its documented rate, and a throttled call has no effect.
 //!
-//! Accepting calls above a rate is no violation: the live service does so.
+//! Accepting calls above a rate is no violation: the live service does so (A-44 in `ambiguities.json`).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,6 @@
 //! The HTML page of a violation: summary, timeline, facts, and the command that reproduces it.
+//!
+//! A *witness* is a violation's counterexample.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 

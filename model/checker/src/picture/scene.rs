@@ -1,6 +1,6 @@
 //! The content of a picture, independent of the output format. The text and SVG renderers both draw from it.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
 //! A *cut* is an instant at which an item may have been read.
 
 mod contradiction;

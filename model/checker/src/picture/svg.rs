@@ -1,4 +1,4 @@
-//! Lays out a witness on a [`Plot`], and adds what only witnesses have: permitted intervals and the contradiction.
+//! Lays out a counterexample (*witness*) on a [`Plot`], with its permitted intervals and its contradiction.
 //!
 //! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
 //! A *cut* is an instant at which an item may have been read.

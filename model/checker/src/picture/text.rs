@@ -1,7 +1,8 @@
 //! The picture for a terminal.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
 //! A *cut* is an instant at which an item may have been read.
+//! A *witness* is a violation's counterexample.
 
 mod frame;
 mod line;
@@ -135,7 +136,7 @@ impl<'a> Drawing<'a> {
         for (at, lane) in self.scene.lanes.iter().enumerate() {
             let distance = self.distance(|one| one.lane == at && one.number.is_none());
             self.row(out, lane.name.to_owned(), self.heading(lane, distance));
-            self.words(out, distance);
+            self.draw_arrow_label(out, distance);
             for row in &lane.rows {
                 let distance = self.distance(|one| one.number == Some(row.number));
                 let mut line = self.empty();
@@ -144,9 +145,9 @@ impl<'a> Drawing<'a> {
                     self.bar(&mut line, row.shown, certain);
                 }
                 self.cuts(&mut line, row);
-                self.measure(&mut line, distance);
+                self.draw_arrow(&mut line, distance);
                 self.row(out, format!("  {}", label(row, self.glyphs)), line);
-                self.words(out, distance);
+                self.draw_arrow_label(out, distance);
             }
         }
         if let Some(common) = &self.scene.common {
@@ -227,7 +228,7 @@ impl<'a> Drawing<'a> {
         for anchor in &lane.anchors_us {
             line.put(self.column(*anchor), self.glyphs.anchor);
         }
-        self.measure(&mut line, distance);
+        self.draw_arrow(&mut line, distance);
         line
     }
 
@@ -276,7 +277,7 @@ impl<'a> Drawing<'a> {
     }
 
     /// Draws an arrow; its label follows on the next line.
-    fn measure(&self, line: &mut Line, distance: Option<&Distance>) {
+    fn draw_arrow(&self, line: &mut Line, distance: Option<&Distance>) {
         let Some(distance) = distance else { return };
         let (from, to) = (self.column(distance.from_us), self.column(distance.to_us));
         let (low, high) = (from.min(to) + 1, from.max(to).saturating_sub(1));
@@ -289,7 +290,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    fn words(&self, out: &mut String, distance: Option<&Distance>) {
+    fn draw_arrow_label(&self, out: &mut String, distance: Option<&Distance>) {
         let Some(distance) = distance else { return };
         let (from, to) = (self.column(distance.from_us), self.column(distance.to_us));
         let length = distance.words.len();

@@ -84,7 +84,7 @@ fn three_digits(number: f64) -> String {
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
-/// A grade in a few words.
+/// Describes how strong the evidence for a violation is.
 pub(super) fn grade(grade: Grade) -> &'static str {
     match grade {
         Grade::Documented => "breaks a documented bound",

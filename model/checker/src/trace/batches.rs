@@ -47,6 +47,7 @@ impl Builder {
                     effect,
                     must,
                     eventual: false,
+                    // Not part of an atomic group of operations.
                     tie: 0,
                     source,
                 };

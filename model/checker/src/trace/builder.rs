@@ -1,4 +1,6 @@
 //! Builds a trace incrementally.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -396,7 +398,7 @@ impl Builder {
         OpSource::Call(number(self.calls.len() - 1))
     }
 
-    /// Creates a group for the operations of a call that must happen at one instant.
+    /// Creates a *tie*: a group of operations of one call that must happen at one instant.
     pub(super) fn tie(&mut self, rule: Rule, source: OpSource) -> u32 {
         let OpSource::Call(call) = source else {
             return 0;

@@ -3,7 +3,7 @@
 use crate::history::Estimate;
 
 /// September 2001 as a Unix time. No service reports an earlier time, and no clock that starts at boot gets this far.
-const SINCE_1970_US: i64 = 1_000_000_000_000_000;
+const UNIX_TIME_US_MIN: i64 = 1_000_000_000_000_000;
 
 /// The estimates of a history, in the order of time.
 #[derive(Clone, Debug, Default)]
@@ -25,7 +25,9 @@ impl Clock {
     /// Whether a time on the target's clock can be converted. It cannot if the target counts from 1970, the recorder does
     /// not, and there is no estimate of the offset.
     pub fn knows(&self, target_us: i64) -> bool {
-        !self.estimates.is_empty() || target_us < SINCE_1970_US || self.last_us >= SINCE_1970_US
+        !self.estimates.is_empty()
+            || target_us < UNIX_TIME_US_MIN
+            || self.last_us >= UNIX_TIME_US_MIN
     }
 
     /// Converts a time on the target's clock to an interval on the recorder's, in microseconds. Clocks drift, so only the

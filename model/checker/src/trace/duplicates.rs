@@ -1,4 +1,4 @@
-//! Finds items that an artefact, or one pass of a Scan or Query, returned twice.
+//! Finds items that an *artefact* (a backup, restore or export), or one pass of a Scan or Query, returned twice.
 
 use super::builder::Builder;
 use super::restores::CallSummary;

@@ -1,4 +1,6 @@
 //! Resolves table names and groups the operations by item, once all tables are known.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 mod duplicates;
 mod restored;

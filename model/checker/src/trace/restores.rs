@@ -1,7 +1,7 @@
 //! Tracks backups and restores in a plain log of calls: the origin of each restored table, and which backups could not be
 //! restored.
 //!
-//! The *anchor* of a backup, restore or export is its nominal time.
+//! The *anchor* of a backup, restore or export (an *artefact*) is its nominal time.
 
 mod attempts;
 

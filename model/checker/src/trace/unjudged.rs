@@ -1,4 +1,6 @@
 //! Writes whose effect is unknown. They may explain any later observation.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use std::collections::BTreeMap;
 

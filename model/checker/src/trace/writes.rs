@@ -158,6 +158,7 @@ impl Builder {
             effect,
             must,
             eventual: false,
+            // Not part of an atomic group of operations.
             tie: 0,
             source,
         });

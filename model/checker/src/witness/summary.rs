@@ -1,6 +1,7 @@
 //! Describes a contradiction about one item.
 //!
-//! The *band* of a backup, restore or export is the interval in which it may read its items.
+//! The *band* of a backup, restore or export (an *artefact*) is the interval in which it may read its items.
+//! The *anchor* of a backup, restore or export is its nominal time.
 
 use super::{Candidate, Core, context, fact, is_read, item_name, seconds, time, value_name};
 use crate::judge::Band;
@@ -8,7 +9,7 @@ use crate::register::{ABSENT, Changes as _, Effect, OPEN, Op, ValueId};
 use crate::trace::{ItemChanges, OpSource, Trace, TracedItem};
 use crate::verdict::{Fact, Role, Witness};
 
-/// Builds the witness for a core.
+/// Builds the counterexample (*witness*) from a *core*: a reduced set of operations that contradict each other.
 pub(crate) fn build_witness(
     trace: &Trace,
     bands: &[Option<Band<'_>>],

@@ -11,7 +11,7 @@ fn whole_lines(text: &[u8], length: usize) -> usize {
 }
 
 /// Checks that a text truncated to this length parses to its complete lines.
-fn cut_gives_the_readable_prefix(text: &[u8], length: usize) -> Result<(), TestCaseError> {
+fn check_truncation(text: &[u8], length: usize) -> Result<(), TestCaseError> {
     let lines = whole_lines(text, length);
     let begins = text[..length]
         .iter()
@@ -39,14 +39,14 @@ fn cut_gives_the_readable_prefix(text: &[u8], length: usize) -> Result<(), TestC
 }
 
 #[test]
-fn the_golden_history_may_be_cut_anywhere() {
+fn the_golden_history_may_be_truncated_anywhere() {
     for length in 0..=GOLDEN.len() {
-        cut_gives_the_readable_prefix(GOLDEN, length).unwrap();
+        check_truncation(GOLDEN, length).unwrap();
     }
 }
 
 /// Checks that one corrupted byte gives an error located inside the text, or another valid history.
-fn damage_is_located_or_legal(text: &[u8], at: usize, byte: u8) -> Result<(), TestCaseError> {
+fn check_corruption(text: &[u8], at: usize, byte: u8) -> Result<(), TestCaseError> {
     let mut damaged = text.to_vec();
     damaged[at] = byte;
     match read(&damaged) {
@@ -77,7 +77,7 @@ fn damage_is_located_or_legal(text: &[u8], at: usize, byte: u8) -> Result<(), Te
 fn every_bit_of_the_golden_history_may_be_flipped() {
     for (at, byte) in GOLDEN.iter().enumerate() {
         for bit in 0..8 {
-            damage_is_located_or_legal(GOLDEN, at, byte ^ (1 << bit)).unwrap();
+            check_corruption(GOLDEN, at, byte ^ (1 << bit)).unwrap();
         }
     }
 }
@@ -100,9 +100,9 @@ fn a_corrupted_line_is_reported_with_its_location() {
 
 proptest! {
     #[test]
-    fn any_history_may_be_cut_anywhere(history in any::history(), at in any::<prop::sample::Index>()) {
+    fn any_history_may_be_truncated_anywhere(history in any::history(), at in any::<prop::sample::Index>()) {
         let text = to_lines(&history);
-        cut_gives_the_readable_prefix(&text, at.index(text.len() + 1))?;
+        check_truncation(&text, at.index(text.len() + 1))?;
     }
 
     #[test]
@@ -112,7 +112,7 @@ proptest! {
         byte in any::<u8>(),
     ) {
         let text = to_lines(&history);
-        damage_is_located_or_legal(&text, at.index(text.len()), byte)?;
+        check_corruption(&text, at.index(text.len()), byte)?;
     }
 
     #[test]

@@ -1,4 +1,6 @@
 //! Backups, restores and exports (artefacts), and the interval in which each may read its items (its band).
+//!
+//! The *anchor* of a backup, restore or export is its nominal time.
 
 use lookback_checker::contract::Grade;
 use serde_json::json;
@@ -91,7 +93,7 @@ fn a_contradiction_only_with_reads_is_graded_as_an_inference() {
     script.get(61_000, 61_010, "a", Some(2));
     script.get(69_000, 69_010, "a", Some(2));
     // ... and the artefact, whose band ends later, shows the first value again.
-    let contract = tight("point-in-time-restore");
+    let contract = narrowed_contract("point-in-time-restore");
     script.artefact(
         100_000,
         "point-in-time-restore",
@@ -161,7 +163,7 @@ fn a_restore_to_the_latest_time_may_report_any_time() {
 }
 
 /// DynamoDB's contract, with the permitted interval of one kind narrowed to a second on either side.
-fn tight(kind: &str) -> lookback_checker::Contract {
+fn narrowed_contract(kind: &str) -> lookback_checker::Contract {
     let mut contract = lookback_checker::Contract::dynamodb();
     let promise = contract.artefacts.get_mut(kind).unwrap();
     promise.band_us = lookback_checker::contract::TimeMargins::both(1_000_000);

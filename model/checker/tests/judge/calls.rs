@@ -45,7 +45,7 @@ fn an_eventual_read_may_be_stale_but_not_from_the_future() {
 }
 
 #[test]
-fn concurrent_writes_may_take_effect_in_either_order_but_in_one() {
+fn all_reads_must_agree_on_the_order_of_concurrent_writes() {
     let mut script = Script::new();
     script.put(10, 50, "a", 1);
     script.put(10, 50, "a", 2);
@@ -114,7 +114,7 @@ fn an_internal_error_leaves_it_open_whether_a_write_happened() {
 }
 
 #[test]
-fn a_duplicated_write_may_come_back() {
+fn a_duplicated_write_may_take_effect_again() {
     let mut script = Script::new();
     let first = script.put(0, 5, "a", 1);
     script.put(10, 20, "a", 2);

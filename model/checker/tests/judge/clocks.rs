@@ -1,4 +1,6 @@
 //! Clocks that differ, and histories that end early.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 use lookback_checker::Contract;
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Plain logs of calls, without artefact lines.
+//! Histories that hold only calls: the content of a restore (its *artefact*) is derived from reads of the restored table.
 
 mod system_backups;
 

@@ -1,4 +1,6 @@
 //! A builder for test histories. Times are milliseconds, and each call has its own client by default.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 use lookback_checker::history::{self, History};
 use lookback_checker::{Contract, Options, Verdict, judge};

@@ -1,4 +1,6 @@
 //! Transactions: their items change, and are read, at one instant.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 use serde_json::{Value, json};
 

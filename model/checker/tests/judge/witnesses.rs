@@ -1,4 +1,6 @@
 //! The counterexamples (witnesses) that are reported for violations.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use serde_json::{Value, json};
 

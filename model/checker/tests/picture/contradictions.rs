@@ -1,7 +1,8 @@
 //! The highlights and arrows for each kind of contradiction.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
 //! A *cut* is an instant at which an item may have been read.
+//! A *witness* is a violation's counterexample.
 
 use lookback_checker::Violation;
 use lookback_checker::picture::{self, Glyphs};

@@ -1,4 +1,4 @@
-//! Pictures of witnesses: what they look like, and that nothing in a witness breaks them.
+//! Pictures of counterexamples: their appearance, and their robustness against arbitrary input.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

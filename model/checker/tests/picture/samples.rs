@@ -1,4 +1,6 @@
-//! Three witnesses to draw.
+//! Three counterexamples (*witnesses*) to draw.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 use lookback_checker::contract::Grade;
 use lookback_checker::verdict::{Fact, Role, Rule, Source, Violation, Witness};

@@ -1,7 +1,9 @@
-//! Checks that a witness is minimal: its facts contradict each other, and no proper subset does.
+//! Checks that a counterexample (*witness*) is minimal: its facts contradict each other, and no proper subset does.
 //!
 //! An omitted read is dropped; an omitted write may have happened at any time, or never. Operations that are not in the
 //! witness count as omitted.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use lookback_checker::Verdict;
 use lookback_checker::register::{Changes as _, Effect, OPEN, Op, Order, Solver};

@@ -1,4 +1,5 @@
-//! Splits JSON or Ion text into top-level values, wherever its line breaks are (IMPORT-055, record 5.5).
+//! Splits JSON or Ion text into top-level values, wherever its line breaks are (IMPORT-055, AWS record 5.5 in
+//! `corpus/records`).
 //!
 //! Only brackets, quotes and comments are recognised here. That is enough to bound a value before a parser allocates it.
 

@@ -1,4 +1,4 @@
-//! Laws that require two sets of items to be equal.
+//! Invariants that require two sets of items to be equal.
 
 use std::collections::BTreeSet;
 

@@ -13,7 +13,7 @@ fn each_line_is_an_item() {
     assert_eq!(read.bytes, object.len() as u64);
 }
 
-/// Record 5.5.
+/// AWS record 5.5 in `corpus/records`.
 #[test]
 fn items_need_no_lines_of_their_own() {
     let object = lines(5).replace('\n', "");

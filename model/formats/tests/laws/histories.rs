@@ -1,4 +1,4 @@
-//! Property tests: the laws hold for any writes, and a single wrong record is detected.
+//! Property tests: the invariants between exports (*laws*) hold for any writes, and a single wrong record is detected.
 
 use std::collections::BTreeMap;
 

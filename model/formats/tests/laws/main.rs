@@ -1,4 +1,4 @@
-//! Tests of the laws on small tables. `model/reference` also checks them against the model, with random programs.
+//! Tests of the invariants between exports (*laws*) on small tables. `model/reference` also checks them against the model.
 
 #![allow(
     clippy::unwrap_used,

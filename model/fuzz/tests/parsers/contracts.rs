@@ -1,4 +1,6 @@
 //! Fuzzes contracts: parsing, round trip, and checking a history against them.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use lookback_checker::Contract;
 use lookback_checker::history::{Artefact, Entry, History, read};

@@ -29,7 +29,7 @@ pub fn check(input: &[u8]) {
             assert!(expected.contains(&error.code), "{error}");
         }
     }
-    // Answers are read by the checker and by exploration.
+    // Responses are untrusted input too: the checker and `lookback explore` parse them.
     if let Ok(response) = with_allocation_limit(body.len(), || Response::parse(operation, body)) {
         let written = json(|out| response.to_json(out));
         let again = Response::parse(operation, written.as_bytes()).unwrap();

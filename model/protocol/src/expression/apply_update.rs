@@ -93,7 +93,7 @@ fn outcome(action: &Action<'_>, item: &Item) -> Result<Write, OperandError> {
             None => (*addend).clone(),
             Some(current) => add(current, addend)?,
         }),
-        // Nothing to delete: still the path must fit the item.
+        // There is nothing to delete, but the path must still be valid for the item.
         Change::Delete(members) => match current {
             None => Write::Remove,
             Some(current) => remove_members(current, members)?,

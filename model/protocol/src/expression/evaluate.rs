@@ -139,7 +139,8 @@ fn contains(value: &AttributeValue, element: &AttributeValue) -> bool {
     }
 }
 
-/// What `size` gives: UTF-16 units of a string (record 13.2), bytes of a binary, members of a set, entries of a list or map.
+/// What `size` gives: UTF-16 units of a string (AWS record 13.2 in `corpus/records`), bytes of a binary, members of a
+/// set, entries of a list or map.
 fn size(value: &AttributeValue) -> Option<usize> {
     match value {
         AttributeValue::S(text) => Some(text.encode_utf16().count()),

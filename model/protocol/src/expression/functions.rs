@@ -10,6 +10,7 @@ pub(super) enum Call<'a> {
     Operand(Operand<'a>),
 }
 
+/// The error message for a function in a position where it is not allowed.
 pub(super) fn misused(name: &str) -> String {
     format!("The function is not allowed to be used this way in an expression; function: {name}")
 }
@@ -160,8 +161,8 @@ pub(super) fn check_between<'a>(parser: &mut Parser<'a, '_>, operands: &[Operand
         format_args!(
             "The BETWEEN operator requires {problem}; lower bound operand: AttributeValue: {}, \
              upper bound operand: AttributeValue: {}",
-            shown(lower),
-            shown(upper)
+            format_bound(lower),
+            format_bound(upper)
         ),
     );
 }
@@ -216,7 +217,7 @@ fn literal_type(operand: &Operand<'_>) -> Option<&'static str> {
 }
 
 /// Formats a bound of BETWEEN for error messages.
-fn shown(value: &AttributeValue) -> String {
+fn format_bound(value: &AttributeValue) -> String {
     use base64::Engine as _;
     let text = match value {
         AttributeValue::S(text) => text.clone(),

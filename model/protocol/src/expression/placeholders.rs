@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::error::ServiceError;
 use crate::value::AttributeValue;
 
-/// The maximum length of a placeholder, including `#` or `:` (record 10.17).
+/// The maximum length of a placeholder, including `#` or `:` (AWS record 10.17 in `corpus/records`).
 const PLACEHOLDER_BYTES_MAX: usize = 255;
 
 /// The names and values that the expressions of one request refer to, and which of them were used.

@@ -321,7 +321,8 @@ impl<'a> Parser<'a, '_> {
         );
     }
 
-    /// Records an error for a literal that lacks the `wanted` type, or for a nested `list_append` (record 13.5).
+    /// Records an error for a literal that lacks the `wanted` type, or for a nested `list_append` (AWS record 13.5 in
+    /// `corpus/records`).
     fn check_operand(&mut self, operator: &str, operand: &SetOperand<'a>, wanted: Option<&str>) {
         let kind = match operand {
             SetOperand::Value(value) => value.descriptor(),

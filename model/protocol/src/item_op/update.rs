@@ -32,7 +32,7 @@ pub fn validate_keys(
     Ok(encoded)
 }
 
-/// The second step of [`admit`]. In a transaction, its error rejects the whole request (record 15.7).
+/// The second step of [`admit`]. In a transaction, its error rejects the whole request (AWS record 15.7 in `corpus/records`).
 ///
 /// # Errors
 /// The expression exceeds the item size limit (ITEM-006).

@@ -1,7 +1,7 @@
 //! The size that DynamoDB attributes to an update expression, separately from the resulting item (ITEM-006).
 //!
-//! The constants were measured at the 409,600-byte limit (records 13.14 and 13.15). The costs of nested functions and
-//! list indexes are inferred.
+//! The constants were measured at the 409,600-byte limit (AWS records 13.14 and 13.15 in `corpus/records`). The costs
+//! of nested functions and list indexes are inferred.
 
 use crate::expression::Path;
 use crate::expression::path::Step;

@@ -1,4 +1,4 @@
-//! The bytes of one key attribute.
+//! Encodes one key attribute as order-preserving bytes.
 
 use crate::value::AttributeValue;
 

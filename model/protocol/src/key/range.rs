@@ -81,7 +81,7 @@ impl KeyRange {
         key >= self.start.as_slice() && self.end.as_deref().is_none_or(|end| key < end)
     }
 
-    /// The bounds as ordered maps take them: never backwards, so a map's `range` never panics.
+    /// The bounds for an ordered map. They are never reversed, so the map's `range` cannot panic.
     pub fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {
         let end = self
             .end

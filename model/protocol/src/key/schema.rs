@@ -84,7 +84,8 @@ impl KeySchema {
         self.as_attributes().encode(key)
     }
 
-    /// Rejects empty key values. In a transaction this fails the whole request, not one action (record 10.7).
+    /// Rejects empty key values. In a transaction this fails the whole request, not one action (AWS record 10.7 in
+    /// `corpus/records`).
     ///
     /// # Errors
     /// A key attribute is an empty string or binary (ITEM-002).

@@ -34,7 +34,7 @@ impl Number {
     }
 
     /// Reads an ordered encoding from the front: the number, and how many bytes it took. `None` for bytes
-    /// that are no encoding.
+    /// that are not a valid encoding.
     pub fn decode_ordered(bytes: &[u8]) -> Option<(Number, usize)> {
         let (negative, rest) = match bytes {
             [ZERO, ..] => return Some((Number::ZERO, 1)),

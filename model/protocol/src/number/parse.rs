@@ -69,7 +69,7 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
     if !any_digit {
         return Err(not_numeric());
     }
-    // The exponent is checked even for zero (record 13.12).
+    // The exponent is checked even for zero (AWS record 13.12 in `corpus/records`).
     let magnitude = exponent
         .saturating_sub(digits.fraction)
         .saturating_add(digits.significant.max(1) - 1);

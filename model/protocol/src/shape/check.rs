@@ -24,7 +24,7 @@ pub(super) struct Context<'c> {
 impl Context<'_> {
     pub(super) fn note(&self, constraint: Constraint) {
         match (&self.path, &self.shape.kind) {
-            // A violation by a list inside a map is reported at the map (record 15.2).
+            // A violation by a list inside a map is reported at the map (AWS record 15.2 in `corpus/records`).
             (Path::Entry(map @ Path::Member(_, member), _), Kind::List { .. }) => {
                 let constraint = Constraint::MapValue(self.shape);
                 self.log.note(map, &member.shape, constraint);

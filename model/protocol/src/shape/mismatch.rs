@@ -56,7 +56,8 @@ pub(crate) enum Expected {
     Entry,
 }
 
-/// DynamoDB's message for a type mismatch. It is empty for an unexpected list (records 16.15 and 16.64).
+/// DynamoDB's message for a type mismatch. It is empty for an unexpected list (AWS records 16.15 and 16.64 in
+/// `corpus/records`).
 pub(crate) fn mismatch(found: JsonType, expected: Expected) -> Cow<'static, str> {
     match (expected, found) {
         (_, JsonType::List) => "",

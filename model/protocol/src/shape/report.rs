@@ -12,7 +12,7 @@ use super::wording::invalid_enum_message;
 /// The maximum number of violations that one message names.
 const VIOLATIONS_MAX: usize = 10;
 
-/// The maximum size of a value quoted in a message. No limit was observed on DynamoDB (record 15.2).
+/// The maximum size of a value quoted in a message. No limit was observed on DynamoDB (AWS record 15.2 in `corpus/records`).
 const VALUE_BYTES_MAX: usize = 1024 * 1024;
 
 /// Requests in which lengths and ranges are validated before everything else (records 14.26 and 15.1).

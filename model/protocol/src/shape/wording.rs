@@ -1,4 +1,4 @@
-//! The special messages of item operations for one invalid enum value (records 13.22 and 14.33).
+//! The special messages of item operations for one invalid enum value (AWS records 13.22 and 14.33 in `corpus/records`).
 
 /// The value sets exactly as DynamoDB prints them, including its misspellings.
 const SETS: [(&str, &str); 2] = [

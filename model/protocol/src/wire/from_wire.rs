@@ -42,7 +42,8 @@ fn attributes(item: WireItem, level: usize) -> Result<Attributes, ServiceError> 
     Ok(LiteMap::from_sorted_store_unchecked(sorted))
 }
 
-/// A name has at least one character (record 10.14) and at most 65,535 bytes (record 13.3), also inside documents.
+/// A name has at least one character (AWS record 10.14 in `corpus/records`) and at most 65,535 bytes (record 13.3),
+/// also inside documents.
 pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
     if name.is_empty() {
         return Err(ServiceError::validation("Empty attribute name"));

@@ -175,7 +175,7 @@ fn input_shape(operation: &str) -> Result<&'static Shape, ServiceError> {
 }
 
 fn write_json(value: &impl Serialize, out: &mut Vec<u8>) {
-    // Types that hold strings, numbers and items are written to memory without fail.
+    // Serialising strings, numbers and items to memory cannot fail.
     let written = serde_json::to_writer(out, value);
     debug_assert!(written.is_ok(), "{written:?}");
 }

@@ -10,7 +10,7 @@ use crate::time::{MILLISECOND_US, SECOND_US};
 /// An instant in microseconds since the Unix epoch.
 ///
 /// Read from a JSON number of seconds and rounded to the nearest microsecond. Written in seconds with
-/// milliseconds; what is finer is cut off, so that an instant never moves into the future.
+/// millisecond precision, truncated so that an instant never moves into the future.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Timestamp(pub i64);
 

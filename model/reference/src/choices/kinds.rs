@@ -1,4 +1,6 @@
 //! Groups of choices that can be switched separately, so that a failure can be traced to one of them.
+//!
+//! A backup's *band* is the interval in which it may read its items.
 
 /// A group of related choices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

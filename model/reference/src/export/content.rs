@@ -1,4 +1,6 @@
 //! Selects the data of an export and turns it into records.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use std::sync::Arc;
 

@@ -8,8 +8,8 @@ use crate::failure::Failure;
 /// The alias of the key that AWS manages for S3.
 const MANAGED_KEY_ALIAS: &str = "alias/aws/s3";
 
-/// The failure of an export whose key does not exist (EXPORT-FULL-013, record 4.6). The model has no KMS: it accepts
-/// every key id and treats every user-defined alias as missing.
+/// The failure of an export whose key does not exist (EXPORT-FULL-013, AWS record 4.6 in `corpus/records`). The model
+/// has no KMS: it accepts every key id and treats every user-defined alias as missing.
 pub(crate) fn missing_key(
     input: &ExportTableToPointInTimeInput,
     caller: &Caller,

@@ -27,7 +27,7 @@ impl Caller {
 }
 
 fn caller(authorization: Option<&str>) -> Result<Caller, ServiceError> {
-    // Another authorization scheme is treated as a missing header (record 13.26).
+    // Another authorization scheme is treated as a missing header (AWS record 13.26 in `corpus/records`).
     let header = authorization.map(str::trim);
     let Some(header) = header.filter(|text| text.starts_with("AWS4-")) else {
         return Err(ServiceError::new(

@@ -200,7 +200,7 @@ fn admit(rules: &ItemRules, item: &Item) -> Result<Key, ServiceError> {
     put::admit(rules, item)
 }
 
-/// The failure that is reported when some items were rejected (IMPORT-016, record 5.4).
+/// The failure that is reported when some items were rejected (IMPORT-016, AWS record 5.4 in `corpus/records`).
 fn item_errors() -> Failure {
     Failure::new(
         "ItemValidationError",

@@ -23,7 +23,7 @@ pub(crate) fn describe_limits(
     })
 }
 
-/// The endpoint of the caller's region, good for a day.
+/// The endpoint of the caller's region, which may be cached for a day.
 pub(crate) fn describe_endpoints(
     _: &mut Service,
     call: &Call<'_>,

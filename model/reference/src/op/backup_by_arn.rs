@@ -1,4 +1,4 @@
-//! Validates backup ARNs (VALIDATION-006, -009, -010; record 1.17).
+//! Validates backup ARNs (VALIDATION-006, -009, -010; AWS record 1.17 in `corpus/records`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 
@@ -10,7 +10,7 @@ use crate::tenant::access_denied;
 /// A well-formed backup ARN of the caller's account.
 pub(crate) struct BackupAddress<'a> {
     pub key: BackupKey,
-    /// The region that the ARN names: DescribeBackup and DeleteBackup do not care, a restore does.
+    /// The region in the ARN. DescribeBackup and DeleteBackup ignore it; a restore checks it.
     pub region: &'a str,
 }
 

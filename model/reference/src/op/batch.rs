@@ -57,7 +57,7 @@ pub(crate) fn batch_write_item(
     }
     let processed = processed(service, members);
     let unprocessed = after(processed, &input.request_items);
-    // Errors in the request itself take precedence over table lookups (record 15.13).
+    // Errors in the request itself take precedence over table lookups (AWS record 15.13 in `corpus/records`).
     let mut tables = Vec::with_capacity(input.request_items.len());
     for (table, requests) in input.request_items {
         let requests = requests.into_iter().map(argument);

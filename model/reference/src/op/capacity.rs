@@ -109,7 +109,7 @@ impl Consumption {
         for index in definition.indexes() {
             let units = index_write_units(definition, index, old, new);
             if units > 0.0 {
-                // Transactions do not double the cost of index writes (record 15.10).
+                // Transactions do not double the cost of index writes (AWS record 15.10 in `corpus/records`).
                 self.add_index(definition, &index.name, units);
             }
         }

@@ -1,4 +1,6 @@
 //! CreateBackup (BACKUP-CREATE). It copies no items, so it takes constant time.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::backup::{CreateBackupInput, CreateBackupOutput};

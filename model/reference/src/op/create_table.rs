@@ -63,7 +63,8 @@ pub(crate) fn create_table(
     })
 }
 
-/// The error for a name that is taken. Its message depends on the existing table's state (TABLE-003, record 16.65).
+/// The error for a name that is taken. Its message depends on the existing table's state (TABLE-003, AWS record 16.65
+/// in `corpus/records`).
 fn name_in_use(existing: &Table, now_us: i64) -> ServiceError {
     let name = &existing.name;
     let text = match existing.status(now_us) {

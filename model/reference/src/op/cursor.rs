@@ -23,7 +23,7 @@ enum CursorKey {
 
 impl Cursor {
     /// Parses a start key, which must have exactly the source's key attributes. The error for an empty value names
-    /// `index_for_errors` if given, even when another index is being read (record 14.10).
+    /// `index_for_errors` if given, even when another index is being read (AWS record 14.10 in `corpus/records`).
     pub fn read(
         start: Option<WireItem>,
         source: Source<'_>,

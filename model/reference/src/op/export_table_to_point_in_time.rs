@@ -1,5 +1,7 @@
 //! ExportTableToPointInTime (EXPORT-FULL, EXPORT-INCR). Problems with buckets, permissions and keys are reported
 //! asynchronously (EXPORT-FULL-013).
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::export::{

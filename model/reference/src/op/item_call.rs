@@ -47,7 +47,7 @@ impl Target {
     }
 
     /// Finds the table of a transaction action. An ARN of another region is rejected with the action's position and
-    /// name (record 12.39).
+    /// name (AWS record 12.39 in `corpus/records`).
     pub fn find_member(
         service: &mut Service,
         call: &Call<'_>,

@@ -203,7 +203,7 @@ fn active_destination<'a>(
     }
 }
 
-/// The service says "enable" for every action (record 18.9).
+/// The service says "enable" for every action (AWS record 18.9 in `corpus/records`).
 fn invalid_state(detail: &str) -> ServiceError {
     ServiceError::validation(format!(
         "Table is not in a valid state to enable Kinesis Streaming Destination: {detail}"

@@ -53,7 +53,8 @@ impl<'a> QueryRange<'a> {
     }
 
     /// Rejects a start key that the query could not have ended with. The hash attributes but the last are checked
-    /// first, then the conditions on range attributes, then the last hash attribute (records 10.25, 14.8).
+    /// first, then the conditions on range attributes, then the last hash attribute (AWS records 10.25, 14.8 in
+    /// `corpus/records`).
     pub fn admit(&self, cursor: &Cursor, condition: &LeadingCondition) -> Result<(), ServiceError> {
         let rejected = |text: &str| Err(ServiceError::validation(text));
         let restarted = "The query can return at most one row and cannot be restarted";

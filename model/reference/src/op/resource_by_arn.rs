@@ -96,7 +96,8 @@ impl ResourceKind {
     }
 }
 
-/// Checks that an export or import ARN is well formed and in the caller's account and region (record 4.20, IMPORT-042).
+/// Checks that an export or import ARN is well formed and in the caller's account and region (AWS record 4.20 in
+/// `corpus/records`, IMPORT-042).
 pub(super) fn check_resource_arn(
     resource_kind: &ResourceKind,
     text: &str,

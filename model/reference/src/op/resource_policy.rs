@@ -17,7 +17,7 @@ use crate::calendar::iso_8601_millis;
 use crate::service::{Call, Service};
 use crate::table::{Policy, PolicyRevision, canonical_policy};
 
-/// The observed minimum time between two changes of one policy (record 18.7).
+/// The observed minimum time between two changes of one policy (AWS record 18.7 in `corpus/records`).
 const CHANGE_INTERVAL_MS: i64 = 15_000;
 
 pub(crate) fn put_resource_policy(

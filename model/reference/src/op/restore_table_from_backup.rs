@@ -1,4 +1,6 @@
 //! RestoreTableFromBackup (RESTORE).
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::restore::{RestoreTableFromBackupInput, RestoreTableFromBackupOutput};

@@ -1,4 +1,7 @@
-//! RestoreTableToPointInTime (PITR-RESTORE). It combines past items with the table's current settings (record S6).
+//! RestoreTableToPointInTime (PITR-RESTORE). It combines past items with the table's current settings (AWS record S6 in
+//! `corpus/records`).
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::restore::{

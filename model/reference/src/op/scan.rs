@@ -19,7 +19,7 @@ use crate::service::{Call, Service};
 use crate::table::Billing;
 use crate::tenant::table_name;
 
-/// Inferred from the four units that a Scan of a new on-demand table consumes (record 17.8).
+/// Inferred from the four units that a Scan of a new on-demand table consumes (AWS record 17.8 in `corpus/records`).
 const ON_DEMAND_PARTITIONS: u8 = 4;
 
 pub(crate) fn scan(

@@ -1,4 +1,6 @@
 //! The steps shared by both kinds of restore: checking the target name and creating the table.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::table::TableDescription;
@@ -9,7 +11,7 @@ use crate::storage::{Cut, Store};
 use crate::storage::{Restore, StoreId};
 use crate::table::{Billing, Definition, RestoreOrigin, Tags};
 
-/// The limit on concurrent restores per account (RESTORE-028, record 2.26).
+/// The limit on concurrent restores per account (RESTORE-028, AWS record 2.26 in `corpus/records`).
 const CONCURRENT_RESTORES_MAX: usize = 50;
 
 /// A validated restore: the new table's settings and the item versions to copy.

@@ -26,7 +26,7 @@ pub(crate) fn transact_get_items(
         let key = item_from_wire(member.get.key.clone())?;
         members.push((member.get, key));
     }
-    // Errors in the request itself take precedence over table lookups (VALIDATION-029, record 10.9).
+    // Errors in the request itself take precedence over table lookups (VALIDATION-029, AWS record 10.9 in `corpus/records`).
     let projections = members
         .iter()
         .map(|(wanted, _)| {

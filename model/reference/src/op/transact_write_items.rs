@@ -38,7 +38,8 @@ pub(crate) fn transact_write_items(
             }
         }
     }
-    // Each action is validated in turn before any table, token or item is looked up (VALIDATION-029, record 10.9).
+    // Each action is validated in turn before any table, token or item is looked up (VALIDATION-029, AWS record 10.9 in
+    // `corpus/records`).
     let expressions = members
         .iter()
         .map(Expressions::read)

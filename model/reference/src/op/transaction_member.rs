@@ -125,7 +125,7 @@ impl<'a> Expressions<'a> {
             _ => None,
         };
         let condition = condition(member.condition.as_deref(), &mut placeholders)?;
-        // An action without expressions may have unused placeholders (record 12.37).
+        // An action without expressions may have unused placeholders (AWS record 12.37 in `corpus/records`).
         if update.is_some() || condition.is_some() {
             placeholders.finish()?;
         }

@@ -2,7 +2,7 @@
 //!
 //! - A write committed a minute or more before the request is in the backup.
 //! - A write committed more than a minute after the request is not.
-//! - Inside this band each item is read at its own instant. A backup can therefore contain a later write without an
+//! - Inside this interval (the *band*) each item is read at its own instant. A backup can contain a later write without an
 //!   earlier one, or a part of a transaction.
 //!
 //! The same applies to an export without an ExportTime (EXPORT-FULL-009). Only [`Mode::Adversarial`] uses the freedom;

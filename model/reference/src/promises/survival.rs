@@ -7,6 +7,8 @@
 //! - Only DeleteBackup, or the expiry of a SYSTEM backup, releases a backup's items.
 //!
 //! Tested in `tests/service/pitr_property.rs`.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use crate::backup::{Backup, BackupKey};
 use crate::storage::{Pin, Position, Storage};

@@ -48,7 +48,7 @@ pub(crate) fn take_due_system_backups(
             schedule.extend(backup.expires_us);
             add_backup(tenant, storage, backup);
         }
-        // DeleteTable pinned this cut in case a backup would need it.
+        // DeleteTable pinned this snapshot (`cut`) in case a backup would need it.
         storage.unpin(store, Pin::Cut(deletion.cut()));
     }
 }

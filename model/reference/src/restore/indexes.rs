@@ -80,7 +80,7 @@ pub(super) fn restored_global_indexes(
         .collect()
 }
 
-/// All global indexes of the source, with capacity that fits the billing mode (record 2.19, 2.22).
+/// All global indexes of the source, with capacity that fits the billing mode (AWS record 2.19, 2.22 in `corpus/records`).
 fn inherited(source: &Definition, billing: Billing) -> Result<Vec<GlobalIndex>, ServiceError> {
     source
         .kept_global_indexes()

@@ -21,9 +21,9 @@ pub(crate) struct Overrides<'a> {
     pub encryption: Option<&'a SSESpecification>,
 }
 
-/// The settings that a restore of `source` comes up with. Keys, indexes, billing, capacity and encryption are
+/// The settings of a table restored from `source`. Keys, indexes, billing, capacity and encryption are
 /// inherited; stream, table class and deletion protection are not, and time to live, tags and point-in-time
-/// recovery belong to the table, so a new table has none (record 2.4).
+/// recovery belong to the table, so a new table has none (AWS record 2.4 in `corpus/records`).
 pub(crate) fn restored_definition(
     source: &Definition,
     overrides: &Overrides<'_>,
@@ -49,7 +49,7 @@ pub(crate) fn restored_definition(
     Ok(definition)
 }
 
-/// RESTORE-022, RESTORE-023, RESTORE-026.
+/// The provisioned capacity of the restored table (RESTORE-022, -023, -026).
 fn throughput(
     source: &Definition,
     overrides: &Overrides<'_>,
@@ -70,7 +70,7 @@ fn throughput(
     }
 }
 
-/// RESTORE-024, RESTORED-SETTINGS-006. An override without members changes nothing.
+/// The on-demand limits of the restored table (RESTORE-024, RESTORED-SETTINGS-006). An empty override changes nothing.
 fn on_demand(
     source: &Definition,
     overrides: &Overrides<'_>,

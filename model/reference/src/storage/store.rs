@@ -3,6 +3,8 @@
 //! A write appends a version. A deletion moves the key's versions to the deleted items. A backup is a [`Cut`] through
 //! this history, so later writes cannot change it. Versions that neither a pin nor the recovery window needs are freed
 //! incrementally (`gc`).
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 mod backfill;
 mod chain;

@@ -317,7 +317,7 @@ fn a_system_backup_is_freed_after_it_expired() {
 }
 
 #[test]
-fn an_account_that_never_calls_again_is_tidied_up_by_the_calls_of_others() {
+fn calls_of_other_accounts_free_the_garbage_of_an_idle_account() {
     let mut aws = Aws::new();
     aws.recovery(true, None);
     for number in 0..100 {

@@ -11,7 +11,7 @@ pub(crate) const TABLE_UNITS_MAX: i64 = 40_000;
 /// Whether one table may have so much capacity in this region.
 ///
 /// # Errors
-/// LimitExceededException that names the first of the two numbers that is too high (record 16.12).
+/// LimitExceededException that names the first of the two numbers that is too high (AWS record 16.12 in `corpus/records`).
 pub(crate) fn admit_throughput(throughput: Throughput, region: &str) -> Result<(), ServiceError> {
     let units = [
         ("ReadCapacityUnits", throughput.read),

@@ -21,6 +21,7 @@ pub(crate) const GLOBAL_INDEXES_MAX: usize = 20;
 /// Non-key attributes of one table, summed over its INCLUDE projections (VALIDATION-028).
 const NON_KEY_ATTRIBUTES_MAX: usize = 100;
 
+/// The type of each key attribute, by name.
 pub(super) type Kinds = BTreeMap<String, KeyType>;
 
 impl Definition {
@@ -269,7 +270,7 @@ pub(crate) fn too_many_global_indexes() -> ServiceError {
     ServiceError::invalid_parameter("GlobalSecondaryIndex count exceeds the per-table limit of 20")
 }
 
-/// The stream of a new table: a view type if it is on, none if it is off (record 16.10).
+/// The stream of a new table: a view type if it is on, none if it is off (AWS record 16.10 in `corpus/records`).
 fn first_stream(
     given: Option<&StreamSpecification>,
 ) -> Result<Option<StreamSpecification>, ServiceError> {

@@ -149,7 +149,7 @@ impl Definition {
 
     /// The validation rules that follow from the table's and the indexes' keys.
     pub fn item_rules(&self) -> ItemRules {
-        // Errors about global indexes take precedence (record 13.16).
+        // Errors about global indexes take precedence (AWS record 13.16 in `corpus/records`).
         let global = self.global_indexes.iter().map(|global| &global.index);
         let indexes = global.chain(&self.local_indexes).flat_map(|index| {
             let keys = index.schema.to_simple_schemas().into_iter();

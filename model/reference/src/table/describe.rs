@@ -20,7 +20,7 @@ pub(crate) type StatisticsOf<'a> = dyn Fn(Option<&str>) -> ItemTotals + 'a;
 
 impl Table {
     /// The description now. A table that is being deleted shows neither keys nor attributes nor indexes
-    /// (TABLE-012, record S20).
+    /// (TABLE-012, AWS record S20 in `corpus/records`).
     pub fn describe(&self, now_us: i64, statistics: &StatisticsOf<'_>) -> TableDescription {
         let status = self.status(now_us);
         let totals = statistics(None);

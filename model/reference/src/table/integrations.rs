@@ -22,7 +22,7 @@ impl Transition {
 #[derive(Debug)]
 pub(crate) struct KinesisDestination {
     pub status: Transition,
-    /// Reported only if a request has set it (record 18.11).
+    /// Reported only if a request has set it (AWS record 18.11 in `corpus/records`).
     pub precision: Option<String>,
 }
 

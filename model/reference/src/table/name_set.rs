@@ -1,6 +1,7 @@
 //! Formats sets of names for error messages.
 
-/// Formats distinct names in the iteration order of a Java `HashSet`, as DynamoDB does: `[sk, pk]` (record 16.6).
+/// Formats distinct names in the iteration order of a Java `HashSet`, as DynamoDB does: `[sk, pk]` (AWS record 16.6 in
+/// `corpus/records`).
 pub(crate) fn name_set<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let mut set: Vec<&str> = Vec::new();
     for name in names {

@@ -1,4 +1,4 @@
-//! The point-in-time recovery window of one table (PITR-CFG-014, -015; record 3.4).
+//! The point-in-time recovery window of one table (PITR-CFG-014, -015; AWS record 3.4 in `corpus/records`).
 //!
 //! A *cut* is a snapshot: it selects one version of each key.
 
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn less_may_be_kept_than_the_period_says() {
+    fn a_history_cap_shortens_the_window() {
         let mut pitr = enabled(0);
         pitr.keep_at_most(3_600 * SECOND_US);
         let window = pitr.window().unwrap();

@@ -34,7 +34,7 @@ pub(crate) type Policy = Propagated<Option<PolicyRevision>>;
 /// The result of attaching or deleting a policy.
 #[derive(Clone, Debug)]
 pub(crate) struct PolicyRevision {
-    /// The time of the change, which is also the RevisionId (record 18.5).
+    /// The time of the change, which is also the RevisionId (AWS record 18.5 in `corpus/records`).
     pub changed_ms: i64,
     /// The canonical document, or `None` after a deletion.
     pub document: Option<String>,

@@ -1,7 +1,8 @@
 //! Warm throughput: the load that a table or global index can serve immediately.
 //!
-//! It defaults to the on-demand baseline or to the highest capacity ever provisioned (record 10.21), and never
-//! decreases (record 10.23). The model does not throttle on it. Backups and restores do not carry it (record 1.8).
+//! It defaults to the on-demand baseline or to the highest capacity ever provisioned (AWS record 10.21 in
+//! `corpus/records`), and never decreases (record 10.23). The model does not throttle on it. Backups and restores do
+//! not carry it (record 1.8).
 
 use std::collections::BTreeMap;
 
@@ -188,7 +189,7 @@ impl Level {
                 "Requested {member} for WarmThroughput for {of} is lower than {least}"
             )));
         }
-        self.units = wanted(self.units, given);
+        self.units = with_overrides(self.units, given);
         self.given = true;
         Ok(())
     }
@@ -216,7 +217,7 @@ impl Level {
             )));
         }
         let before = self.requested.map_or(self.units, |(units, _)| units);
-        self.requested = Some((wanted(before, given), times.warm_us));
+        self.requested = Some((with_overrides(before, given), times.warm_us));
         Ok(())
     }
 
@@ -261,7 +262,7 @@ fn lowered(units: Throughput, given: &WarmThroughput) -> Option<&'static str> {
 }
 
 /// Replaces the given values and keeps the others.
-fn wanted(before: Throughput, given: &WarmThroughput) -> Throughput {
+fn with_overrides(before: Throughput, given: &WarmThroughput) -> Throughput {
     Throughput {
         read: given.read_units_per_second.unwrap_or(before.read),
         write: given.write_units_per_second.unwrap_or(before.write),

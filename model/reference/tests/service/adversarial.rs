@@ -110,7 +110,7 @@ fn a_later_write_can_be_in_without_an_earlier_one() {
 }
 
 #[test]
-fn items_created_or_deleted_inside_the_band_are_optional() {
+fn items_created_or_deleted_within_a_minute_are_optional() {
     let mut aws = World::adversarial(3);
     aws.table("music");
     aws.advance_s(3_600);
@@ -141,7 +141,7 @@ fn a_backup_shows_the_same_in_every_restore() {
 }
 
 #[test]
-fn two_backups_of_one_instant_have_different_cuts() {
+fn two_backups_of_one_instant_read_items_at_different_times() {
     let mut aws = ready(5);
     write(&mut aws, 1);
     let (first, second) = (start_backup(&mut aws), start_backup(&mut aws));
@@ -152,7 +152,7 @@ fn two_backups_of_one_instant_have_different_cuts() {
 }
 
 #[test]
-fn cuts_depend_on_the_seed() {
+fn item_read_times_depend_on_the_seed() {
     let restored = |seed| {
         let mut aws = ready(seed);
         write(&mut aws, 1);

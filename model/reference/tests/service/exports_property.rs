@@ -1,4 +1,6 @@
 //! Property tests that compare exports with each other and with restores (EXPORT-INCR-024).
+//!
+//! A backup's *band* is the interval in which it may read its items.
 
 use lookback_formats::laws::{
     Changes, ImageChange, check_replay, composed, composed_effect, quiet_backup, restored,

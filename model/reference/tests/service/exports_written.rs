@@ -14,7 +14,7 @@ fn failure() -> Failure {
     }
 }
 
-/// A world with an export that has come due, and its ARN.
+/// A test fixture with an export that is due to be written, and the export's ARN.
 fn due() -> (World, String) {
     let mut aws = World::served(Choices::exact());
     aws.recoverable_table("music");
@@ -181,7 +181,7 @@ fn an_unwritable_start_marker_fails_the_export_when_due() {
     assert!(description.get("EndTime").is_some());
 }
 
-/// EXPORT-FULL-013, record 4.6.
+/// EXPORT-FULL-013, AWS record 4.6 in `corpus/records`.
 #[test]
 fn an_unknown_key_alias_fails_the_export() {
     for (key, code) in [

@@ -20,7 +20,7 @@ fn a_backup_is_creating_and_then_available() {
 }
 
 #[test]
-fn an_adversarial_backup_is_creating_for_at_least_its_band() {
+fn an_adversarial_backup_is_creating_for_at_least_a_minute() {
     for seed in 0..20 {
         let mut aws = World::adversarial(seed);
         aws.table("music");
@@ -33,7 +33,7 @@ fn an_adversarial_backup_is_creating_for_at_least_its_band() {
 }
 
 #[test]
-fn delays_under_exact_can_be_set() {
+fn delays_in_exact_mode_are_configurable() {
     let choices = Choices {
         exact_backup_us: 0,
         exact_restore_us: 7_000_000,
@@ -298,7 +298,7 @@ fn time_range_bounds_are_inclusive_in_milliseconds() {
     }
 }
 
-/// Record S10: the latest restorable time has a fraction only after it moves past the window's start.
+/// AWS record S10 in `corpus/records`: the latest restorable time has a fraction only after it moves past the window's start.
 #[test]
 fn a_rejected_time_is_reported_with_a_whole_second_while_the_window_is_pinned() {
     let mut aws = World::exact();

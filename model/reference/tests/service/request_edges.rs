@@ -1,10 +1,10 @@
-//! Responses whose evidence is too thin for a case that could fail a service.
+//! Responses with too little evidence from AWS to be required of other services in a conformance case.
 
 use serde_json::json;
 
 use crate::world::{HOME, World, text};
 
-/// Record 17.8.
+/// AWS record 17.8 in `corpus/records`.
 #[test]
 fn a_whole_scan_costs_a_block_for_each_partition() {
     let mut aws = World::exact();

@@ -53,7 +53,7 @@ fn a_new_table_is_listed_and_its_name_taken_at_once() {
     }
 }
 
-/// Record 2.7.
+/// AWS record 2.7 in `corpus/records`.
 #[test]
 fn a_table_that_is_being_restored_is_known_at_once() {
     for seed in 0..SEEDS {
@@ -163,7 +163,7 @@ fn backup_read_limit(aws: &mut World) -> Option<i64> {
 }
 
 #[test]
-fn in_typical_mode_a_backup_does_not_know_maxima_of_five_seconds_ago() {
+fn in_typical_mode_a_backup_misses_limits_set_five_seconds_ago() {
     let mut aws = World::typical();
     aws.table("music");
     set_maxima(&mut aws, 10);
@@ -178,7 +178,7 @@ fn in_typical_mode_a_backup_does_not_know_maxima_of_five_seconds_ago() {
 }
 
 #[test]
-fn maxima_lag_by_five_minutes_at_most_and_not_at_all_under_exact() {
+fn limits_lag_by_five_minutes_at_most_and_not_in_exact_mode() {
     let mut late = 0;
     for seed in 0..SEEDS {
         let mut aws = World::adversarial(seed);

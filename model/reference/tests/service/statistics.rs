@@ -127,7 +127,7 @@ fn an_index_counts_its_entries_and_the_bytes_of_what_it_holds() {
     );
 }
 
-/// TABLE-019, A-45.
+/// TABLE-019, A-45 in `ambiguities.json`.
 #[test]
 fn adversarial_statistics_are_those_of_some_instant_of_the_last_six_hours() {
     let (mut of_now, mut stale) = (0, 0);

@@ -57,7 +57,7 @@ fn observed_bursts_are_enforced() {
 
 /// Observed mode ignores limits that are only documented.
 #[test]
-fn what_was_never_seen_to_be_throttled_passes() {
+fn observed_mode_ignores_limits_that_are_only_documented() {
     let (mut aws, backup) = with_backup(Throttling::Observed);
     let music = json!({"TableName": "music"});
     assert_eq!(

@@ -118,7 +118,7 @@ fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
     }
 }
 
-/// A transaction at exactly that instant may be included or not, but never in part.
+/// A transaction at exactly that instant may be included or not (A-05 in `ambiguities.json`), but never in part.
 #[test]
 fn a_restore_to_the_commit_instant_splits_no_transaction() {
     let mut aws = World::exact();
@@ -192,7 +192,7 @@ fn latest_restores_and_backups_split_no_transaction() {
 /// Within a minute of the request each item is read at its own instant, even if a transaction wrote it
 /// (CONSISTENCY-006).
 #[test]
-fn an_adversarial_backup_may_split_a_transaction_within_its_band_and_not_outside() {
+fn an_adversarial_backup_may_split_a_transaction_only_within_a_minute() {
     let mut split = 0;
     for seed in 0..20 {
         let mut aws = World::adversarial(seed);

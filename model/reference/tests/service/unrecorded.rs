@@ -1,4 +1,4 @@
-//! Responses of the model where neither a document nor a record says what is right, so that no case can expect them.
+//! Responses of the model that are neither documented nor observed on AWS, so that no conformance case can require them.
 
 use serde_json::{Value, json};
 

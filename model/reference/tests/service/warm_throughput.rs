@@ -1,4 +1,4 @@
-//! When warm throughput is reported, and what changes it (records 10.21 to 10.24).
+//! When warm throughput is reported, and what changes it (AWS records 10.21 to 10.24 in `corpus/records`).
 
 use serde_json::{Value, json};
 
@@ -113,7 +113,7 @@ fn it_follows_capacity_upwards_and_never_downwards() {
 }
 
 #[test]
-fn a_switch_to_on_demand_raises_it_for_good() {
+fn a_switch_to_on_demand_raises_it_permanently() {
     let mut aws = created(provisioned(2, 2));
     let table = update(&mut aws, json!({"BillingMode": "PAY_PER_REQUEST"}));
     assert_eq!(table["WarmThroughput"], description(2, 2, "ACTIVE"));

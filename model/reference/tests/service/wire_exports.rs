@@ -1,4 +1,5 @@
-//! Snapshots of export and import responses, with the live service's timing (records 4.1..4.23, 5.1..5.14).
+//! Snapshots of export and import responses, with the live service's timing (AWS records 4.1..4.23, 5.1..5.14 in
+//! `corpus/records`).
 
 use insta::assert_snapshot;
 use lookback_reference::{Choices, Failure};

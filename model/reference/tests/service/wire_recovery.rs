@@ -1,5 +1,5 @@
-//! Snapshots of point-in-time recovery responses: the scenario recorded on the live service (records S1..S20), and
-//! SYSTEM backups.
+//! Snapshots of point-in-time recovery responses: the scenario recorded on the live service (AWS records S1..S20 in
+//! `corpus/records`), and SYSTEM backups.
 
 use insta::assert_snapshot;
 use lookback_protocol::time::SECOND_US;

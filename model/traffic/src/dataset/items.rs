@@ -15,7 +15,7 @@ use crate::draws::Draws;
 const HASH_BYTES_MAX: usize = 2048;
 const RANGE_BYTES_MAX: usize = 1024;
 
-/// The items that the first round leaves, in the order in which they are written.
+/// The items after the first round of writes, in the order in which they are written.
 pub(super) fn base(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
     let (schema, count) = (&dataset.schema(), dataset.count());
     let draws = &mut Draws::new(dataset.seed, 0);

@@ -1,4 +1,4 @@
-//! The writes of one round.
+//! Generates one round of a dataset's writes.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ const BATCH_BYTES_MAX: usize = 2 << 20;
 /// The most items of a transaction (ITEM-018).
 const TRANSACTION_ITEMS_MAX: usize = 100;
 
-/// The first plain key of each group of items.
+/// The first key number of each group of items.
 const SUBTLE_KEYS: usize = 0;
 const HISTORY_KEYS: usize = 100;
 const TRANSACTION_KEYS: usize = 200;
@@ -47,7 +47,7 @@ pub(super) fn writes(
             let earlier = dataset.rounds.iter().take(round);
             let round = earlier.filter(|it| it.activity == Activity::Write).count();
             let mut writes = Vec::new();
-            // The first round of a flat dataset writes only what CSV can hold.
+            // The first round of a flat (CSV-compatible) dataset writes only what CSV can hold.
             if let Some(round) = round.checked_sub(usize::from(dataset.flat)) {
                 writes.extend(operations(dataset, schema, round));
             }
@@ -74,7 +74,8 @@ fn base_effects(schema: &Schema, base: &[(Key, Arc<Item>)], round: usize) -> Vec
     effects.collect()
 }
 
-/// Every write operation. A round works on subjects that the round before it put, so that the changes cross artefacts.
+/// Every write operation. Each round changes items (*subjects*) that the previous round put, so that a backup or an
+/// export between the rounds holds their old state.
 fn operations(dataset: &Dataset, schema: &Schema, round: usize) -> Vec<Write> {
     let first = |round: usize| SUBJECT_KEYS + 2 * SUBJECTS * round;
     let seeded = if round == 0 {

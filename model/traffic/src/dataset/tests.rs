@@ -28,7 +28,7 @@ fn the_seed_alone_decides_the_items() {
 }
 
 #[test]
-fn the_first_round_leaves_every_hard_item() {
+fn the_first_round_stores_every_edge_case_item() {
     for kind in ["numbers", "text", "bytes", "documents", "large", "history"] {
         let contents = loaded(kind, 1);
         for (key, item) in items::base(&dataset(kind, 1)) {

@@ -1,4 +1,6 @@
-//! Smaller programs: fewer steps, less data, plainer tables and shorter waits.
+//! Shrinks recovery programs: fewer steps, less data, simpler tables and shorter waits.
+//!
+//! A backup's *band* is the interval in which it may read its items.
 
 use proptest::strategy::ValueTree;
 
@@ -39,7 +41,7 @@ impl Program {
         candidates.extend(shorter);
         for (position, step) in positions() {
             candidates.extend(
-                plainer(step)
+                simpler_steps(step)
                     .into_iter()
                     .map(|it| replaced(position, &[it])),
             );
@@ -141,7 +143,7 @@ fn with_less_data(step: &Step) -> Vec<Step> {
 }
 
 /// The step with one detail at its default, or a shorter wait.
-fn plainer(step: &Step) -> Vec<Step> {
+fn simpler_steps(step: &Step) -> Vec<Step> {
     if let Step::Wait { duration_s } = *step {
         let durations = [INSTANT_S, BAND_S, PERIOD_S_MIN, DAY_S, 7 * DAY_S].into_iter();
         return durations

@@ -13,7 +13,7 @@ pub type Id = u32;
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewTable {
-    /// What later steps call it.
+    /// The id by which later steps refer to it.
     pub id: Id,
     /// The number in its name: its own id, or that of a deleted table's name.
     pub name: Id,
@@ -39,7 +39,7 @@ pub enum Step {
     Read { table: Id },
     /// Lets time pass.
     Wait { duration_s: u64 },
-    /// Remembers the present time.
+    /// Records the current time as a *mark*, which later restores and exports can refer to.
     Mark { mark: Id },
     /// Enables point-in-time recovery or changes its period; `None` disables it.
     SetRecovery { table: Id, period_days: Option<u8> },

@@ -49,7 +49,7 @@ pub struct Version {
     pub is_expired: bool,
 }
 
-/// An artefact holds each item as it was at some instant between two versions.
+/// A backup, restore or export holds each item as it was at some instant between two versions.
 #[derive(Clone, Copy, Debug)]
 pub struct Span {
     pub oldest: Version,

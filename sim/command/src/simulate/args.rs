@@ -1,4 +1,7 @@
 //! The options of `lookback simulate` and of `lookback report`.
+//!
+//! The *specimen* is the built-in distributed store. A *mutant* is a planted bug. A *campaign* runs many seeds with one
+//! configuration.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! Runs many seeds in parallel.
+//! Runs a *campaign*: many seeds with one configuration, in parallel.
 
 use std::time::Instant;
 
@@ -14,7 +14,7 @@ use lookback_command::{CommandError, INTERRUPTED, print, write};
 /// The maximum number of distinct findings that are shrunk.
 const SHRUNK_FINDINGS_MAX: usize = 3;
 /// The minimum number of seeds without new coverage for `--until-flat`.
-const FLAT_MIN: usize = 100;
+const PLATEAU_SEEDS_MIN: usize = 100;
 
 /// Runs the campaign and returns the exit status.
 pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, CommandError> {
@@ -39,7 +39,7 @@ pub fn run(args: &SimulateArgs, kind: Kind) -> Result<u8, CommandError> {
         let joined = whole.join(one);
         joined.map_err(|why| CommandError(format!("seed {seed}: {why}")))?;
         bar.set_message(summary::pace(&whole, started.elapsed()));
-        let window = (whole.seeds.len() / 4).max(FLAT_MIN);
+        let window = (whole.seeds.len() / 4).max(PLATEAU_SEEDS_MIN);
         Ok(!(args.until_flat && whole.is_flat(window)))
     })?;
     if interrupt.is_requested() {

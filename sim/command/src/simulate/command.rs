@@ -1,4 +1,6 @@
 //! Command lines that reproduce a run.
+//!
+//! A *campaign* runs many seeds with one configuration.
 
 use lookback_sim::campaign::Kind;
 

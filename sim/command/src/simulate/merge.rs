@@ -1,4 +1,6 @@
 //! `lookback report merge`: merges the results of shards.
+//!
+//! A *campaign* runs many seeds with one configuration.
 
 use lookback_sim::Campaign;
 

@@ -1,4 +1,4 @@
-//! `--bugs`: runs every planted bug until it is caught, which tests the checker.
+//! `--bugs`: runs every planted bug (*mutant*) until it is caught, which tests the checker.
 
 use std::time::{Duration, Instant};
 

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     /// Doubles `0..all` on `jobs` threads, and stops after `last`.
-    fn taken(jobs: usize, all: u64, last: u64) -> Vec<u64> {
+    fn collect_results(jobs: usize, all: u64, last: u64) -> Vec<u64> {
         let (all, mut taken): (Vec<u64>, _) = ((0..all).collect(), Vec::new());
         let take = |_: &ProgressBar, number: &u64, twice: u64| {
             taken.push(twice);
@@ -93,8 +93,8 @@ mod tests {
     fn results_arrive_in_input_order_until_stopped() {
         for jobs in [1, 4] {
             let wanted: Vec<u64> = (0..200).map(|number| number * 2).collect();
-            assert_eq!(taken(jobs, 200, 999), wanted);
-            assert_eq!(taken(jobs, 200, 4), wanted[..5]);
+            assert_eq!(collect_results(jobs, 200, 999), wanted);
+            assert_eq!(collect_results(jobs, 200, 4), wanted[..5]);
         }
     }
 }

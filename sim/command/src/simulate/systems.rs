@@ -1,4 +1,7 @@
 //! One interface to the plans and planted bugs of both simulated systems.
+//!
+//! The *specimen* is the built-in distributed store. A *mutant* is a planted bug. A *campaign* runs many seeds with one
+//! configuration.
 
 use lookback_checker::Contract;
 use lookback_sim::campaign::Kind;

@@ -95,7 +95,7 @@ pub(super) const ALL: &[Named] = &[
 ];
 
 impl Profile {
-    /// Everything close together: small snapshots, early splits, many artefacts, recovery switched off and on, tables deleted.
+    /// Frequent events: small snapshots, early splits, many backups and restores, recovery toggled, tables deleted.
     pub fn busy(seed: u64) -> Self {
         let mut profile = Self::swarm(seed);
         let load = &mut profile.load;

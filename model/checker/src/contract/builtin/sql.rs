@@ -1,6 +1,6 @@
 //! What PostgreSQL and YugabyteDB promise of their backups, restores and dumps.
 //!
-//! The *anchor* of a backup, restore or export is its nominal time.
+//! The *anchor* of a backup, restore or export (an *artefact*) is its nominal time.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,6 @@
 //! Parse errors and their locations.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use std::fmt;
 

@@ -1,6 +1,6 @@
 //! Chooses the facts to highlight and the arrows to draw.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
 //! A *cut* is an instant at which an item may have been read.
 
 use super::{Cuts, Lane, Row, Span};
@@ -25,11 +25,13 @@ pub(in crate::picture) struct Distance {
 /// Highlights the contradictory facts. Returns the arrows and, if the rule requires a common instant, the instants that all
 /// reads allow.
 ///
-/// This only presents the witness. An arrow is drawn only where its meaning is unambiguous.
+/// This only presents the counterexample. An arrow is drawn only where its meaning is unambiguous.
 pub(super) fn mark(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Distance>, Option<Vec<Span>>) {
     match rule {
         Rule::AnchorInCall => (outside_the_call(lanes), None),
-        Rule::CommonCut | Rule::TransactionInstant | Rule::ReadInstant => (Vec::new(), tied(lanes)),
+        Rule::CommonCut | Rule::TransactionInstant | Rule::ReadInstant => {
+            (Vec::new(), highlight_reads(lanes))
+        }
         Rule::AnchorAsAsked => (Vec::new(), None),
         Rule::ItemOrder | Rule::LogPosition | Rule::IndexEntries => {
             for row in reads(lanes).filter(|row| row.fact.role == Role::ArtefactRead) {
@@ -60,7 +62,7 @@ fn is_read(row: &Row<'_>) -> bool {
 }
 
 /// Highlights all reads and returns the instants that they have in common.
-fn tied(lanes: &mut [Lane<'_>]) -> Option<Vec<Span>> {
+fn highlight_reads(lanes: &mut [Lane<'_>]) -> Option<Vec<Span>> {
     let mut common: Option<Vec<Span>> = None;
     let mut count = 0;
     for row in reads(lanes) {

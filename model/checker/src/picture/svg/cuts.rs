@@ -1,4 +1,4 @@
-//! Draws the cuts of a witness: the instants at which each read, or all reads together, could have seen their values.
+//! Draws the *cuts* of a counterexample: the instants at which each read, or all together, could have seen their values.
 //!
 //! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
 

@@ -1,4 +1,6 @@
-//! The context of a witness: faults, clock moves and the legend.
+//! Draws the context of a counterexample: faults, clock moves and the legend.
+//!
+//! A backup's *band* is the interval in which it may read its items. A *cut* is an instant at which an item may have been read.
 
 use maud::{Markup, html};
 

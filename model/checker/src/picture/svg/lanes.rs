@@ -1,4 +1,6 @@
-//! The lanes of a witness: calls, bands (the intervals in which a backup may read), and the contradiction.
+//! The lanes of a counterexample: calls, bands (the intervals in which a backup may read), and the contradiction.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 use maud::{Markup, html};
 
@@ -9,9 +11,9 @@ use crate::picture::wording::{fit, visible};
 use crate::verdict::Role;
 
 /// With more artefacts than this, each band is shaded only in its own lane.
-const BEHIND_MAX: usize = 2;
+const FULL_HEIGHT_BANDS_MAX: usize = 2;
 /// The average width of a character of a label.
-const LABEL_LETTER: f64 = 7.0;
+const LABEL_CHAR_WIDTH: f64 = 7.0;
 
 impl Figure<'_> {
     pub(super) fn panel(&self, layout: &LaneLayout<'_>) -> Markup {
@@ -23,14 +25,18 @@ impl Figure<'_> {
         }
     }
 
-    /// The band through all lanes, so that one sees what lies outside of it.
+    /// Shades the band across all lanes, to show which calls lie outside it.
     pub(super) fn band_behind(&self, layout: &LaneLayout<'_>) -> Markup {
         let artefacts = self
             .lanes
             .iter()
             .filter(|other| other.lane.artefact)
             .count();
-        let Some(band) = layout.lane.band.filter(|_| artefacts <= BEHIND_MAX) else {
+        let Some(band) = layout
+            .lane
+            .band
+            .filter(|_| artefacts <= FULL_HEIGHT_BANDS_MAX)
+        else {
             return html!();
         };
         let (from, to) = self.plot.ends(band);
@@ -100,7 +106,7 @@ impl Figure<'_> {
         format!("{} to {}", end(span.from_us), end(span.to_us))
     }
 
-    /// The bars and the allowed cuts of all rows.
+    /// Draws each row's call, and the instants at which its value may have been read (`cuts`).
     pub(super) fn rows(&self, layout: &LaneLayout<'_>) -> Markup {
         let lane = layout.lane;
         html! {
@@ -118,7 +124,7 @@ impl Figure<'_> {
         }
     }
 
-    /// Numbers, what happened, and the items, left of the plot.
+    /// Draws each row's number, description and item to the left of the plot.
     pub(super) fn labels(&self, layout: &LaneLayout<'_>) -> Markup {
         let room = PLOT_FROM - LABEL_X - 34.0;
         html! {
@@ -135,7 +141,7 @@ impl Figure<'_> {
                     title { (visible(&row.fact.words)) }
                     (badge(row, y))
                     text class="what" x=(Px(LABEL_X + 28.0)) y=(Px(if item.is_some() { y - 2.0 } else { y + 5.0 })) {
-                        (fit(&visible(&row.fact.what), (room / LABEL_LETTER) as usize, "…"))
+                        (fit(&visible(&row.fact.what), (room / LABEL_CHAR_WIDTH) as usize, "…"))
                     }
                     @if let Some(item) = &item {
                         text class="item" x=(Px(LABEL_X + 28.0)) y=(Px(y + 13.0)) {

@@ -1,6 +1,6 @@
 //! The axis and the legend below the lanes.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
 //! A *cut* is an instant at which an item may have been read.
 
 use super::line::Line;

@@ -1,7 +1,9 @@
-//! Derives artefacts from the reads of restored tables.
+//! Derives the content of restores (*artefacts*) from the reads of restored tables.
 //!
 //! The value that an item shows before the first write to it is its restored value. It is checked against the source table,
 //! and is the initial value for all calls on the restored table.
+//!
+//! The *anchor* of a backup, restore or export is its nominal time.
 
 use std::collections::{BTreeMap, BTreeSet};
 

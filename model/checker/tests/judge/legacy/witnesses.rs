@@ -1,4 +1,6 @@
 //! How legacy parameters appear in the report of a violation.
+//!
+//! A *witness* is a violation's counterexample.
 
 use serde_json::json;
 

@@ -1,4 +1,6 @@
 //! The oracle: tries all orders of all steps over all items.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use std::collections::BTreeSet;
 
@@ -163,10 +165,10 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
             ..step.clone()
         })
         .collect();
-    explained(tiny, &together)
+    has_valid_order(tiny, &together)
         && alone.into_iter().all(|artefact| {
             let steps: Vec<Step> = writes.iter().cloned().chain(artefact).collect();
-            explained(tiny, &steps)
+            has_valid_order(tiny, &steps)
         })
 }
 
@@ -205,7 +207,7 @@ fn shown_by_s(tiny: &TinyHistory, writes: &[(usize, State)]) -> Option<i64> {
     shown.map(|op| op.to_s).min()
 }
 
-fn explained(tiny: &TinyHistory, steps: &[Step]) -> bool {
+fn has_valid_order(tiny: &TinyHistory, steps: &[Step]) -> bool {
     let mut seen = BTreeSet::new();
     let mut pending = vec![(0_u32, tiny.initial.clone(), i64::MIN)];
     while let Some((done, items, now_s)) = pending.pop() {

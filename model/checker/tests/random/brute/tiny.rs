@@ -1,4 +1,6 @@
 //! Histories of two or three items and up to seven operations at small times.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 mod execute;
 mod generator;

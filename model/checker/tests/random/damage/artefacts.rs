@@ -1,6 +1,6 @@
 //! Corruptions of the content of backups, restores and exports.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
 
 use super::facts::{
     ended_before, is_exact, is_impossible, is_never_replaced, keys, parts, sources, states, writers,

@@ -3,6 +3,9 @@
 //!
 //! The rules across items are necessary but not always sufficient, so corruptions that only they detect are applied where
 //! they are exact ([`facts::is_exact`]).
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time. A backup's *band* is the interval in
+//! which it may read its items.
 
 mod artefacts;
 pub mod facts;

@@ -1,4 +1,6 @@
 //! Corruptions around deleted, recreated and restored tables.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use super::facts::{ended_before, is_impossible, keys, states};
 use super::pick;
@@ -12,7 +14,7 @@ pub fn item_of_deleted_table(scenario: &mut Scenario, rng: &mut Rng) -> Option<(
         .calls
         .iter()
         .find(|call| call.operation == Operation::CreateTable)?;
-    let candidates = over_before(scenario, creation.from_us);
+    let candidates = values_written_before(scenario, creation.from_us);
     let (key, state) = pick(rng, &candidates)?;
     let end_us = scenario.end_us;
     get(scenario, end_us, end_us + 1, key, state);
@@ -20,7 +22,7 @@ pub fn item_of_deleted_table(scenario: &mut Scenario, rng: &mut Rng) -> Option<(
 }
 
 /// The values of the first table whose writes all ended before an instant.
-fn over_before(scenario: &Scenario, at_us: i64) -> Vec<(Key, State)> {
+fn values_written_before(scenario: &Scenario, at_us: i64) -> Vec<(Key, State)> {
     let mut candidates = Vec::new();
     for key in keys(scenario).into_iter().filter(|key| key.table == 0) {
         for state in states(scenario, key) {
@@ -61,7 +63,7 @@ pub fn in_place_keeps_later(scenario: &mut Scenario, rng: &mut Rng) -> Option<()
         .calls
         .iter()
         .find(|call| Some(call.id) == artefact.call)?;
-    let mut candidates = over_before(scenario, call.from_us);
+    let mut candidates = values_written_before(scenario, call.from_us);
     candidates.retain(|(key, state)| artefact.items.get(key).copied() != *state);
     let (key, state) = pick(rng, &candidates)?;
     let end_us = scenario.end_us;

@@ -1,4 +1,6 @@
 //! Corruptions of the atomicity of transactions.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use super::artefacts::set;
 use super::facts::{

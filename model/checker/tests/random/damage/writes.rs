@@ -1,4 +1,6 @@
 //! Corruptions of the responses and effects of writes.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 use super::facts::{
     ended_before, happened_once, is_impossible, is_never_replaced, keys, parts, sources, states,

@@ -1,6 +1,6 @@
 //! Takes backups, restores and exports at random instants that the contract permits.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
 
 use super::run::Run;
 use super::{Artefact, Index, Items, Operation, SECOND_US, StoreKind};

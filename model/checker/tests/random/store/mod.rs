@@ -3,6 +3,8 @@
 //!
 //! [`plan`] draws calls, [`run`] executes the writes, [`reads`] answers reads from the log, [`artefacts`] takes backups and
 //! exports, and [`wire`] serialises the history.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 mod artefacts;
 mod plan;

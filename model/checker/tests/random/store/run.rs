@@ -1,4 +1,6 @@
 //! A discrete-event simulation of the calls.
+//!
+//! An *artefact* is the recorded content of a backup, restore or export.
 
 mod execute;
 mod log;

@@ -1,4 +1,6 @@
 //! Serialises a scenario as a history.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 mod parts;
 

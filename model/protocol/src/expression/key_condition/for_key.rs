@@ -19,7 +19,7 @@ impl KeyTerms<'_> {
         let LeadingCondition { equal, next } = self.for_key(schema.as_attributes())?;
         let hash = equal.into_iter().next();
         Ok(KeyCondition {
-            hash: hash.ok_or_else(|| missed(&schema.hash.name))?,
+            hash: hash.ok_or_else(|| missing_key_error(&schema.hash.name))?,
             range: next,
         })
     }
@@ -53,7 +53,7 @@ impl KeyTerms<'_> {
         for (attribute, requested) in key.range.iter().zip(range) {
             let Some(requested) = requested else {
                 if outside {
-                    return Err(missed(&attribute.name));
+                    return Err(missing_key_error(&attribute.name));
                 }
                 break;
             };
@@ -115,7 +115,7 @@ fn hash_value(
     requested: AttributeCondition,
 ) -> Result<AttributeValue, ServiceError> {
     let condition = requested
-        .ok_or_else(|| missed(&attribute.name))?
+        .ok_or_else(|| missing_key_error(&attribute.name))?
         .ok_or_else(not_indexable)?;
     check_types(attribute, &condition)?;
     match condition {
@@ -161,7 +161,7 @@ fn check_not_empty(
     }
 }
 
-fn missed(name: &str) -> ServiceError {
+fn missing_key_error(name: &str) -> ServiceError {
     ServiceError::validation(format!("Query condition missed key schema element: {name}"))
 }
 

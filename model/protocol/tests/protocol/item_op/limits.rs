@@ -36,7 +36,7 @@ fn an_updated_item_has_at_most_400_kilobytes() {
 /// Measures the space that `SET v = :v` leaves for the value, and the cost of each other action.
 #[test]
 fn an_update_expression_has_its_own_size_limit() {
-    const LEFT: usize = 400 * 1024 - 23;
+    const VALUE_BYTES_MAX: usize = 400 * 1024 - 23;
     let refused = |text: &str, bytes: usize| {
         let values = BTreeMap::from([
             (":v".to_owned(), s(&"x".repeat(bytes))),
@@ -61,8 +61,8 @@ fn an_update_expression_has_its_own_size_limit() {
         (" REMOVE w", 2),
     ] {
         let text = format!("SET v = :v{others}");
-        assert!(!refused(&text, LEFT - bytes), "{text}");
-        assert!(refused(&text, LEFT - bytes + 1), "{text}");
+        assert!(!refused(&text, VALUE_BYTES_MAX - bytes), "{text}");
+        assert!(refused(&text, VALUE_BYTES_MAX - bytes + 1), "{text}");
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) enum Cut {
     Spread {
         /// The instant of the request.
         anchor_us: i64,
-        /// Half the width of the band.
+        /// How far from the request a key may be read, in either direction.
         band_us: i64,
         /// The seed for the per-key offsets.
         seed: u64,

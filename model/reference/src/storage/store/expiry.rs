@@ -18,7 +18,7 @@ pub(super) struct Expiry {
     attribute: String,
     /// When TTL was enabled. No deletion is earlier.
     since_us: i64,
-    /// From an expiry to the deletion, drawn for each version.
+    /// The delay between expiry and deletion, chosen pseudo-randomly for each version.
     lag: Lag,
     queue: BTreeSet<(i64, Key)>,
 }

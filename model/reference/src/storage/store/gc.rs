@@ -3,6 +3,8 @@
 //! Each superseded version is examined once, in time order, after it leaves the recovery window. A pinned version
 //! stays, and is examined again when a pin is released. This includes idle keys and deleted items. No request pays for
 //! a whole table.
+//!
+//! A *cut* is a snapshot: it selects one version of each key.
 
 use std::ops::Bound;
 

@@ -159,7 +159,7 @@ impl IndexStore {
         {
             let Change { key, before, after } = first.remove();
             let (old, new) = (self.entry(before.as_ref()), self.entry(after.as_ref()));
-            self.show(&key, old, new);
+            self.replace_entry(&key, old, new);
         }
     }
 
@@ -172,7 +172,7 @@ impl IndexStore {
     ) {
         let (old, new) = (self.entry(before), self.entry(after));
         self.count(old.as_ref(), new.as_ref());
-        self.show(key, old, new);
+        self.replace_entry(key, old, new);
     }
 
     /// The entry of an item, under its index key.
@@ -191,7 +191,7 @@ impl IndexStore {
         }
     }
 
-    fn show(&mut self, key: &Key, old: Option<Entry<'_>>, new: Option<Entry<'_>>) {
+    fn replace_entry(&mut self, key: &Key, old: Option<Entry<'_>>, new: Option<Entry<'_>>) {
         if let Some((index_key, _)) = old {
             self.entries.remove(&(index_key, key.clone()));
         }

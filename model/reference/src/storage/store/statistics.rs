@@ -55,7 +55,7 @@ pub(crate) struct Statistics {
 }
 
 impl Statistics {
-    /// Statistics of a store that is empty until the first refresh, also after a restore (record S5).
+    /// Statistics of a store that is empty until the first refresh, also after a restore (AWS record S5 in `corpus/records`).
     pub fn new(created_us: i64, refresh: RefreshSchedule) -> Self {
         Self {
             refresh,

@@ -1,4 +1,6 @@
 //! The events of a simulated run for its timeline: a lane for each node, for the faults and for each client.
+//!
+//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
 use std::collections::BTreeMap;
 

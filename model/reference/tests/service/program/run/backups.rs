@@ -1,4 +1,6 @@
 //! Creates, deletes and restores on-demand backups, and checks their content against the oracle.
+//!
+//! A backup's *band* is the interval in which it may read its items.
 
 use serde_json::json;
 
