@@ -147,7 +147,7 @@ fn every_verified_check_is_listed_once_with_cases_or_a_reason() {
     assert!(!seen.is_empty());
 }
 
-/// Reports present the tag MOTO as tests that ran against the service. Of the backup family only these did.
+/// Reports present the source MOTO as tests that ran against AWS. Among moto's recovery tests, only these did.
 #[test]
 fn only_tests_of_exports_and_imports_are_cited_from_moto() {
     for (id, clause) in corpus().clauses {
@@ -213,7 +213,7 @@ fn untyped_attribute_values_are_found() {
 }
 
 #[test]
-fn a_case_without_a_clause_is_refused() {
+fn a_case_without_a_clause_is_rejected() {
     let error = load::parse(
         "g/n",
         "n.json",

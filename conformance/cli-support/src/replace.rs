@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-/// As many symbolic links as Linux follows.
+/// The limit on symbolic links in a chain, as on Linux.
 const LINKS_MAX: usize = 40;
 
 /// Writes a file beside `path` and renames it. Returns the open file, to which more can be appended.

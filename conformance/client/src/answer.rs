@@ -101,7 +101,7 @@ impl Answer {
         }
     }
 
-    /// Status, error and message, as a difference shows them.
+    /// Summarises the status, error type and message for a mismatch report.
     pub fn outline(&self) -> String {
         match (self.error(), self.message()) {
             (Some(error), message) => {

@@ -13,7 +13,7 @@ pub const PATH: &str = "/_lookback/clock";
 /// operation ends, which suits SDK waiters. Sent only to targets with a movable clock.
 pub const AT_ONCE: &str = "x-lookback-at-once";
 
-/// How much a clock may round, in seconds.
+/// The allowed rounding error of a clock, in seconds.
 const TOLERANCE_S: f64 = 0.01;
 
 /// A clock that can be moved.

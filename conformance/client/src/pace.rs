@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_throttle_holds_the_calls_behind_it() {
+    fn a_throttle_delays_later_calls() {
         let (pacer, now) = (Pacer::default(), Instant::now());
         pacer.delay_until(Caller::Own, "ListBackups", now + Duration::from_secs(2));
         assert_eq!(waits_ms(&pacer, "ListBackups", 2, now), [1_800, 2_000]);
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn never_more_than_a_bucket_and_its_refill_go_within_a_second() {
+    fn calls_per_second_never_exceed_burst_plus_refill() {
         for (operation, rate) in [
             ("ListBackups", 5),
             ("DeleteBackup", 10),

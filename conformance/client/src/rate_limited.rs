@@ -198,10 +198,10 @@ const RATE_EXCEEDED: [&str; 3] = [
     "The rate of control plane requests made by this account is too high",
 ];
 
-/// Whether an account's rate was exceeded. Other throttles, of a table's throughput or of a setting that was
-/// changed a moment ago, may be what a case is about.
+/// Whether an account-level rate limit was exceeded. Other throttles (table throughput, a recently changed setting) may be
+/// the behaviour under test.
 fn is_rate_exceeded(raw: &RawAnswer) -> bool {
-    // Almost every answer is a success, and may be long.
+    // Skip parsing successful responses, which are common and may be large.
     if raw.status == 200 {
         return false;
     }

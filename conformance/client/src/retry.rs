@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{Answer, Request, Target, Unreachable};
 
-/// How often a request is sent before its HTTP 500 counts. At an error rate of 2 %, one request in 10^10 gets that far.
+/// Attempts before an HTTP 500 is returned to the caller. At an error rate of 2 %, one request in 10^10 uses them all.
 const SERVER_ERROR_TRIES: u32 = 6;
 /// How often a throttled request is sent.
 const THROTTLE_TRIES: u32 = 10;

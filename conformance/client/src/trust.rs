@@ -42,7 +42,7 @@ pub fn trust(path: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// The authorities of the file; none where the system's are trusted.
+/// The authorities loaded by [`trust`], or `None` if the system's are used.
 pub fn trusted() -> Option<&'static Trusted> {
     TRUSTED.get()
 }

@@ -1,7 +1,7 @@
-//! A shrunk item program as a case that asserts the model's answer.
+//! Converts a shrunk program of item operations into a test case that asserts the model's response.
 //!
-//! Clauses back the items of an answer and the outcome of a condition. Other differences are saved as observations, because
-//! the model may be the side that is wrong.
+//! Documented requirements (clauses) determine the returned items and the outcome of a condition. Other differences are saved
+//! as observations, because the model may be the side that is wrong.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::side::{Outcome, Side};
 
 const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 
-/// The text of a case that passes on the model and fails on the target, where a clause backs one.
+/// The text of a case that passes on the model and fails on the target. `None` if no clause supports the assertion.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
     let cause = &shrunk.difference.cause;
     let is_condition = matches!(cause.kind, Kind::Accepted | Kind::Refused)

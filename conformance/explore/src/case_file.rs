@@ -1,4 +1,4 @@
-//! An item program as a case (docs/cases.md) that records answers and fails no target.
+//! Converts a random program of item operations into a case (docs/cases.md) that records responses without asserting them.
 
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
@@ -111,7 +111,7 @@ fn with_case_prefix(table: &Value) -> Value {
     serde_json::from_str(&text).unwrap_or_default()
 }
 
-/// The general clause of an operation.
+/// The id of the requirement that covers an operation in general.
 fn clause(operation: &str) -> &'static str {
     match operation {
         "PutItem" => "ITEM-003",

@@ -1,4 +1,4 @@
-//! Counts the operations, parameters and errors that item programs reach.
+//! Counts the operations, parameters and errors that random programs of item operations exercise.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -53,7 +53,7 @@ impl Cause {
             (Kind::Body, "Item" | "Items" | "Responses" | "Count" | "(order of the index)") => {
                 Tier::Data
             }
-            // An empty map in place of none loses nothing.
+            // Returning an empty map instead of omitting it loses no data.
             (Kind::Body, "Attributes") if (&*self.expected, &*self.found) != ("nothing", "{}") => {
                 Tier::Data
             }

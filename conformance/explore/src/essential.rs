@@ -1,4 +1,4 @@
-//! The operations without which a run of item programs proves nothing.
+//! The operations that must work for a run of random item operations to be meaningful.
 
 use super::difference::Kind;
 use super::report::{CauseReport, Report};

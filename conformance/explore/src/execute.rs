@@ -1,4 +1,4 @@
-//! Runs one item program on the target and on the reference service, and compares their answers.
+//! Runs one random program of item operations on the target and on the reference service, and compares their responses.
 
 use std::collections::BTreeSet;
 

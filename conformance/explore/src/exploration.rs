@@ -10,10 +10,10 @@ use crate::report::Report;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Exploration {
-    /// The item programs, and what the run was.
+    /// The results of the programs of item operations, and the run's metadata.
     #[serde(flatten)]
     pub items: Report,
-    /// The recovery programs and the saved cases.
+    /// The results of the backup and restore programs, and of the saved regression cases.
     #[serde(default)]
     pub recovery: Summary,
 }
@@ -33,7 +33,7 @@ impl Exploration {
         }
     }
 
-    /// The exit status: 0 pass, 1 a new difference, 2 the target was lost, 3 not everything was compared.
+    /// The exit status: 0 pass, 1 a new difference, 2 the target became unreachable, 3 not everything was compared.
     pub fn exit_status(&self) -> u8 {
         self.outcome().0
     }
@@ -55,7 +55,7 @@ impl Exploration {
         }
     }
 
-    /// What a run lacks as a whole. An expected cause does not excuse it.
+    /// The essential comparisons that the run could not make. They prevent a pass even if their cause is expected.
     fn not_compared(&self) -> Vec<String> {
         let has_items = self.items.programs > 0;
         let mut reasons = if has_items {

@@ -1,4 +1,4 @@
-//! Causes that are classified by evidence: `corpus/exploration/NAME.json`.
+//! The known differences between a target and the model, classified by evidence: `corpus/exploration/NAME.json`.
 
 use std::collections::BTreeMap;
 
@@ -209,7 +209,7 @@ impl Matchers {
         }))
     }
 
-    /// Also matches the causes that the gate lets pass. Their index is the one after the last pattern.
+    /// Also matches the causes that `gate` does not count as failures. Their index is the one after the last pattern.
     #[must_use]
     pub fn with_gate(self, gate: Gate) -> Self {
         Self(Rules { gate, ..self.0 })

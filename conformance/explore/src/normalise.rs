@@ -72,7 +72,7 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     if (request.get("Limit").is_some() || request.get("TotalSegments").is_some())
         && let Some(members) = json.as_object_mut()
     {
-        // What the pages cost depends on where they end.
+        // The consumed capacity depends on the page boundaries.
         members.remove("ConsumedCapacity");
         members.remove("LastEvaluatedKey");
     }

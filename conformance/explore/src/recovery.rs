@@ -1,7 +1,7 @@
-//! Random recovery programs against a service.
+//! Runs random programs of backups, restores, exports and imports against a service.
 //!
-//! Each program runs as a case that expects only what the contract fixes, so a finding can be saved as it is. A failure counts
-//! only if the reference model passes the same case.
+//! Each program runs as a test case that asserts only guaranteed behaviour, so a failing one can be saved unchanged. A failure
+//! counts only if the reference model passes the same case.
 
 mod campaign;
 mod execute;
@@ -36,7 +36,7 @@ pub struct Settings {
     pub jobs: usize,
     /// Whether to continue after a new finding.
     pub keeps_going: bool,
-    /// On a real clock: the most that a program waits in all, and the longest poll.
+    /// On a real clock: the limit on a program's total waiting time, and on each poll.
     pub wait_s_max: u64,
     /// The generator.
     pub programs: Programs,
@@ -78,7 +78,7 @@ impl Explorer {
     pub fn new(target: TargetFactory, mut settings: Settings) -> Self {
         let has_movable_clock = target().describe().movable_clock;
         if has_movable_clock {
-            // One program's wait would move the clock under the others.
+            // Concurrent programs would advance each other's clock.
             settings.jobs = 1;
         } else {
             settings.programs.wait_s_max = settings.wait_s_max;

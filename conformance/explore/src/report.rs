@@ -1,4 +1,4 @@
-//! The report of item programs.
+//! The report of a run of random item operations.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

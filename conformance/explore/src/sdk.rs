@@ -17,19 +17,19 @@ use crate::recovery::{Finding, Summary};
 pub struct SdkCheck(Arc<Mutex<BTreeMap<String, String>>>);
 
 impl SdkCheck {
-    /// The same targets with the check; `None` in a build without the feature.
+    /// Wraps the targets so that the SDK parses their responses; `None` in a build without the feature.
     #[cfg(feature = "sdk")]
     pub fn wrap(&self, inner: TargetFactory) -> Option<TargetFactory> {
         Some(target::wrap(inner, self.clone()))
     }
 
-    /// The same targets with the check; `None` in a build without the feature.
+    /// Wraps the targets so that the SDK parses their responses; `None` in a build without the feature.
     #[cfg(not(feature = "sdk"))]
     pub fn wrap(&self, _: TargetFactory) -> Option<TargetFactory> {
         None
     }
 
-    /// Adds a finding for each operation with such an answer.
+    /// Adds a finding for each operation with a response that the SDK could not parse.
     pub fn report(&self, summary: &mut Summary, gate: &Gate) {
         for (operation, error) in self.0.lock().unwrap_or_else(PoisonError::into_inner).iter() {
             let cause = format!("aws-sdk-dynamodb cannot parse an answer to {operation}");

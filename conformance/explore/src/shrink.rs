@@ -1,4 +1,4 @@
-//! The smallest program that still shows a cause.
+//! Shrinks a program to the smallest one that still reproduces a difference.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -10,7 +10,7 @@ const EMPTY_FILE: &str = if cfg!(windows) { "NUL" } else { "/dev/null" };
 
 /// Variables with these prefixes are removed. A list of the dangerous ones would miss those of future SDKs.
 const PREFIXES: [&str; 3] = ["AWS_", "AMAZON_", "BOTO_"];
-/// The retry settings are part of what is rehearsed.
+/// The user's retry settings are kept, because they are part of the behaviour under test.
 const KEPT: [&str; 2] = ["AWS_MAX_ATTEMPTS", "AWS_RETRY_MODE"];
 
 pub(crate) fn isolate(command: &mut Command, endpoint: &str) {

@@ -12,7 +12,7 @@ use crate::{Ending, Run, Totals, Verdict};
 const TAIL_LINES: usize = 15;
 
 impl Verdict {
-    /// 0: passed. 1: failed under faults or choices. 3: not judged. 130: interrupted.
+    /// 0: passed. 1: failed under faults or adversarial service behaviour. 3: inconclusive. 130: interrupted.
     pub fn exit_status(&self) -> u8 {
         match self {
             Self::Passed(_) => 0,

@@ -42,7 +42,7 @@ impl Run {
         matches!(self.ending, Ending::Exited(status) if status.success())
     }
 
-    /// A success without a call shows nothing.
+    /// Whether the command succeeded and called the server. Without a call, nothing was tested.
     pub(crate) fn passed(&self) -> bool {
         self.succeeded() && self.activity.calls > 0
     }

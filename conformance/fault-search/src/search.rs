@@ -1,4 +1,6 @@
-//! Tries the seeds, and decides what a failure means.
+//! Runs the command under each seed's scenario, and classifies a failure.
+//!
+//! A scenario consists of injected faults and *choices*: legal variations in the service's behaviour.
 
 use std::cell::Cell;
 use std::ops::RangeInclusive;
@@ -11,7 +13,7 @@ use tokio::runtime::Handle;
 use crate::shrink::shrink;
 use crate::{Ending, Run, Runner};
 
-/// How often the shrunk scenario must fail, and the plain one pass, before the failure is attributed to it.
+/// How often the shrunk scenario must fail, and the fault-free one pass, before the failure is attributed to it.
 const CONFIRMATIONS: usize = 3;
 
 /// The options of a search.
@@ -23,7 +25,7 @@ pub struct Search {
     pub jobs: usize,
     /// The limit on runs for shrinking.
     pub shrink_runs_max: u32,
-    /// What is never drawn.
+    /// The operations, faults and choices that generated scenarios exclude.
     pub without: Vec<Exclusion>,
 }
 
@@ -66,7 +68,7 @@ pub struct Totals {
 pub struct Finding {
     /// The failing run with the smallest scenario.
     pub run: Run,
-    /// The scenario that the seed drew.
+    /// The scenario generated from the seed, before shrinking.
     pub original: Scenario,
     /// The number of runs for shrinking.
     pub shrink_runs: u32,
@@ -84,7 +86,7 @@ pub enum Verdict {
     Failed(Finding),
     /// The command fails under a replayed scenario.
     ReplayFailed(Run),
-    /// The command fails with exact choices and no faults.
+    /// The command fails even without faults or adversarial choices.
     FailsWithoutFaults(Run),
     /// The same scenario gave different results. This is the first failing run.
     NotRepeatable(Run),
@@ -219,7 +221,8 @@ async fn fails_again(runner: &Runner, run: &Run) -> Result<bool, CommandError> {
             == run.ending)
 }
 
-/// Whether the scenario decides the result. The runs do not alternate, because a command's own state may do so too.
+/// Whether the failure depends on the scenario. The two scenarios are not interleaved, because a stateful command may fail
+/// on every second run by itself.
 async fn confirm(runner: &Runner, failing: &Run, plain: &Scenario) -> Result<bool, CommandError> {
     for _ in 0..CONFIRMATIONS {
         if !fails_again(runner, failing).await? {

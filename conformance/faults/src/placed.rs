@@ -53,7 +53,7 @@ impl PlacedFault {
                 0 => Fault::LoseRequest,
                 1 => Fault::Throttle,
                 2 => Fault::ServerError,
-                // The server rejects a repeated completion, and no record says that S3 does.
+                // The server rejects a repeated completion, and real S3 is not known to do so.
                 _ if operation == "CompleteMultipartUpload" => Fault::LoseRequest,
                 // The most frequent, because an SDK's retry does not hide it.
                 _ => Fault::LoseAnswer,

@@ -1,4 +1,5 @@
-//! The corpus: clauses, records, cases and expectations, from a folder or embedded in the binary.
+//! The corpus: clauses (requirements), records (observations of DynamoDB), test cases and expected results. It is read from a
+//! folder or embedded in the binary.
 //!
 //! - [`source`]: where the files come from; [`clause`] and [`record`]: what they hold.
 

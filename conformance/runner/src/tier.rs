@@ -79,7 +79,7 @@ impl Tier {
         tiers.min().unwrap_or(Self::Behaviour)
     }
 
-    /// The tier of a difference at the place `at`, in a step with this label.
+    /// The tier of a difference at the JSON pointer `at`, in a step with this label.
     pub(crate) fn of_difference(label: &str, at: &str, expected: &str) -> Self {
         let member = at.rsplit('/').next().unwrap_or_default();
         let is_message = member == "(message)" || member.to_lowercase().ends_with("message");

@@ -26,7 +26,7 @@ pub enum ChoiceMode {
     Exact,
     /// What the live service was recorded to do: restores take 200 seconds.
     Typical,
-    /// The worst that is legal, drawn from --seed: each item of a backup has a cut of its own.
+    /// The worst legal behaviour, derived from --seed: a backup reads each item at a different time.
     Adversarial,
 }
 

@@ -1,4 +1,7 @@
 //! The faults and choices of one run of `lookback rehearse`, and the file that `--replay` reads.
+//!
+//! A *choice* is a behaviour that DynamoDB's documentation leaves open. It is either *exact* (the simplest behaviour) or
+//! *adversarial* (the worst legal one).
 
 mod choice;
 mod session;
@@ -67,7 +70,7 @@ impl Exclusion {
 #[serde(deny_unknown_fields)]
 struct File<F> {
     version: Option<u32>,
-    /// For readers only.
+    /// For human readers; ignored when loading.
     #[serde(default)]
     description: Vec<String>,
     seed: u64,

@@ -163,7 +163,7 @@ impl Recorder {
         inner.ended = true;
     }
 
-    /// How many calls and artefacts there are so far.
+    /// The numbers of calls and of artefacts (backups, restores and exports) recorded so far.
     pub fn counts(&self) -> (u64, u64) {
         let inner = self.lock();
         (inner.calls, inner.artefacts)

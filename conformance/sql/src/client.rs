@@ -109,7 +109,7 @@ pub async fn call(
         Ok(Err(CallError::Condition)) => {
             CallOutcome::Refused(CONDITION_FAILED.to_owned(), b"{}".to_vec())
         }
-        Ok(Err(CallError::Error(error))) => ended(&error),
+        Ok(Err(CallError::Error(error))) => error_outcome(&error),
         Err(_) => CallOutcome::Uncertain("no answer in time".to_owned()),
     };
     let is_known = !matches!(ended, CallOutcome::Uncertain(_));
@@ -118,7 +118,7 @@ pub async fn call(
 }
 
 /// Classifies an error for the history.
-fn ended(error: &Error) -> CallOutcome {
+fn error_outcome(error: &Error) -> CallOutcome {
     match error.code() {
         Some(code) if is_certain(code) => {
             CallOutcome::Refused(format!("SQLSTATE {}", code.code()), b"{}".to_vec())

@@ -217,7 +217,7 @@ impl Shell {
             let errors = text(&errors);
             let output = if errors.is_empty() { &stdout } else { &errors };
             let why = format!("{status}: {}", last_lines(&self.redact(output)));
-            return Err(match blames_setup(status, &last_lines(output)) {
+            return Err(match is_setup_failure(status, &last_lines(output)) {
                 true => failed(why),
                 false => Failure::Broken(why),
             });
@@ -243,9 +243,9 @@ failed(format!(
     }
 }
 
-/// Whether a command could not do its work at all. Statuses 126 and 127 are the shell's for a program that cannot be run; 130, 143
-/// and none mean a signal from outside.
-fn blames_setup(status: ExitStatus, output: &str) -> bool {
+/// Whether a failure is due to the setup rather than the backup. The shell exits with 126 or 127 if a program cannot be run;
+/// 130, 143 or no status mean an external signal.
+fn is_setup_failure(status: ExitStatus, output: &str) -> bool {
     let is_interrupted = matches!(status.code(), None | Some(130 | 143));
     is_interrupted
         || matches!(status.code(), Some(126 | 127))

@@ -17,7 +17,7 @@ const SHIPPED: [(&str, &str); 4] = [
     ("yugabyte", include_str!("../profiles/yugabyte.toml")),
 ];
 
-/// How a store takes backups and restores them.
+/// The commands with which a database is backed up and restored.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {

@@ -356,7 +356,9 @@ impl Load<'_> {
             };
             let loading = async {
                 while clients.join_next().await.is_some() {}
-                let overtaken = unless_stopped(time, self.overtake()).await.transpose();
+                let overtaken = unless_stopped(time, self.commit_out_of_order())
+                    .await
+                    .transpose();
                 if overtaken.is_err() {
                     time.stop();
                 }
@@ -401,7 +403,7 @@ impl Load<'_> {
 
     /// Ends the load with two transactions that commit in the opposite order of their starts. This exposes restores that
     /// take the highest transaction id for the last commit.
-    async fn overtake(&self) -> Result<(), SqlError> {
+    async fn commit_out_of_order(&self) -> Result<(), SqlError> {
         let (store, recorder) = (&self.driver.store, &self.driver.recorder);
         let _gate = self.time.lock_for_call().await;
         let url = store.url_of(0);

@@ -1,4 +1,4 @@
-//! `lookback clauses`: which clauses have cases.
+//! `lookback clauses`: shows which requirements are covered by test cases.
 
 use super::args::ClausesArgs;
 use super::{CommandError, load, print};

@@ -1,4 +1,4 @@
-//! Mutants of CreateBackup and DescribeBackup: BACKUP-CREATE, BACKUP-DESCRIBE.
+//! Mutants (deliberately faulty models) for CreateBackup and DescribeBackup. Requirements: BACKUP-CREATE, BACKUP-DESCRIBE.
 
 use crate::prelude::*;
 

@@ -1,4 +1,5 @@
-//! Mutants of what a backup holds: BACKUP-CREATE, CONSISTENCY, RESTORED-SETTINGS on items.
+//! Mutants (deliberately faulty models) for what a backup holds. Requirements: BACKUP-CREATE, CONSISTENCY, RESTORED-SETTINGS on
+//! items.
 //!
 //! A mutant cannot reach into the model's backups. Instead it edits the live table, takes the backup and reverts the edit,
 //! all at one instant. Or it restores from a different backup than the requested one.

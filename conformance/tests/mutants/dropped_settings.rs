@@ -1,4 +1,5 @@
-//! Mutants of settings that a restore drops: POLICY, KINESIS, INSIGHTS, RESTORED-SETTINGS-015 and -021.
+//! Mutants (deliberately faulty models) for settings that a restore drops. Requirements: POLICY, KINESIS, INSIGHTS,
+//! RESTORED-SETTINGS-015 and -021.
 
 use crate::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Mutants of errors: ERRORS.
+//! Mutants (deliberately faulty models) for errors. Requirements: ERRORS.
 
 use crate::prelude::*;
 

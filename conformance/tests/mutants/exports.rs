@@ -1,4 +1,4 @@
-//! Mutants of the export and import operations.
+//! Mutants (deliberately faulty models) for the export and import operations.
 
 use crate::prelude::*;
 

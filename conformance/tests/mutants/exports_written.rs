@@ -1,4 +1,4 @@
-//! Mutants of the files that exports write.
+//! Mutants (deliberately faulty models) for the files that exports write.
 
 use crate::changed::{Objects, lines, texts};
 use crate::prelude::*;

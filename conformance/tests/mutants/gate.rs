@@ -15,7 +15,7 @@ use crate::model::{Behaviour, Mutated, unmodified};
 use crate::mutant::{Layer, Mutant};
 use crate::trial;
 
-/// The mutant for each classic mistake, and the group of cases that must catch it.
+/// The mutant (deliberately faulty model) for each classic mistake, and the group of cases that must catch it.
 const CLASSIC: &[(&str, &str)] = &[
     ("a-backup-is-the-live-table", "backup-create"),
     ("the-latest-state-is-the-present", "pitr-restore"),

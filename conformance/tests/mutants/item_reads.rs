@@ -1,4 +1,5 @@
-//! Mutants of reads and of the indexes they read: ITEM-011, -013, -017, -020 to -024, -040 to -043, TABLE-030.
+//! Mutants (deliberately faulty models) for reads and of the indexes they read. Requirements: ITEM-011, -013, -017, -020 to
+//! -024, -040 to -043, TABLE-030.
 
 use crate::content::key_of;
 use crate::prelude::*;

@@ -1,4 +1,5 @@
-//! Mutants of item values, keys and limits, and of response metadata: ITEM-001 to -018, -023.
+//! Mutants (deliberately faulty models) for item values, keys and limits, and of response metadata. Requirements: ITEM-001 to
+//! -018, -023.
 
 use crate::content::through_doubles;
 use crate::prelude::*;

@@ -1,4 +1,5 @@
-//! Mutants of item writes and batches (ITEM-012, -014 to -017, -025) and of their table name checks (VALIDATION-003).
+//! Mutants (deliberately faulty models) for item writes and batches (ITEM-012, -014 to -017, -025) and of their table name
+//! checks (VALIDATION-003).
 
 use crate::prelude::*;
 

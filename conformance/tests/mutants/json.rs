@@ -1,4 +1,4 @@
-//! JSON helpers for mutants. Edits at a JSON pointer that does not resolve have no effect.
+//! JSON helpers for mutation tests. Edits at a JSON pointer that does not resolve have no effect.
 
 use serde_json::Value;
 

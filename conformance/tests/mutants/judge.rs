@@ -1,4 +1,4 @@
-//! Runs cases on a mutant.
+//! Runs cases on a mutant: the reference model with one deliberate defect.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Mutants of the legacy parameters that predate expressions: ITEM-014, -015, -020, -021.
+//! Mutants (deliberately faulty models) for the legacy parameters that predate expressions. Requirements: ITEM-014, -015, -020,
+//! -021.
 
 use crate::prelude::*;
 

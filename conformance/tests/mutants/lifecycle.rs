@@ -1,4 +1,5 @@
-//! Mutants of backup deletion, statuses and rate limits: BACKUP-DELETE, LIFECYCLE, RATE.
+//! Mutants (deliberately faulty models) for backup deletion, statuses and rate limits. Requirements: BACKUP-DELETE, LIFECYCLE,
+//! RATE.
 
 use crate::prelude::*;
 

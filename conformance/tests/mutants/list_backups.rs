@@ -1,4 +1,4 @@
-//! Mutants of ListBackups: LIST-BACKUPS.
+//! Mutants (deliberately faulty models) for ListBackups. Requirements: LIST-BACKUPS.
 
 use std::cmp::Reverse;
 

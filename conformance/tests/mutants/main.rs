@@ -7,8 +7,8 @@
 //! - [`mutant`]: the builder for mutants, imported through [`prelude`]; there is one file of mutants per group of clauses;
 //! - [`model`]: a mutant's access to requests, responses and the model; [`json`]: helpers to edit them;
 //! - [`content`]: mutations of backup content; [`changed`]: mutations of HTTP responses and S3 objects;
-//! - [`data`]: defects of the data on each path, for the cases with generated data;
-//! - [`gate`]: what the default gate has to catch on any emulator;
+//! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
+//! - [`gate`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`judge`]: runs cases on a mutant; [`table`]: reports which cases catch which mutant.
 //!
 //! ```text

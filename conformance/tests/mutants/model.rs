@@ -1,4 +1,4 @@
-//! A mutant's interface to the model: JSON requests and responses, and extra calls in between.
+//! The interface through which a mutant (a deliberate defect) wraps the model: JSON requests and responses, and extra calls.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A builder for mutants: a name, the broken clause, a description and the defect.
+//! A builder for mutants (deliberately faulty models): a name, the violated clause, a description and the defect.
 //!
 //! ```text
 //! mutant("updating-tables-have-no-backups", "BACKUP-CREATE-012")

@@ -1,4 +1,4 @@
-//! The imports that every file of mutants needs.
+//! The imports that all mutation tests share.
 
 pub use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! Mutants of the configuration of point-in-time recovery and the validation of its restores: PITR-CFG, PITR-RESTORE.
+//! Mutants (deliberately faulty models) for the configuration of point-in-time recovery and the validation of its restores.
+//! Requirements: PITR-CFG, PITR-RESTORE.
 
 use crate::content::fresh_backup;
 use crate::prelude::*;

@@ -1,4 +1,5 @@
-//! Mutants of the content of point-in-time restores: PITR-RESTORE, CONSISTENCY, RESTORED-SETTINGS.
+//! Mutants (deliberately faulty models) for the content of point-in-time restores. Requirements: PITR-RESTORE, CONSISTENCY,
+//! RESTORED-SETTINGS.
 
 use crate::content::is_past;
 use crate::prelude::*;

@@ -1,4 +1,4 @@
-//! Mutants of the window of point-in-time recovery: PITR-CFG.
+//! Mutants (deliberately faulty models) for the window of point-in-time recovery. Requirements: PITR-CFG.
 
 use crate::prelude::*;
 use crate::recovery::{EARLIEST, LATEST, RECOVERY, freeze_value};

@@ -1,4 +1,4 @@
-//! Mutants of RestoreTableFromBackup: RESTORE, except overrides.
+//! Mutants (deliberately faulty models) for RestoreTableFromBackup. Requirements: RESTORE, except overrides.
 
 use crate::backups::creating;
 use crate::content::{restore_current_state, table_of};

@@ -1,4 +1,5 @@
-//! Mutants of indexes and overrides in a restore: RESTORE-017 to -026, CONSISTENCY-008.
+//! Mutants (deliberately faulty models) for indexes and overrides in a restore. Requirements: RESTORE-017 to -026,
+//! CONSISTENCY-008.
 
 use crate::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Mutants of what a restored table inherits: RESTORED-SETTINGS, STREAM-001.
+//! Mutants (deliberately faulty models) for what a restored table inherits. Requirements: RESTORED-SETTINGS, STREAM-001.
 
 use crate::content::{is_past, table_of};
 use crate::prelude::*;

@@ -1,4 +1,4 @@
-//! Mutants of settings of tables: TAG, TTL, STREAM.
+//! Mutants (deliberately faulty models) for settings of tables. Requirements: TAG, TTL, STREAM.
 
 use crate::prelude::*;
 

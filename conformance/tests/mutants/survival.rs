@@ -1,4 +1,5 @@
-//! Mutants of the independence of backups, source tables and restored tables: SURVIVAL.
+//! Mutants (deliberately faulty models) for the independence of backups, source tables and restored tables. Requirements:
+//! SURVIVAL.
 
 use crate::content::{fresh_backup, restore_from};
 use crate::prelude::*;

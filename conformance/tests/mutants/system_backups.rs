@@ -1,4 +1,4 @@
-//! Mutants of SYSTEM backups: SYSTEM-BACKUP.
+//! Mutants (deliberately faulty models) for SYSTEM backups. Requirements: SYSTEM-BACKUP.
 
 use crate::lifecycle::as_deleted;
 use crate::prelude::*;

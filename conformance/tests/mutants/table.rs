@@ -1,4 +1,4 @@
-//! Reports which cases catch which mutant.
+//! Reports which cases catch which mutant (deliberately faulty model).
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;

@@ -1,4 +1,5 @@
-//! Mutants of transactions and expiry (ITEM, TTL), and of messages that count validation errors (VALIDATION).
+//! Mutants (deliberately faulty models) for transactions and expiry (ITEM, TTL), and of messages that count validation errors
+//! (VALIDATION).
 
 use crate::content::is_past;
 use crate::prelude::*;

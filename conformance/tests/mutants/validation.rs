@@ -1,4 +1,4 @@
-//! Mutants of request validation: VALIDATION, except values and table definitions.
+//! Mutants (deliberately faulty models) for request validation. Requirements: VALIDATION, except values and table definitions.
 
 use regex::Regex;
 

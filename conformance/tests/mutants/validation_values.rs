@@ -1,4 +1,5 @@
-//! Mutants of values, enumerations and tables in requests: VALIDATION-012 to -016, -026 to -028.
+//! Mutants (deliberately faulty models) for values, enumerations and tables in requests. Requirements: VALIDATION-012 to -016,
+//! -026 to -028.
 
 use crate::prelude::*;
 

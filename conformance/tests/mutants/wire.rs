@@ -1,4 +1,4 @@
-//! Mutants of the wire protocol: WIRE.
+//! Mutants (deliberately faulty models) for the wire protocol. Requirements: WIRE.
 
 use lookback_conformance::target::RawAnswer;
 use lookback_protocol::shape::{ApiOperation, Kind};

@@ -56,7 +56,7 @@ fn one_interrupt_is_unknown_and_a_second_one_exits() {
     let interrupted = || {
         let mut run = Guarded::spawn(server.soak(&profile, &server.url()).process_group(0));
         appears("restoring");
-        // To the whole group, as a terminal sends it.
+        // Signal the whole process group, as a terminal does.
         let kill = format!("kill -s INT -- -{}", run.child().id());
         assert!(
             Command::new("sh")

@@ -10,12 +10,12 @@ use std::time::Duration;
 use lookback_sql::programs::path_with;
 use tempfile::TempDir;
 
-/// A restore that presents the source itself, which is right after the load.
+/// A restore command that returns the source database itself, which holds the correct rows once the load has ended.
 pub const ITSELF: &str = r#"printf '{"url": "%s"}\n' "$LB_URL""#;
 
 pub struct Server(TempDir);
 
-/// A profile of restores to a time.
+/// A profile with point-in-time restores.
 pub fn profile(times: u32, restore: &str) -> String {
     format!(
         "about = 'test'\ncontract = 'postgresql'\n[[artefact]]\nkind = 'point-in-time-restore'\ntimes = {times}\nrestore = '''\n{restore}\n'''\n"

@@ -1,4 +1,4 @@
-//! Exploration of the model, and of a model with a bug, which must be found, shrunk and reported.
+//! Runs random programs on the model, and on a model with a bug, which must be found, shrunk and reported.
 
 use std::sync::Arc;
 

@@ -85,7 +85,7 @@ const VIOLATION: (i32, &str) = (1, "violation");
 const UNKNOWN: (i32, &str) = (3, "unknown");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_default_run_has_hard_data_an_incremental_export_and_a_system_backup() {
+async fn a_default_run_has_edge_case_data_an_incremental_export_and_a_system_backup() {
     let history = soak_ends(None, PASS, "system-backup").await;
     let incremental = history
         .lines()

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_names_of_a_run_of_this_program_are_known() {
+    fn generated_names_are_recognised() {
         let options = crate::run::Options::new();
         let name = format!("{}-0-music", options.prefix);
         let age = now_ms().abs_diff(started_ms(&name, now_ms()).unwrap());
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_may_still_be_going_on_is_young() {
+    fn resources_of_a_recent_run_are_kept() {
         let filter = ResourceFilter {
             prefix: PREFIX.to_owned(),
             older_than: Duration::from_secs(3600),

@@ -1,4 +1,4 @@
-//! The member `datasets`: one file stands for one case for each dataset that it lists.
+//! Expands a case file with a `datasets` member into one case per dataset.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use super::generated::{self, Indexes};
 use super::walk::{Problem, typed};
 
 const MEMBER: &str = "datasets";
-/// The member of a dataset, and of the source of its case, that keeps it out of the quick profile.
+/// The JSON member that excludes a dataset from the quick profile. It is copied into the source of the expanded case.
 pub(super) const QUICK: &str = "quick";
 const DEFINITION: &str = "$definition";
 

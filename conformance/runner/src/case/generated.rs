@@ -240,7 +240,7 @@ fn check_write(place: &str, step: &CallStep) -> Result<(), Problem> {
         .map_err(|why| Problem::new(at, why, HELP))
 }
 
-/// Where any of `lists` has generated data, it has to be the list `whole`.
+/// Rejects generated data in `lists` unless it is used in `whole`, the list that is compared exactly.
 fn check_whole(
     place: &str,
     lists: &[Option<&Vec<Value>>],

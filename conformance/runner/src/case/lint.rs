@@ -67,7 +67,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
     found
 }
 
-/// Observable clauses of the complete groups with neither a case nor a reason why not.
+/// Finds observable clauses (requirements) that have neither a case nor an exemption, in the groups marked as complete.
 pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
     let cited: BTreeSet<&str> = corpus
         .cases
@@ -90,7 +90,7 @@ pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
         .collect()
 }
 
-/// Finds records that no case cites and that have no reason for it in `later`.
+/// Finds records (observations of DynamoDB) that no case cites and that give no reason for it in `later`.
 pub fn uncited_records(corpus: &Corpus) -> Vec<Finding> {
     let cited: BTreeSet<&str> = corpus
         .cases

@@ -24,7 +24,7 @@ const EXACT_COUNT_MAX: u64 = 100;
 const UNJUDGED: &str = "unjudged";
 const IDS_START: &str = " [id ";
 
-/// What changes from run to run: its prefix, UUIDs, generated ids and times.
+/// Matches text that varies between runs: the name prefix, UUIDs, generated ids and times.
 static VOLATILE: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let forms = [
         r"lb-[0-9a-z]+-[0-9]+",
@@ -168,8 +168,8 @@ impl KnownDifferences {
         (standing, changes)
     }
 
-    /// Whether a difference in the body of an answer can come and go while the service stays the same. How a wrong answer is
-    /// wrong depends on the other tables of the run, and a background job may end before its first answer. Data never varies.
+    /// Whether a difference in a response body can vary between runs against the same service. It may depend on the run's other
+    /// tables, or on whether a background job ends before its first poll. Differences in data never vary.
     fn may_vary(&self, entry: &Entry<'_>, findings: &[Finding<'_>]) -> bool {
         let is_in_body = |it: &Entry<'_>| it.tier > Some(Tier::Data) && it.place.starts_with('/');
         let is_same_answer = |known: Entry<'_>| {

@@ -1,4 +1,4 @@
-//! The rules of a run together with its tier and the evidence of each case.
+//! Decides whether results are expected, given the run's rules, the severity tiers it checks and each case's evidence.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -55,7 +55,7 @@ impl Policy {
         }
     }
 
-    /// The run as it is reported: a failure with no difference in the judged tiers gets the verdict of the rest.
+    /// The result to report: differences outside the selected tiers are ignored, and the verdict is recomputed without them.
     pub(crate) fn narrowed(&self, run: &CaseRun) -> CaseRun {
         let counts = |it: &finding::Finding<'_>| it.tier() <= Some(self.tier);
         match run

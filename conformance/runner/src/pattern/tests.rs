@@ -109,7 +109,7 @@ fn one_of_all_and_not() {
 }
 
 #[test]
-fn exactly_refuses_a_further_member() {
+fn exactly_rejects_an_extra_member() {
     assert_eq!(
         messages(json!({ "$exactly": { "a": 1 } }), json!({ "a": 1, "b": 2 })),
         ["at /b: expected no such member, got 2"]

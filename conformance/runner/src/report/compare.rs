@@ -13,7 +13,7 @@ pub use crate::compat::placed;
 /// The markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- table:begin -->\n", "<!-- table:end -->");
 
-/// One target's figures.
+/// One target's verdict counts.
 #[derive(Clone, Debug)]
 pub struct Column {
     /// The target, with its version where that is known.

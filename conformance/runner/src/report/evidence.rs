@@ -1,4 +1,4 @@
-//! Describes the evidence of a case: the sources of its clause, then its records.
+//! Describes the evidence for a case: the sources of its requirement (clause), then its observations of DynamoDB (records).
 
 use super::links;
 use crate::corpus::Corpus;

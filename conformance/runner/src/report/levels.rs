@@ -92,7 +92,7 @@ impl Level {
         LEVELS.into_iter().find(|level| level.name == name)
     }
 
-    /// The level of a case: that of its capability, unless a case of `restores` needs what a later level offers.
+    /// The level of a case: that of its capability, unless a `restores` case needs a feature of a higher level.
     pub fn of(case: &Case) -> Option<Self> {
         let level = LEVELS.into_iter().find(|level| level.has(&case.id))?;
         let uses = |operations: [&str; 2]| operations.iter().any(|it| calls(case, it));
@@ -186,7 +186,7 @@ impl LevelReport {
     }
 }
 
-/// The levels as an endpoint of Shields: `https://img.shields.io/endpoint?url=...` draws it as a badge.
+/// The levels as JSON for a Shields badge: `https://img.shields.io/endpoint?url=...`.
 pub fn badge(levels: &[LevelReport]) -> String {
     let reached: Vec<&str> = levels
         .iter()

@@ -1,4 +1,4 @@
-//! The address of a source that a clause or a record names.
+//! Builds URLs for the sources that the corpus cites.
 
 use crate::case::operations;
 
@@ -103,7 +103,7 @@ pub(super) fn of(source: &str) -> Option<String> {
             let commit = words
                 .find_map(|word| word.strip_prefix('@'))
                 .unwrap_or(commit);
-            // These pages of ACK are known to exist at these commits.
+            // These files of AWS Controllers for Kubernetes (ACK) are known to exist at these commits.
             let file = file(tag, place);
             let commit = match file.as_deref() {
                 Some("export.md") => "15f1f14",

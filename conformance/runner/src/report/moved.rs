@@ -98,7 +98,7 @@ pub(super) fn figures(before: &Report, now: &Report) -> (Figures, Figures) {
     (Figures::of(before), Figures::of(now))
 }
 
-/// The outcome of a comparison. It is good only if something was compared and every earlier pass was judged again.
+/// The outcome of a comparison. It passes only if something was compared and every earlier pass was checked again.
 pub fn outcome(before: &Report, now: &Report) -> Outcome {
     let moves = moves(before, now);
     let losses = moves.iter().filter(|one| one.is_loss()).count();

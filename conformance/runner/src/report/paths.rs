@@ -27,7 +27,7 @@ enum PathResult {
     NotOffered,
     /// The items were not compared.
     NotCompared,
-    /// The run left the case out, lacked a clock, region, account or S3 for it, or never saw the state that it is about.
+    /// The case was skipped, lacked a clock, region, account or S3, or never reached the state under test.
     LeftOut,
 }
 

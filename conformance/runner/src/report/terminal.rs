@@ -18,7 +18,7 @@ pub use crate::compat::laid_out;
 
 /// The length limit of requests and answers, in characters. The other formats show more.
 const SHOWN_CHARS_MAX: usize = 240;
-/// How many ids of unexpected cases, and of unsettled ones, are listed at the end.
+/// How many ids of unexpected cases, and of inconclusive ones, are listed at the end.
 const IDS_MAX: usize = 20;
 /// How many causes are listed, unless more are about data or the report is verbose.
 const CAUSES_MAX: usize = 15;

@@ -154,7 +154,7 @@ fn targets_side_by_side() {
 }
 
 #[test]
-fn the_two_figures_have_one_denominator() {
+fn divergence_and_coverage_share_a_denominator() {
     let figures = report(&Rules::default()).figures;
     assert_eq!(
         (figures.cases, figures.specified, figures.attempted),

@@ -12,7 +12,7 @@ use crate::target::Request;
 /// A capability that spans operations, or is a part of one.
 struct Feature {
     name: &'static str,
-    /// The groups of cases that are about it.
+    /// The groups of cases that test it.
     groups: &'static [&'static str],
     /// The operations that use it, where the request contains `marker`.
     operations: &'static [&'static str],
@@ -97,12 +97,13 @@ pub struct Lacks {
 #[derive(Debug, Default)]
 struct Seen {
     accepted: BTreeSet<String>,
-    /// By case, a request that should have succeeded: what it uses, and the answer.
+    /// For each case with an unexpectedly rejected request: the capabilities that it uses, and the response.
     rejected: BTreeMap<String, (Vec<String>, String)>,
 }
 
 impl Lacks {
-    /// Declares features, needs, operations, members of a request (`CreateTable.TableClass`), groups of these cases, or their ids.
+    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request member (`CreateTable.TableClass`), or a group
+    /// or id of `cases`.
     ///
     /// # Errors
     /// A name is none of these.
@@ -137,14 +138,14 @@ impl Lacks {
         }
     }
 
-    /// The declared names that are needs of cases.
+    /// The case prerequisites that are declared missing.
     pub fn needs(&self) -> impl Iterator<Item = Need> {
         NEEDS
             .into_iter()
             .filter(|need| self.declared.contains(need.name()))
     }
 
-    /// By name, a suggestion to declare what the target has never accepted, and has rejected in at least `cases_min` cases.
+    /// Suggests `--lacks` for each capability that the target has never accepted, and has rejected in at least `cases_min` cases.
     pub fn suggestions(&self, cases_min: usize) -> BTreeMap<String, String> {
         let seen = self.seen();
         let mut found: BTreeMap<&String, (usize, &String)> = BTreeMap::new();

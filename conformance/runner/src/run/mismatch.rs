@@ -18,7 +18,7 @@ use crate::tier::finding::{self, Finding, NOT_COMPARED, NOT_RETURNED};
 use crate::tier::path::{Path, flattened};
 use crate::tier::{Tier, compares_data, reads_items};
 
-/// Statuses that the service leaves by itself.
+/// Statuses that end without any further request.
 const TRANSIENT: [&str; 6] = [
     "CREATING",
     "UPDATING",
@@ -111,7 +111,7 @@ impl Session<'_> {
         self.mismatches.unbound.push(name.to_owned());
     }
 
-    /// Binds what the answer of a failed step still offers.
+    /// Binds the values that are still usable in the response of a failed step.
     fn bind_the_rest(&mut self, step: &Step, answer: Option<&Answer>, failure: &mut Failure) {
         for (name, pointer) in binds(step).into_iter().flatten() {
             let covers = |it: &Finding<'_>| it.is_outcome() || pointer.starts_with(it.at());
@@ -151,7 +151,7 @@ impl Session<'_> {
         }
     }
 
-    /// Notes that items stay uncompared: those of this step if the case `continues`, else the next ones.
+    /// Records a skipped comparison of items: this step's if the case `continues`, else an upcoming one.
     fn note_gap(&mut self, blocker: Option<String>, continues: bool) {
         let first = self.path.first().copied().unwrap_or(0);
         let ahead = self.case.steps.iter().enumerate().skip(first);
@@ -186,7 +186,7 @@ impl Session<'_> {
         }
     }
 
-    /// The outcome of the case with every mismatch: the step that matters most, then the others.
+    /// Merges all recorded mismatches into the case's outcome, with the most severe step first.
     pub(super) fn with_mismatches(&mut self, outcome: Result<(), Stop>) -> Result<(), Stop> {
         let has_failed = !self.mismatches.failures.is_empty();
         let ending = match outcome {

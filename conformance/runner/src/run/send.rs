@@ -176,7 +176,7 @@ impl Session<'_> {
         }
         self.created.note_if_named(request, &self.prefix);
         if let Some(table) = self.backed_up_table(request) {
-            // A case that counts a hundred backups would rarely get through an attempt without a duplicate.
+            // Delete duplicates left by retries: a case that counts a hundred backups would otherwise rarely pass.
             if answer.at("/BackupDetails/BackupArn").is_some() {
                 let strays = self
                     .created

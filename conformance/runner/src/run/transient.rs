@@ -45,7 +45,7 @@ pub(super) struct Transient {
     since_s: f64,
     /// Whether the answer to the call showed the status.
     was_reported: bool,
-    /// Whether a step has expected the status: the case is then about it.
+    /// Whether a step has asserted the status, which makes it part of the behaviour under test.
     is_expected: bool,
 }
 
@@ -125,7 +125,7 @@ impl Transient {
         Some(begun)
     }
 
-    /// The status before a step. A new index also makes its table UPDATING, and the step may be about that.
+    /// The status before a step. A new index also makes its table UPDATING, which the step may be testing.
     pub fn before(self, step: &CallStep) -> Self {
         let pattern = step.expect.as_ref().and_then(|expect| expect.body.as_ref());
         if self.index.is_some() && pattern.is_some_and(|pattern| requires(pattern, "UPDATING")) {
@@ -235,7 +235,7 @@ impl Session<'_> {
         Err(transient.missed(step))
     }
 
-    /// Whether a control attempt has shown that the status lasts so long; asks for one if there was none.
+    /// Whether a control attempt has shown that the status outlasts `passed_s`. Schedules one if there was none.
     fn is_measured(&mut self, step: &CallStep, passed_s: f64) -> bool {
         if self.attempt.plan.probe.is_none() && step.else_unspecified.is_none() {
             self.attempt.next_probe = Some(Probe::Control {
@@ -247,7 +247,7 @@ impl Session<'_> {
         matches!(self.attempt.plan.probe, Some(Probe::Measured { lasts_s }) if passed_s <= lasts_s / 2.0)
     }
 
-    /// Ends a control attempt at the step that it is about.
+    /// Ends a control attempt when it reaches the step being measured.
     pub(super) async fn control(
         &mut self,
         transient: &Transient,

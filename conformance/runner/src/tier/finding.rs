@@ -1,37 +1,37 @@
-//! The differences of a failure, each with its step and tier.
+//! The differences of a failure, each with its step and severity tier.
 //!
-//! A [`Failure`] names one step, the one that matters most. A difference of another step has that step in front of its
-//! place: `steps/7 DescribeTable -> /Table/TableStatus`. What the case could not judge is listed in the same form.
+//! A [`Failure`] names only its most severe step. A difference in another step has that step in front of its location:
+//! `steps/7 DescribeTable -> /Table/TableStatus`. Checks that could not be made are listed in the same form.
 
 use super::Tier;
 use super::path::Path;
 use crate::pattern::Difference;
 use crate::run::{Failure, Verdict};
 
-/// The place of items that did not come back: a valid restore, export or import was rejected or never completed.
+/// The pseudo-location for items that were not returned: a valid restore, export or import was rejected or never completed.
 pub const NOT_RETURNED: &str = "(not returned)";
-/// The place of items that were not compared for another reason.
+/// The pseudo-location for items that were not compared for another reason.
 pub const NOT_COMPARED: &str = "(not compared)";
 
 const SEPARATOR: &str = " -> ";
 
-/// One difference, or one thing that was not judged.
+/// One difference, or one check that could not be made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Finding<'a> {
-    /// `steps/2 CreateBackup`.
+    /// The step, such as `steps/2 CreateBackup`.
     pub step: &'a str,
-    /// The place as it is shown, with the variant of `any_of`.
+    /// The displayed location: a JSON pointer, prefixed with the `any_of` variant if there is one.
     pub place: &'a str,
     pub expected: &'a str,
     pub got: &'a str,
 }
 
-/// A difference of another step than the one that the failure names.
+/// Prefixes a difference with its step, for steps other than the one that the failure names.
 pub fn in_step(step: &str, difference: Difference) -> Difference {
     difference.below(&format!("{}{SEPARATOR}", step.replace(SEPARATOR, " > ")))
 }
 
-/// The place that marks where a case ended with neither pass nor fail, after an earlier mismatch.
+/// The pseudo-location for a case that ended with neither pass nor fail, after an earlier mismatch.
 pub fn ending(verdict: Verdict) -> String {
     format!("({})", verdict.word())
 }
@@ -87,7 +87,7 @@ pub fn verdict_by(
 }
 
 impl<'a> Finding<'a> {
-    /// The place in the answer.
+    /// The JSON pointer into the response.
     pub fn at(&self) -> &'a str {
         let mut at = self.place;
         while let Some((_, inner)) = at
@@ -131,12 +131,12 @@ impl<'a> Finding<'a> {
         }
     }
 
-    /// The path of the items that the step compares.
+    /// The kind of backup, export or import that the compared items went through.
     pub fn path(&self) -> Option<Path> {
         Path::named_in(self.step)
     }
 
-    /// How the case ended, where this marks its end.
+    /// The verdict, if this finding marks an early end of the case.
     pub fn ending(&self) -> Option<Verdict> {
         let word = self.place.strip_prefix('(')?.strip_suffix(')')?;
         Verdict::ALL
@@ -164,7 +164,7 @@ impl<'a> Finding<'a> {
         self.got.split(':').next().unwrap_or_default()
     }
 
-    /// What differs in words that hold no names, times or messages: the same for every case with this cause.
+    /// Describes the difference without names, times or messages, so that cases with the same cause get the same text.
     pub fn cause(&self) -> String {
         let (operation, member) = (self.operation(), self.member());
         let path = self.path().map_or("live table", Path::words);

@@ -1,4 +1,4 @@
-//! A failure in terms that do not depend on its case, for callers that generate cases.
+//! Summarises a failure without case-specific details, for callers that generate cases.
 
 use super::Tier;
 use super::finding::{self, NOT_RETURNED};
@@ -57,7 +57,7 @@ impl Failure {
         differences
     }
 
-    /// The verdict and the reason, where the case went on after a difference and then ended without a judgement.
+    /// The verdict and its reason, if the case continued after a difference and then ended with neither pass nor fail.
     pub fn ending(&self) -> Option<(Verdict, &str)> {
         finding::all(self)
             .into_iter()

@@ -1,7 +1,7 @@
-//! The evidence that a failure rests on.
+//! Determines how strong the evidence for a failure is.
 //!
-//! A case is reported under its first clause, which may be a detail that is only inferred. Wrong items also break the
-//! documented promise of their path, so they are not weak for that reason.
+//! A case is reported under its first clause (requirement), which may be only inferred and so count as weak evidence. Wrong items
+//! also violate the documented guarantee of their backup, export or import, which then sets the strength.
 
 use super::Tier;
 use super::finding::{self, Finding, NOT_RETURNED};
@@ -41,8 +41,8 @@ impl CaseEvidence {
         }
     }
 
-    /// The stronger clause that wrong data breaks, where the case itself is weak. `is_compared`: items came back. If none
-    /// did, the promise does not apply, because it does not say which requests are valid.
+    /// For a case with weak evidence, the stronger clause that wrong data violates. `is_compared` says whether items were
+    /// returned. If not, the guarantee of `path` does not apply, because it does not say which requests are valid.
     pub fn of_data(&self, path: Option<Path>, is_compared: bool) -> Option<(Strength, &str)> {
         let promise = self
             .promises

@@ -1,4 +1,4 @@
-//! Tiers from a service's defect to the reports.
+//! Tests how defects of a service are classified into severity tiers and reported.
 
 mod service;
 
@@ -155,7 +155,7 @@ async fn a_loss_does_not_hide_behind_a_known_loss() {
 }
 
 #[tokio::test]
-async fn right_data_and_a_green_run_need_the_hard_data() {
+async fn right_data_and_a_passing_run_require_the_edge_case_datasets() {
     let mut runs = run(&[], RESTORE).await;
     assert_eq!(
         backup_cell(Row::of_report(&CORPUS, &plain(&runs))),

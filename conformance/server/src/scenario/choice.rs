@@ -1,4 +1,4 @@
-//! The names and descriptions of the adversarial choices.
+//! The names and descriptions of *choices*: legal but inconvenient behaviours that a scenario can enable.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use lookback_reference::ChoiceKind as Kind;
 use oorandom::Rand64;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// One way in which the service may differ from its exact behaviour.
+/// One way in which the service may legally deviate from its simplest (*exact*) behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Choice {
     pub(super) kind: Kind,

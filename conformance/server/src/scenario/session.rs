@@ -158,7 +158,7 @@ impl Session {
     /// Prepares for a request to the clock route.
     pub(crate) async fn before_clock_request(&self, scheduler: &Scheduler, body: &[u8]) {
         self.state().activity.used_clock = true;
-        // A step just before a move could overtake the time that the client sets.
+        // Advancing the clock now could take it past the time that the client is about to set.
         if !String::from_utf8_lossy(body).contains("\"set\"") {
             self.pass_time(scheduler, None).await;
         }

@@ -1,4 +1,4 @@
-//! After the load: a final scan of each table, and the exports and SYSTEM backup that a short run might not draw.
+//! After the load: a final scan of each table, and the exports and SYSTEM backup that a short random run might miss.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

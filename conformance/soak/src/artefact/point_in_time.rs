@@ -77,7 +77,7 @@ impl AdminClient<'_> {
         restore_to_point_in_time(self, table, asked_us).await
     }
 
-    /// Draws a time on the target's clock and waits until it is restorable.
+    /// Picks a random time on the target's clock and waits until it is restorable.
     pub(super) async fn time_to_restore(
         &self,
         operation: AdminOperation,

@@ -26,7 +26,7 @@ struct Page {
 }
 
 impl Driver {
-    /// Records the contents of a restored table as `artefact`, then deletes the table.
+    /// Records the contents of a restored table in the history entry `artefact`, then deletes the table.
     pub(super) async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), AdminError> {
         let description = self.wait_until_active(restored).await?;
         let items = self.scan(restored, None, true).await?;

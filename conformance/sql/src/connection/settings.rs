@@ -25,7 +25,7 @@ enum Use {
 }
 use Use::{Applied, Ignored, Only, Passed};
 
-/// Keyword, environment variable, use.
+/// Each option's keyword, environment variable and handling.
 const OPTIONS: &[(&str, &str, Use)] = &[
     ("host", "PGHOST", Applied),
     ("hostaddr", "PGHOSTADDR", Applied),

@@ -1,5 +1,5 @@
-//! A run of the profile for YugabyteDB with a stand-in that rejects what YugabyteDB forbids. PostgreSQL carries the load; the
-//! stand-in restores no data, so only the order and the targets are tested.
+//! Runs the YugabyteDB profile against stubs that reject what YugabyteDB forbids. PostgreSQL carries the load; the stubs
+//! restore no data, so only the order of the commands and the restore times are tested.
 
 use lookback_checker::Contract;
 use lookback_sql::Profile;

@@ -58,7 +58,7 @@ pub enum Focus {
     Items,
 }
 
-// What `-h` leaves to `--help`.
+// Headings of options that only `--help` shows.
 const RECOVERY: &str = "Recovery programs";
 const SHRINKING: &str = "Shrinking";
 const KNOWN: &str = "Known differences";

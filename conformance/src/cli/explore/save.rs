@@ -34,7 +34,7 @@ impl<'a> Saver<'a> {
             (None, Source::Folder(root)) => root.join("traces"),
             (None, Source::BuiltIn) => PathBuf::from("traces"),
         };
-        // One defect often shows as missing, extra and changed items at once, so each path comes first with one cause.
+        // One defect often shows as missing, extra and changed items at once, so start with one finding per kind of recovery.
         let mut subjects = BTreeSet::new();
         let new = run
             .recovery
@@ -118,7 +118,7 @@ impl<'a> Saver<'a> {
     }
 
     fn write(&self, cause: &str, name: &str, text: &str, steps: usize) -> Result<(), CommandError> {
-        // A saved case that passes by now still guards its fix.
+        // Never overwrite a saved case: even if it passes now, it is a regression test.
         let mut path = self.folder.join(format!("{name}.json"));
         for number in 2.. {
             if lookback_command::read(&path)

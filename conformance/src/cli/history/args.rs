@@ -67,7 +67,7 @@ pub struct CheckHistoryArgs {
     /// Draw in ASCII only
     #[arg(long)]
     pub ascii: bool,
-    /// The most steps of one search for an order of an item's operations; raise it where a search was given up
+    /// The step limit of the search for a valid order of an item's operations; raise it if a search was given up
     #[arg(long, value_name = "N", default_value_t = lookback_checker::Options::default().steps_max, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Checker")]
     pub search_steps: u64,
     /// How many threads judge [default: one for each core]

@@ -159,7 +159,7 @@ mod tests {
 
     use super::*;
 
-    /// The result for the golden history, modified so that an artefact holds a value that was never written.
+    /// The result for the golden history, modified so that the restored data holds a value that was never written.
     fn violating_history() -> Judged {
         let golden = include_str!("../../../../model/checker/tests/history/golden.jsonl");
         let wrong = golden.replace(

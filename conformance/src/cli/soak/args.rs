@@ -85,10 +85,10 @@ pub struct SoakArgs {
     /// First repeat the runs in this folder, which found violations before; a new violation is added, one JSON file each
     #[arg(long, value_name = "DIR")]
     pub regressions: Option<PathBuf>,
-    /// Clients side by side, each with one call at a time
+    /// Concurrent clients, each with one call at a time
     #[arg(long, value_name = "N", default_value = "16", default_value_if("sql", IsPresent, "8"), value_parser = clap::value_parser!(u32).range(1..=1000), help_heading = LOAD)]
     pub clients: u32,
-    /// The mix of operations: drawn (from the seed: whole kinds off, others heavy), steady (some of everything), or a JSON
+    /// The mix of operations: drawn (random weights from the seed, some of them zero), steady (some of everything), or a JSON
     /// file
     #[arg(long, value_name = "NAME|FILE", default_value = "drawn", help_heading = LOAD)]
     pub profile: String,
@@ -96,7 +96,7 @@ pub struct SoakArgs {
     /// hours, and with --aws the default is 1800
     #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "1800"), value_parser = positive, help_heading = LOAD)]
     pub max_wait: f64,
-    /// The most steps of one search for an order of an item's operations; raise it where a search was given up
+    /// The step limit of the search for a valid order of an item's operations; raise it if a search was given up
     #[arg(long, value_name = "N", default_value_t = lookback_checker::Options::default().steps_max, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Checker")]
     pub search_steps: u64,
     /// How the model decides what the documentation leaves open

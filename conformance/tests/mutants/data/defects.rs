@@ -1,4 +1,4 @@
-//! The defects, each with the kind of dataset that has to show it.
+//! Data defects to inject, each with the kind of dataset that must reveal it.
 
 use std::collections::BTreeSet;
 

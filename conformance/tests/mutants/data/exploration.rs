@@ -1,4 +1,4 @@
-//! Whether random recovery programs catch the data mutants without the catalogue.
+//! Tests that random backup and restore programs detect the injected data defects without the hand-written cases.
 //!
 //! A sample runs by default. `-- --include-ignored --nocapture explored-` runs all, and prints what each one took.
 

@@ -1,4 +1,4 @@
-//! The model with one defect in what one path returns.
+//! The model with one defect in the data that one recovery *path* (a kind of restore, export or import) returns.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -27,7 +27,7 @@ pub enum Defect {
 pub struct Damaged {
     model: Model,
     path: &'static str,
-    /// The defect shows only for sources that came into being by this path.
+    /// If set, the defect affects only source tables that were created through this path.
     origin: Option<&'static str>,
     defect: Defect,
     state: Mutex<State>,
@@ -35,7 +35,7 @@ pub struct Damaged {
 
 #[derive(Default)]
 struct State {
-    /// For each table, the path that it came by.
+    /// For each table, the path that created it.
     origins: BTreeMap<String, String>,
     /// The affected tables and exports, with the number of items that were read so far.
     affected: BTreeMap<String, usize>,

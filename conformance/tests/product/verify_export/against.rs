@@ -145,7 +145,7 @@ fn an_old_image_that_was_never_there() {
 }
 
 #[test]
-fn json_and_ion_of_one_instant() {
+fn json_and_ion_exports_of_one_instant_are_equal() {
     let bucket = tempdir().unwrap();
     let json = full(bucket.path(), 1, Format::DynamoDbJson, 24, &table(100));
     let ion = full(bucket.path(), 2, Format::Ion, 24, &table(100));

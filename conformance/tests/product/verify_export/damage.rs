@@ -177,7 +177,7 @@ fn keys_of_two_types() {
 }
 
 #[test]
-fn counts_that_do_not_agree() {
+fn count_mismatches_are_reported() {
     let (_bucket, export) = export(0);
     let path = rewrite(&export, 0, &line("a", "1"), 2);
     let report = verified(&options(&export)).unwrap();
@@ -217,7 +217,7 @@ fn missing_and_unlisted_files() {
 }
 
 #[test]
-fn an_export_that_never_ended() {
+fn a_missing_summary_is_reported() {
     let (_bucket, export) = export(5);
     for gone in ["manifest-summary.json", "manifest-summary.md5"] {
         fs::remove_file(export.join(gone)).unwrap();
@@ -229,7 +229,7 @@ fn an_export_that_never_ended() {
 }
 
 #[test]
-fn an_etag_that_does_not_follow_from_the_bytes() {
+fn an_etag_mismatch_is_reported() {
     let (_bucket, export) = export(5);
     let list = export.join("manifest-files.json");
     let mut entries = FileEntry::read_all(&fs::read(&list).unwrap()).unwrap();
@@ -287,7 +287,7 @@ proptest! {
 
     /// A truncated or extended file is detected.
     #[test]
-    fn an_object_of_another_length(
+    fn a_truncated_or_extended_object_is_detected(
         number in any::<prop::sample::Index>(),
         kept in any::<prop::sample::Index>(),
         longer: bool,

@@ -196,7 +196,7 @@ async fn every_page_is_read() {
 }
 
 #[tokio::test]
-async fn young_leftovers_are_counted_and_stay() {
+async fn recent_resources_are_counted_and_kept() {
     let (model, (prefix, _)) = (model(), run());
     create_active_table(&model, table(&format!("{prefix}-0-music"))).await;
     let filter = ResourceFilter {

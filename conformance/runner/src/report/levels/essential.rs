@@ -11,14 +11,14 @@ use crate::tier::Tier;
 use crate::tier::finding::{self, Finding};
 use crate::tier::path::has_hard_data;
 
-/// The longest wait of a case that `restores` requires, in seconds: the minute to which a backup is exact.
+/// The longest wait of a case that the `restores` level requires, in seconds. It covers a backup's one-minute time tolerance.
 const REQUIRED_WAIT_S_MAX: f64 = 61.0;
 /// The same for a `data-*` case: the default of `--max-wait`.
 const REQUIRED_HARD_WAIT_S_MAX: f64 = 90.0;
-/// Capabilities in which all behaviour is essential: their subject is that settings read back.
+/// Capabilities in which all behaviour is essential, because they test that settings are preserved.
 const SETTINGS: [&str; 2] = ["infrastructure", "restored-settings"];
-/// Places that show whether a table can be used as before, recovery is on, and an export is sound.
-const PLACES: [&str; 8] = [
+/// JSON pointers to the values that show whether a table is usable as before, recovery is on, and an export is intact.
+const ESSENTIAL_POINTERS: [&str; 8] = [
     "/Table/TableStatus",
     "/Table/KeySchema",
     "/Table/GlobalSecondaryIndexes",
@@ -76,7 +76,9 @@ fn is_essential(case: &Case, finding: &Finding<'_>) -> bool {
                 || (finding.is_acceptance() && !is_malformed)
                 || !finding.step.starts_with("steps/")
                 || SETTINGS.contains(&case.capability())
-                || PLACES.iter().any(|place| finding.at().starts_with(place))
+                || ESSENTIAL_POINTERS
+                    .iter()
+                    .any(|place| finding.at().starts_with(place))
         }
         _ => false,
     }

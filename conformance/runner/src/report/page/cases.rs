@@ -85,7 +85,7 @@ fn choice(label: &str, name: &str, values: &[&str]) -> Markup {
     }
 }
 
-/// The verdict as the figures count it.
+/// The name of the verdict category under which the case is counted.
 fn word(case: &CaseReport) -> &'static str {
     match case.verdict {
         Verdict::Fail if case.strength.is_weak() => "weak fail",

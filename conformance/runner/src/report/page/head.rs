@@ -72,7 +72,7 @@ pub fn header(
                 div {
                     dt { "Since the baseline" }
                     @match moved {
-                        Some(moved) => { (balance(moved)) }
+                        Some(moved) => { (change_counts(moved)) }
                         None => { dd.quiet { "–" } dd.about { code { "--baseline earlier.json" } " shows it" } }
                     }
                 }
@@ -81,7 +81,7 @@ pub fn header(
     }
 }
 
-fn balance(moved: &[CaseChange]) -> Markup {
+fn change_counts(moved: &[CaseChange]) -> Markup {
     let losses = moved.iter().filter(|one| one.is_loss()).count();
     let gains = moved.iter().filter(|one| one.is_gain()).count();
     html! {

@@ -23,7 +23,7 @@ impl Band {
         band
     }
 
-    /// Makes `found` the expected item, if the artefact may hold it.
+    /// Makes `found` the expected item, if the backup or export may legally hold it.
     pub fn admit(&mut self, expected: &mut Contents, key: &Key, found: Option<&Item>) {
         if self
             .0
@@ -34,7 +34,7 @@ impl Band {
         }
     }
 
-    /// The same for the absence of each item that was not found.
+    /// Stops expecting each item that was not found, if it may legally be absent.
     pub fn admit_absences(&mut self, expected: &mut Contents) {
         while let Some(key) = self.0.keys().next().cloned() {
             self.admit(expected, &key, None);

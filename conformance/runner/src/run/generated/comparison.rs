@@ -111,7 +111,7 @@ pub struct Comparison<'a> {
     expected: BTreeMap<&'a Key, (&'a Item, bool)>,
     is_aborted: bool,
     pub tally: Tally,
-    /// Where present, collects the items instead of comparing them.
+    /// If set, items are collected here instead of being compared.
     pub collected: Option<Vec<(Key, AnswerItem)>>,
 }
 
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn spelling_and_order_are_free_but_repeats_are_not() {
+    fn formatting_and_order_are_ignored_but_duplicates_are_not() {
         let set = |list: &[&str]| item("a", json!({ "NS": list }));
         let expected = [set(&["1", "200"])];
         assert!(compared(&expected, &[set(&["2E+2", "1.0"])]).is_empty());

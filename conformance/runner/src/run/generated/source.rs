@@ -15,8 +15,8 @@ use crate::run::files::compressed;
 use crate::run::session::{Session, Stop};
 
 impl Session<'_> {
-    /// The objects, each with the end of its key. Every second one has another legal spelling: escapes in JSON, CRLF and
-    /// another order of columns in CSV, and no final line break.
+    /// The objects, each with its key suffix. Every second one uses different, legal formatting: escapes in JSON, CRLF and
+    /// another column order in CSV, and no final line break.
     pub(in crate::run) async fn source_objects(
         &mut self,
         reference: &Value,

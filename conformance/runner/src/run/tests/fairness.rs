@@ -107,7 +107,7 @@ fn selected(words: &[&str]) -> Vec<&'static Case> {
 }
 
 /// Runs a case, and describes any false failure and any leftover resource.
-async fn complaints(link: Link, case: &Case, options: &Options) -> Vec<String> {
+async fn false_failures_and_leftovers(link: Link, case: &Case, options: &Options) -> Vec<String> {
     let run = run_case(&link, case, 1, options).await.unwrap();
     let mut found = run.leftovers.clone();
     let is_hidden = run.is_not_shown() && !run.has_missed_a_status();
@@ -150,7 +150,7 @@ async fn latency_fails_no_case() {
                 latency,
                 ..link(|_| Delivery::Delivered)
             };
-            let complaints = complaints(link, case, &options()).await;
+            let complaints = false_failures_and_leftovers(link, case, &options()).await;
             found.extend(
                 complaints
                     .iter()
@@ -174,7 +174,7 @@ async fn occasional_500s_fail_no_case_and_leave_nothing_behind() {
                 _ => Delivery::Delivered,
             }
         });
-        found.extend(complaints(link, case, &options()).await);
+        found.extend(false_failures_and_leftovers(link, case, &options()).await);
     }
     assert!(found.is_empty(), "{found:#?}");
 }
@@ -192,7 +192,7 @@ async fn a_rate_limit_on_a_clock_that_stands_still_fails_no_case() {
     let steps = r#"[{"each": {"n": [1, 2, 3, 4, 5, 6]}, "do": [{"call": "ListBackups"}]},
         {"call": "DescribeLimits"}, {"call": "DescribeLimits"}]"#;
     assert_eq!(
-        complaints(link, &case("", steps), &Options::new()).await,
+        false_failures_and_leftovers(link, &case("", steps), &Options::new()).await,
         [""; 0]
     );
 }

@@ -32,7 +32,7 @@ fn recorded(differences: Vec<Difference>) -> KnownDifferences {
 }
 
 #[test]
-fn order_and_spelling_are_free_but_duplicates_are_not() {
+fn order_and_formatting_are_ignored_but_duplicates_are_not() {
     let are = json!({ "are": [item("a", "1"), item("b", "1.0")] });
     assert_eq!(compare(are.clone(), &[item("b", "1"), item("a", "1")]), []);
     assert_eq!(

@@ -66,7 +66,7 @@ async fn endpoint_discovery_stays_with_the_server() {
 }
 
 #[tokio::test]
-async fn the_caller_learns_its_account() {
+async fn get_caller_identity_returns_the_account() {
     let server = start(ClockKind::Manual).await;
     let signed = authorization("123456789012", "us-east-1").replace("/dynamodb/", "/sts/");
     for (form, status, part) in [
