@@ -4,12 +4,17 @@ use std::io::IsTerminal;
 use std::num::NonZero;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::thread::available_parallelism;
+use std::time::Duration;
 
 use clap::Args;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use lookback_client::credentials::{CredentialCache, credentials};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
+use lookback_client::credentials::{CredentialCache, SharedCredentialsProvider, credentials};
+use lookback_client::endpoint::Endpoint;
 use lookback_client::environment::Environment;
+use lookback_client::{Caller, Identities};
+use lookback_command::Shard;
 use lookback_formats::laws::KeyNames;
 use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
@@ -17,8 +22,9 @@ use tokio::runtime::Handle;
 use super::at::trust;
 use super::{CommandError, print};
 use crate::verify_export::place::S3;
+use crate::verify_export::table::{SCHEME, TableScan};
 use crate::verify_export::text::text;
-use crate::verify_export::{Options, verify_as};
+use crate::verify_export::{Extras, Options, verify_with};
 
 /// The exit status for a damaged export.
 const NOT_SOUND: u8 = 1;
@@ -29,6 +35,8 @@ Examples:
   lookback verify-export ./AWSDynamoDB/01801627506789-0a1b2c3d
   lookback verify-export s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
   lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY --against TUESDAY
+  lookback verify-export s3://backups/orders          a full export and its incremental ones
+  lookback verify-export MONDAY --against dynamodb://orders --repair repair.jsonl
 
 Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
@@ -38,13 +46,16 @@ Examples:
   lookback verify-export ./AWSDynamoDB/01801627506789-0a1b2c3d
   lookback verify-export s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
   lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY --against TUESDAY
+  lookback verify-export s3://backups/orders          a full export and its incremental ones
+  lookback verify-export MONDAY --against dynamodb://orders --repair repair.jsonl
+  lookback verify-export dynamodb://restored --against dynamodb://orders --read-rate 500
   lookback verify-export IN_JSON --against IN_ION --key id --differences 100
   lookback verify-export s3://demo-bucket/nightly --s3-endpoint http://127.0.0.1:8000
 
 What is checked: the layout, the manifests, every MD5 and ETag, counts, every record of every data
 file, and keys that occur twice. With --against: whether the export with its incremental ones applied
 equals the later export, or whether incremental exports of adjoining periods add up to the one of the
-whole period.
+whole period. Without it, a full export and its incremental ones are checked for gaps and old images.
 
 A full export does not contain the key of its table. The key comes from an incremental export, if one
 is given, or from --key; without it, items are compared as a whole.
@@ -53,23 +64,42 @@ Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
 // Headings of the options that only `--help` shows.
 const S3_HEADING: &str = "S3";
+const TABLES: &str = "Tables";
 const LIMITS: &str = "Limits";
 
 /// The options of `lookback verify-export`.
 #[derive(Clone, Debug, Args)]
 pub struct VerifyExportArgs {
-    /// A folder or s3://BUCKET/PREFIX: the export's own folder, or one above it with no other export
+    /// A folder or s3://BUCKET/PREFIX with one export, or with a full one and its incremental ones; or dynamodb://TABLE
     #[arg(value_name = "EXPORT")]
     pub export: String,
-    /// Compare with a later full export, or with another one that must hold the same items
+    /// Compare with a later full export, with another one that must hold the same items, or with dynamodb://TABLE
     #[arg(long, value_name = "EXPORT")]
     pub against: Option<String>,
-    /// With --against: an incremental export of a period between; may be repeated, in any order
-    #[arg(long = "incremental", value_name = "EXPORT", requires = "against")]
+    /// An incremental export of a later period, or a prefix with several; may be repeated, in any order
+    #[arg(long = "incremental", value_name = "EXPORT")]
     pub incrementals: Vec<String>,
     /// The names of the key attributes of the table
     #[arg(long, value_name = "HASH[,RANGE]", value_parser = key)]
     pub key: Option<KeyNames>,
+    /// Write the differing items as the put and delete requests that would repair the side of --against
+    #[arg(long, value_name = "FILE", requires = "against")]
+    repair: Option<PathBuf>,
+    /// Compare only part K of N of the keys, K from 0; with --parts, read only that part of the data
+    #[arg(long, value_name = "K/N", default_value = "0/1", help_heading = LIMITS)]
+    shard: Shard,
+    /// A folder that jobs share: each --shard stores what it has read there, and a last run without --shard compares it all
+    #[arg(long, value_name = "DIR", help_heading = LIMITS)]
+    parts: Option<PathBuf>,
+    /// The DynamoDB endpoint, where it is not that of AWS; also the default for S3 [default: AWS_ENDPOINT_URL]
+    #[arg(long, value_name = "URL", value_parser = super::args::url, help_heading = TABLES)]
+    endpoint: Option<String>,
+    /// Read units per second on each table [default: no limit]
+    #[arg(long, value_name = "UNITS", help_heading = TABLES)]
+    read_rate: Option<NonZero<u32>>,
+    /// Segments of a parallel Scan
+    #[arg(long, value_name = "N", default_value = "4", value_parser = segments, help_heading = TABLES)]
+    segments: NonZero<u32>,
     /// Print the report as JSON
     #[arg(long)]
     pub json: bool,
@@ -79,7 +109,7 @@ pub struct VerifyExportArgs {
     /// The certificate authorities to trust instead of the system's, a PEM file [default: AWS_CA_BUNDLE]
     #[arg(long, value_name = "FILE", help_heading = S3_HEADING)]
     pub ca_bundle: Option<PathBuf>,
-    /// The region of the bucket
+    /// The region of the bucket and the tables
     #[arg(long, value_name = "NAME", default_value = "us-east-1", help_heading = S3_HEADING)]
     pub region: String,
     /// A profile of ~/.aws/config
@@ -101,11 +131,26 @@ pub struct VerifyExportArgs {
 }
 
 impl VerifyExportArgs {
+    fn table_names(&self) -> Vec<&str> {
+        std::iter::once(&self.export)
+            .chain(&self.against)
+            .filter_map(|location| location.strip_prefix(SCHEME))
+            .collect()
+    }
+
     fn is_in_s3(&self) -> bool {
         let locations = std::iter::once(&self.export).chain(&self.against);
         let mut locations = locations.chain(&self.incrementals);
         locations.any(|location| location.starts_with("s3://"))
     }
+}
+
+/// Each segment has a thread and a temporary file.
+pub(super) fn segments(text: &str) -> Result<NonZero<u32>, &'static str> {
+    text.parse()
+        .ok()
+        .filter(|count: &NonZero<u32>| count.get() <= 64)
+        .ok_or("give a number from 1 to 64")
 }
 
 fn key(text: &str) -> Result<KeyNames, String> {
@@ -119,10 +164,12 @@ fn key(text: &str) -> Result<KeyNames, String> {
 pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let in_s3 = args.is_in_s3();
     let environment = Environment::of(args.profile_name.as_deref()).await;
-    let endpoint = args.s3_endpoint.clone();
+    let endpoint = args.s3_endpoint.clone().or(args.endpoint.clone());
+    let table_endpoint = args.endpoint.clone().or_else(|| environment.endpoint());
     let endpoint = endpoint.or_else(|| environment.s3_endpoint());
     let is_plain = |url: &String| url.starts_with("http:");
-    let uses_tls = in_s3 && !endpoint.as_ref().is_some_and(is_plain);
+    let uses_tls = (in_s3 && !endpoint.as_ref().is_some_and(is_plain))
+        || (!args.table_names().is_empty() && !table_endpoint.as_ref().is_some_and(is_plain));
     trust(args.ca_bundle.as_deref(), uses_tls, &environment)?;
     let provider = if in_s3 {
         s3_credentials(args, endpoint.is_some()).await?
@@ -144,11 +191,21 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
             region: args.region.clone(),
         },
     };
-    let bar = bar();
+    let tables = tables(args, table_endpoint.as_deref()).await?;
+    let bar = bar(&tables);
+    let extras = Extras {
+        credentials: provider,
+        tables,
+        shard: args.shard,
+        parts: args.parts.clone(),
+        repair: args.repair.clone(),
+        ..Extras::default()
+    };
+    let stores_part = extras.stores_part().is_some();
     let runtime = Handle::current();
     let shown = bar.clone();
     let verified = tokio::task::spawn_blocking(move || {
-        verify_as(&options, provider.as_ref(), &runtime, &shown)
+        verify_with(&options, &extras, &runtime, &shown).map(|verified| verified.report)
     });
     let verified = verified.await;
     bar.finish_and_clear();
@@ -156,6 +213,8 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         verified.map_err(|error| CommandError(format!("verifying ended early: {error}")))??;
     print(&if args.json {
         report.json()
+    } else if stores_part && report.sound {
+        report.notes.join("\n") + "\n"
     } else {
         text(&report)
     });
@@ -164,6 +223,37 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         (false, true) => NOT_SOUND,
         (false, false) => super::EXIT_ERROR,
     })
+}
+
+/// Opens the tables that the arguments name. A custom endpoint gets dummy keys if there are no credentials.
+async fn tables(
+    args: &VerifyExportArgs,
+    endpoint: Option<&str>,
+) -> Result<Vec<TableScan>, CommandError> {
+    let (names, mut tables) = (args.table_names(), Vec::new());
+    match names.as_slice() {
+        [] => return Ok(tables),
+        [one, other] if one == other => {
+            return Err(CommandError(format!(
+                "both sides are the table {one}; give --against another one"
+            )));
+        }
+        _ => {}
+    }
+    let provider = match credentials(&args.region, args.profile_name.as_deref()).await {
+        Ok(provider) => provider,
+        Err(_) if endpoint.is_some() && args.profile_name.is_none() => {
+            SharedCredentialsProvider::new(Identities::default().credentials(Caller::Own))
+        }
+        Err(error) => return Err(CommandError(error.to_string())),
+    };
+    let target = Arc::new(Endpoint::aws(provider, &args.region, endpoint));
+    for name in names {
+        let mut table = TableScan::open(target.clone(), name, args.segments).await?;
+        table.units_per_s = args.read_rate;
+        tables.push(table);
+    }
+    Ok(tables)
 }
 
 fn threads(named: Option<u16>) -> NonZero<usize> {
@@ -185,19 +275,37 @@ async fn s3_credentials(
     }
 }
 
-/// A progress bar of bytes read, hidden unless stderr is a terminal.
-fn bar() -> ProgressBar {
+/// A progress bar of bytes read or a count of scanned items, hidden unless stderr is a terminal.
+fn bar(tables: &[TableScan]) -> ProgressBar {
     let target = if std::io::stderr().is_terminal() {
         ProgressDrawTarget::stderr()
     } else {
         ProgressDrawTarget::hidden()
     };
     let bar = ProgressBar::with_draw_target(Some(0), target);
-    let style = ProgressStyle::with_template(
-        "{bar:30} {bytes}/{total_bytes}, {bytes_per_sec}, {elapsed}, {eta} left {msg}",
-    );
+    let style = ProgressStyle::with_template(match tables {
+        [] => "{bar:30} {bytes}/{total_bytes}, {bytes_per_sec}, {elapsed}, {eta} left {msg}",
+        _ => {
+            "{spinner} {items} items scanned, {bytes}/{total_bytes} of files read, {elapsed} {msg}"
+        }
+    });
+    let counters: Vec<_> = tables
+        .iter()
+        .map(|table| Arc::clone(&table.items_read))
+        .collect();
+    let items = move |_: &ProgressState, out: &mut dyn std::fmt::Write| {
+        let _ = write!(
+            out,
+            "{}",
+            counters
+                .iter()
+                .map(|count| count.load(Ordering::Relaxed))
+                .sum::<u64>()
+        );
+    };
     if let Ok(style) = style {
-        bar.set_style(style);
+        bar.set_style(style.with_key("items", items));
     }
+    bar.enable_steady_tick(Duration::from_millis(200));
     bar
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 
 use lookback_formats::laws::{ImageChange, Mismatch, check_replay_for_key, composed_key};
@@ -14,7 +14,10 @@ use serde::Serialize;
 use super::finding::{Check, Finding, Findings};
 use super::manifests::Export;
 use super::overlap::{self, Join};
-use super::spill::{PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError};
+use super::spill::{
+    IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError,
+};
+use crate::sides::Sides;
 
 #[allow(deprecated)]
 pub use crate::compat::{Found, Law, Stands};
@@ -122,7 +125,7 @@ impl Relation {
                 let new_only = |export: &Export| {
                     matches!(export.kind, ExportKind::Incremental { view: View::NewImage, .. })
                 };
-                Ok(Self::Composed(if exports.iter().any(new_only) || overlap::joins(exports).contains(&Join::Overlaps) {
+                Ok(Self::Composed(if exports.iter().any(new_only) || overlap::joins(&Sides::of(exports).kinds()).contains(&Join::Overlaps) {
                     View::NewImage
                 } else {
                     View::NewAndOldImages
@@ -154,22 +157,33 @@ pub fn compare<const N: usize>(
     differences_max: usize,
     findings: &Findings,
 ) -> Result<Differences, SpillError> {
-    compare_by(
-        true,
-        exports,
+    let subject = Subject {
+        sides: &Sides::of(exports),
+        has_key: true,
         law,
-        spill,
-        threads,
-        differences_max,
-        findings,
-    )
+        differing: None,
+    };
+    compare_by(subject, spill, threads, differences_max, findings)
 }
 
-/// Like [`compare`]. Without a key, full exports are multisets of items, since a projection can make items equal.
+/// What is compared.
+pub(crate) struct Subject<'s> {
+    pub sides: &'s Sides,
+    /// Without a key, full exports are multisets of items, since a projection can make items equal.
+    pub has_key: bool,
+    pub law: Option<Relation>,
+    /// Receives the expected and the actual image of every key whose final state differs.
+    pub differing: Option<&'s Spill<IMAGES_BYTES>>,
+}
+
+/// Like [`compare`], for any sides.
 pub(crate) fn compare_by<const N: usize>(
-    has_key: bool,
-    exports: &[Export],
-    law: Option<Relation>,
+    Subject {
+        sides,
+        has_key,
+        law,
+        differing,
+    }: Subject<'_>,
     spill: &Spill<N>,
     threads: NonZero<usize>,
     differences_max: usize,
@@ -177,8 +191,11 @@ pub(crate) fn compare_by<const N: usize>(
 ) -> Result<Differences, SpillError> {
     let comparison = Comparison {
         has_key,
-        joins: overlap::joins(exports),
-        exports,
+        joins: overlap::joins(&sides.kinds()),
+        kinds: sides.kinds(),
+        sides,
+        differing,
+        failure: OnceLock::new(),
         law,
         entries_max: SORTED_BYTES_MAX / N as u64 / threads.get() as u64,
         differences_max,
@@ -208,6 +225,7 @@ pub(crate) fn compare_by<const N: usize>(
         joined.collect()
     });
     done?;
+    comparison.failure.into_inner().map_or(Ok(()), Err)?;
     let differences = comparison.differences.into_inner();
     Ok(differences.unwrap_or_else(PoisonError::into_inner))
 }
@@ -215,7 +233,11 @@ pub(crate) fn compare_by<const N: usize>(
 struct Comparison<'c> {
     has_key: bool,
     joins: Vec<Join>,
-    exports: &'c [Export],
+    sides: &'c Sides,
+    kinds: Vec<ExportKind>,
+    differing: Option<&'c Spill<IMAGES_BYTES>>,
+    /// The first failure to write to `differing`.
+    failure: OnceLock<SpillError>,
     law: Option<Relation>,
     entries_max: u64,
     differences_max: usize,
@@ -260,6 +282,9 @@ impl Comparison<'_> {
         if single && self.law.is_none() {
             return;
         }
+        if self.is_unchanged(entries) {
+            return;
+        }
         if self.are_whole_items(entries) {
             return self.equal_items(entries);
         }
@@ -278,17 +303,31 @@ impl Comparison<'_> {
         self.judge(&records);
     }
 
+    /// The usual case: the first and the last side have the same item, and nothing lies between.
+    fn is_unchanged<const N: usize>(&self, entries: &[[u8; N]]) -> bool {
+        let ([first, last], Some(Relation::LaterFull)) = (entries, self.law) else {
+            return false;
+        };
+        let (first, last) = (
+            RecordDigests::from_bytes(first),
+            RecordDigests::from_bytes(last),
+        );
+        first.spot.export == 0
+            && usize::from(last.spot.export) + 1 == self.kinds.len()
+            && first.new == last.new
+    }
+
     /// Whether these entries stand for items that have no key to tell them apart.
     fn are_whole_items<const N: usize>(&self, entries: &[[u8; N]]) -> bool {
         let export = |entry| {
-            self.exports
+            self.kinds
                 .get(usize::from(RecordDigests::from_bytes(entry).spot.export))
         };
         !self.has_key
             && entries
                 .iter()
                 .filter_map(export)
-                .all(|export| !export.kind.is_incremental())
+                .all(|kind| !kind.is_incremental())
     }
 
     /// Equal items are paired off between the first and the last export; those left over are differences.
@@ -318,6 +357,9 @@ impl Comparison<'_> {
         };
         if let (Some(law), Some(first)) = (self.law, records.first()) {
             for mismatch in self.mismatches(law, records) {
+                if self.sides.is_open && !matches!(mismatch, Mismatch::OldImage { .. }) {
+                    continue;
+                }
                 let is_undecided = overlap::explains(&self.joins, &mismatch, has_record);
                 self.difference(first.key, mismatch, is_undecided);
             }
@@ -325,11 +367,8 @@ impl Comparison<'_> {
     }
 
     fn duplicate(&self, first: RecordPosition, again: RecordPosition) {
-        let object = |spot: RecordPosition| {
-            let export = self.exports.get(usize::from(spot.export));
-            let file = export.and_then(|export| export.files.get(spot.file as usize));
-            file.map(|file| file.shown.clone()).unwrap_or_default()
-        };
+        let object = |spot| self.sides.object(spot);
+        let is_file = self.sides.table(again.export).is_none();
         let first_location = if first.file == again.file {
             "line".to_owned()
         } else {
@@ -338,11 +377,15 @@ impl Comparison<'_> {
         self.findings.add(Finding {
             export: usize::from(again.export),
             order: again.file as usize + 1,
-            line: Some(again.line),
+            line: is_file.then_some(again.line),
             offset: None,
             check: Check::Duplicate,
             object: object(again),
-            what: format!("has the key of {first_location} {}", first.line),
+            what: if is_file {
+                format!("has the key of {first_location} {}", first.line)
+            } else {
+                "a Scan returns one key twice".to_owned()
+            },
         });
     }
 
@@ -369,13 +412,13 @@ impl Comparison<'_> {
                 new: image(entry, Side::New),
             })
         };
-        let last = self.exports.len().saturating_sub(1);
+        let last = self.kinds.len().saturating_sub(1);
         match law {
             Relation::LaterFull => {
                 let item = |number| record(number).and_then(|entry| image(entry, Side::New));
                 let changes: Vec<_> = (1..last).map(change).collect();
-                let chain = self.exports.iter().zip(&self.joins).skip(1);
-                let views = chain.map(|(export, join)| match (export.kind, join) {
+                let chain = self.kinds.iter().zip(&self.joins).skip(1);
+                let views = chain.map(|(kind, join)| match (*kind, join) {
                     (ExportKind::Incremental { view, .. }, Join::Adjoins) => view,
                     _ => View::NewImage,
                 });
@@ -406,6 +449,21 @@ impl Comparison<'_> {
             }
             Mismatch::OldImage { expected, told, .. } => (DifferenceKind::OldImage, expected, told),
         };
+        if let Some(differing) = self.differing.filter(|_| kind != DifferenceKind::OldImage) {
+            for Image { digest, spot, .. } in expected.into_iter().chain(found) {
+                if let Err(error) = differing.put(
+                    RecordDigests {
+                        key,
+                        spot,
+                        old: None,
+                        new: Some(digest),
+                    }
+                    .to_bytes(),
+                ) {
+                    self.failure.get_or_init(|| error);
+                }
+            }
+        }
         let mut differences = self.differences();
         let found = KeyDifference {
             key,

@@ -27,6 +27,17 @@ pub struct LineBatch {
     pub offset: u64,
 }
 
+impl LineBatch {
+    /// Each line with its number and its line feed.
+    pub(crate) fn numbered_lines(&self) -> impl Iterator<Item = (u64, &[u8])> {
+        let mut rest = self.lines.as_slice();
+        (self.first_line..).zip(std::iter::from_fn(move || {
+            let length = memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1);
+            rest.split_off(..length).filter(|line| !line.is_empty())
+        }))
+    }
+}
+
 /// The totals of a data file that was read to its end.
 #[derive(Debug)]
 pub struct FileTotals {

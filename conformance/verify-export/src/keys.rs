@@ -6,9 +6,29 @@ use lookback_protocol::export::ExportRecord;
 
 use crate::inflate::{Inflater, Step};
 use crate::manifests::Export;
+use crate::sides::Sides;
+
+/// The key that the user and the tables agree on, or else the one that the exports show.
+pub fn of_sides(sides: &Sides, named: Option<&KeyNames>) -> Result<Option<KeyNames>, CommandError> {
+    let mut keys = named
+        .into_iter()
+        .chain(sides.tables().map(|(_, table)| &table.scan.key));
+    let Some(key) = keys.next() else {
+        return inferred(&sides.exports);
+    };
+    let text = |key: &KeyNames| key.iter().collect::<Vec<_>>().join(",");
+    match keys.find(|other| *other != key) {
+        Some(other) => Err(CommandError(format!(
+            "the keys {} and {} differ; compare tables with the same key, and leave out --key",
+            text(key),
+            text(other)
+        ))),
+        None => Ok(Some(key.clone())),
+    }
+}
 
 /// The key that the first record of an incremental export shows.
-pub fn inferred(exports: &[Export]) -> Result<Option<KeyNames>, CommandError> {
+fn inferred(exports: &[Export]) -> Result<Option<KeyNames>, CommandError> {
     for export in exports.iter().filter(|export| export.kind.is_incremental()) {
         let names = find_map(export, |record| match record {
             ExportRecord::Change(change) => KeyNames::of_keys(&change.keys),

@@ -7,14 +7,23 @@
 //! 3. [`spill`] stores digests of the records, partitioned by key, in memory and then in temporary files.
 //! 4. [`compare`] finds duplicate keys and differences between exports; [`lookup`] rereads the records to report.
 //!
+//! [`verify_with`] also takes a [`table`] as either side, and [`band`] judges the differences of a restored table.
+//!
 //! A record takes 32 bytes of spill, or 64 when exports are compared, so memory is bounded for exports of any size.
 
+mod cancel;
 mod compat;
+mod inputs;
 mod keys;
 mod locate;
 mod overlap;
+mod parts;
+mod periods;
 mod reformatted;
+mod repair;
+mod sides;
 
+pub mod band;
 pub mod compare;
 pub mod finding;
 pub mod inflate;
@@ -26,8 +35,10 @@ pub mod pool;
 pub mod report;
 pub mod scan;
 pub mod spill;
+pub mod table;
 pub mod text;
 pub mod verify;
 
+pub use cancel::Cancel;
 pub use report::Report;
-pub use verify::{Options, verify, verify_as};
+pub use verify::{Extras, Options, Verified, check_manifests, verify, verify_as, verify_with};

@@ -1,4 +1,4 @@
-//! Finds the single export at or below a location.
+//! Finds the exports at or below a location.
 
 use std::collections::VecDeque;
 
@@ -9,11 +9,33 @@ use crate::objects::Objects;
 
 /// How many exports the error for an ambiguous location lists.
 const CHOICES_MAX: usize = 10;
-/// How many folders are searched: in S3 each costs three requests.
+/// How many exports a chain may have.
+const CHAIN_MAX: usize = 10_000;
+/// How many folders are searched, apart from those that lead to exports: in S3 each costs three requests.
 const FOLDERS_MAX: usize = 1_000;
 
 /// The folder of the export, if there is one.
 pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, CommandError> {
+    let mut exports = search(objects, named, CHOICES_MAX)?;
+    match exports.len() {
+        0 | 1 => Ok(exports.pop()),
+        _ => Err(ambiguous(objects, named, &exports)),
+    }
+}
+
+/// The folders of all exports.
+pub fn find_all(objects: &Objects, named: &str) -> Result<Vec<String>, CommandError> {
+    let exports = search(objects, named, CHAIN_MAX)?;
+    if exports.len() > CHAIN_MAX {
+        return Err(CommandError(format!(
+            "{named}: there are more than {CHAIN_MAX} exports here; give a narrower prefix"
+        )));
+    }
+    Ok(exports)
+}
+
+/// Stops once there are more than `exports_max`.
+fn search(objects: &Objects, named: &str, exports_max: usize) -> Result<Vec<String>, CommandError> {
     let mut exports = Vec::new();
     let mut queue = VecDeque::from([(objects.place.folder.clone(), 0)]);
     let (mut searched, mut has_near) = (0, false);
@@ -22,11 +44,11 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, CommandErr
         if has_near && depth > 1 {
             continue;
         }
-        if exports.len() > CHOICES_MAX {
+        if exports.len() > exports_max {
             break;
         }
         searched += 1;
-        if searched > FOLDERS_MAX && depth > 1 {
+        if searched > FOLDERS_MAX + 3 * exports.len() && depth > 1 {
             return Err(CommandError(format!(
                 "{named}: there are more than {FOLDERS_MAX} folders to search; give the folder AWSDynamoDB/<export id>"
             )));
@@ -48,9 +70,11 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, CommandErr
             }
         }
     }
-    if exports.len() <= 1 {
-        return Ok(exports.pop());
-    }
+    Ok(exports)
+}
+
+/// The error for a location with several exports.
+pub fn ambiguous(objects: &Objects, named: &str, exports: &[String]) -> CommandError {
     let names: Vec<String> = exports
         .iter()
         .take(CHOICES_MAX)
@@ -61,11 +85,11 @@ pub fn find(objects: &Objects, named: &str) -> Result<Option<String>, CommandErr
     } else {
         ""
     };
-    Err(CommandError(format!(
+    CommandError(format!(
         "{named}: there are {more}{} exports here; give one of {}",
         names.len(),
         names.join(", ")
-    )))
+    ))
 }
 
 /// The error for a location without an export.

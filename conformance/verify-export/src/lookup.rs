@@ -12,6 +12,7 @@ use super::compare::{DifferenceKind, ImagePosition, KeyDifference, Side};
 use super::inflate::{Inflater, Step};
 use super::manifests::Export;
 use super::spill::RecordPosition;
+use crate::sides::Sides;
 use lookback_command::CommandError;
 
 #[allow(deprecated)]
@@ -40,7 +41,7 @@ pub struct Difference {
 pub struct Location {
     /// The data file.
     pub object: String,
-    /// Its line, from 1.
+    /// Its line, from 1; 0 in a table.
     pub line: u64,
 }
 
@@ -66,74 +67,91 @@ pub fn describe_differences(
     key: Option<&KeyNames>,
     differences: &BTreeSet<KeyDifference>,
 ) -> Result<Vec<Difference>, CommandError> {
+    describe(&Sides::of(exports), key, differences)
+}
+
+pub(crate) fn describe(
+    sides: &Sides,
+    key: Option<&KeyNames>,
+    differences: &BTreeSet<KeyDifference>,
+) -> Result<Vec<Difference>, CommandError> {
+    let mut records = BTreeMap::new();
     let mut wanted: BTreeMap<(u16, u32), BTreeSet<u64>> = BTreeMap::new();
     for position in differences.iter().flat_map(|one| [one.expected, one.found]) {
         let Some((spot, _)) = position else { continue };
+        if let Some(table) = sides.table(spot.export) {
+            records.extend(
+                table
+                    .item_or_key(spot)?
+                    .map(|item| (spot, ExportRecord::Item(item.into()))),
+            );
+            continue;
+        }
         let lines = wanted.entry((spot.export, spot.file)).or_default();
         lines.insert(spot.line);
     }
-    let mut records = BTreeMap::new();
     for ((export, file), lines) in wanted {
-        read(exports, export, file, &lines, &mut records)?;
+        read_lines(sides, export, file, lines.into_iter(), |line, record| {
+            records.insert(RecordPosition { export, file, line }, record);
+            Ok(())
+        })?;
     }
     let lookup = Lookup {
-        exports,
+        sides,
         key,
         records,
     };
     Ok(differences.iter().map(|one| lookup.describe(one)).collect())
 }
 
-/// The records on some lines of a data file.
-fn read(
-    exports: &[Export],
+/// Visits the records on some lines of a data file, given in ascending order.
+pub(crate) fn read_lines(
+    sides: &Sides,
     number: u16,
     file: u32,
-    lines: &BTreeSet<u64>,
-    records: &mut BTreeMap<RecordPosition, ExportRecord>,
+    lines: impl Iterator<Item = u64>,
+    mut visit: impl FnMut(u64, ExportRecord) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {
-    let Some(export) = exports.get(usize::from(number)) else {
+    let Some((export, data_file)) = sides
+        .export(number)
+        .and_then(|export| Some((export, export.files.get(file as usize)?)))
+    else {
         return Ok(());
     };
-    let Some(data_file) = export.files.get(file as usize) else {
-        return Ok(());
+    let broken = |cause: &dyn std::fmt::Display| {
+        CommandError(format!(
+            "reading {} broke off: {cause}; try again",
+            data_file.shown
+        ))
     };
-    let Some(object) = export.objects.open(&data_file.path)? else {
-        return Ok(());
-    };
-    let mut left = lines.clone();
-    let mut inflater = Some(Inflater::new(object));
-    while let Some(at) = inflater.take().filter(|_| !left.is_empty()) {
-        let step = at.step();
-        let (next, step) = step.map_err(|error| {
-            CommandError(format!(
-                "reading {} broke off: {error}; try again",
-                data_file.shown
-            ))
-        })?;
+    let changed = || broken(&"the file has changed");
+    let mut lines = lines.peekable();
+    let mut inflater = export.objects.open(&data_file.path)?.map(Inflater::new);
+    while lines.peek().is_some() {
+        let (next, Step::Piece(batch)) = inflater
+            .ok_or_else(changed)?
+            .step()
+            .map_err(|error| broken(&error))?
+        else {
+            return Err(changed());
+        };
         inflater = next;
-        let Step::Piece(batch) = step else { break };
-        let all = batch.lines.split_inclusive(|byte| *byte == b'\n');
-        for (line, bytes) in (batch.first_line..).zip(all) {
-            if !left.remove(&line) {
-                continue;
-            }
+        for (line, bytes) in batch
+            .numbered_lines()
+            .filter(|(line, _)| lines.next_if_eq(line).is_some())
+        {
             let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
-            if let Ok(record) = export.format.read_record(text) {
-                let spot = RecordPosition {
-                    export: number,
-                    file,
-                    line,
-                };
-                records.insert(spot, record);
-            }
+            visit(
+                line,
+                export.format.read_record(text).map_err(|_| changed())?,
+            )?;
         }
     }
     Ok(())
 }
 
 struct Lookup<'l> {
-    exports: &'l [Export],
+    sides: &'l Sides,
     key: Option<&'l KeyNames>,
     records: BTreeMap<RecordPosition, ExportRecord>,
 }
@@ -175,16 +193,14 @@ impl Lookup<'_> {
     }
 
     fn location(&self, (spot, _): ImagePosition) -> Location {
-        let export = self.exports.get(usize::from(spot.export));
-        let file = export.and_then(|export| export.files.get(spot.file as usize));
         Location {
-            object: file.map(|file| file.shown.clone()).unwrap_or_default(),
-            line: spot.line,
+            object: self.sides.object(spot),
+            line: self.sides.table(spot.export).map_or(spot.line, |_| 0),
         }
     }
 }
 
-fn json(item: &Item) -> Value {
+pub(crate) fn json(item: &Item) -> Value {
     let attributes = item.iter();
     let attributes = attributes.map(|(name, value)| (name.clone(), value_json(value)));
     Value::Object(attributes.collect())

@@ -3,8 +3,6 @@
 use lookback_formats::laws::Mismatch;
 use lookback_formats::manifest::ExportKind;
 
-use crate::manifests::Export;
-
 /// How an export follows those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Join {
@@ -17,18 +15,18 @@ pub enum Join {
 }
 
 /// One value for each export of a chain that is ordered by the ends of its periods.
-pub fn joins(exports: &[Export]) -> Vec<Join> {
+pub fn joins(exports: &[ExportKind]) -> Vec<Join> {
     let last = exports.len().saturating_sub(1);
-    let begins = |export: &Export| match export.kind {
+    let begins = |export: &ExportKind| match *export {
         ExportKind::Incremental { from, .. } => Some(from),
         ExportKind::Full { .. } => None,
     };
-    let mut reached = exports.first().map(|first| first.kind.ends());
-    let join = |(number, export): (usize, &Export)| {
+    let mut reached = exports.first().map(ExportKind::ends);
+    let join = |(number, export): (usize, &ExportKind)| {
         if number == 0 || number == last {
             return Join::Adjoins;
         }
-        let (from, to) = (begins(export), Some(export.kind.ends()));
+        let (from, to) = (begins(export), Some(export.ends()));
         let mut later = exports.iter().take(last).skip(number + 1);
         if to <= reached || later.any(|later| begins(later) <= from) {
             return Join::Redundant;

@@ -41,7 +41,7 @@ pub struct ExportReport {
 }
 
 /// The identity and size of an export.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct ExportRead {
     /// ExportArn.
     pub export_arn: String,

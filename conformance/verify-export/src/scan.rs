@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use indicatif::ProgressBar;
 use lookback_formats::Md5;
 use lookback_formats::laws::KeyNames;
-use lookback_formats::verify::{ETag, KeyKinds, RecordRules, Shape};
+use lookback_formats::verify::{Digest, ETag, KeyKinds, RecordRules, Shape};
 use lookback_protocol::key::KeyType;
 
 use super::finding::{Check, Finding, Findings};
@@ -15,7 +15,9 @@ use super::manifests::{DataFile, Export};
 use super::objects::Object;
 use super::pool::FileProcessor;
 use super::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill, SpillError, Writer};
-use lookback_command::CommandError;
+use crate::{Cancel, Extras};
+use lookback_command::{CommandError, Shard};
+use lookback_protocol::export::ExportRecord;
 
 /// One pass over the data files of several exports.
 #[derive(Debug)]
@@ -26,6 +28,12 @@ pub struct Scan<'s, const N: usize> {
     rules: Vec<RecordRules>,
     /// The exports whose images have no key attributes.
     pub(crate) projected: Vec<usize>,
+    /// Whether the position of a change holds its WriteTimestampMicros in place of its line.
+    pub(crate) has_times_as_lines: bool,
+    /// The number of the first export among the sides of a comparison.
+    offset: u16,
+    shard: Shard,
+    cancel: Cancel,
     totals: Vec<Totals>,
     spill: &'s Spill<N>,
     findings: &'s Findings,
@@ -78,9 +86,25 @@ impl<'s, const N: usize> Scan<'s, N> {
             rules: rules.collect(),
             totals: exports.iter().map(|_| Totals::default()).collect(),
             projected: Vec::new(),
+            has_times_as_lines: false,
+            offset: 0,
+            shard: Shard::default(),
+            cancel: Cancel::default(),
             spill,
             findings,
             bar,
+        }
+    }
+
+    /// Makes the pass part of a comparison in which the first export has the number `offset`.
+    pub(crate) fn within(mut self, offset: u16, extras: &Extras) -> Self {
+        self.files
+            .retain(|(export, file)| extras.read_shard().contains((export + file) as u64));
+        Self {
+            offset,
+            shard: extras.key_shard(),
+            cancel: extras.cancel.clone(),
+            ..self
         }
     }
 
@@ -112,7 +136,7 @@ impl<'s, const N: usize> Scan<'s, N> {
             return;
         };
         self.findings.add(Finding {
-            export: number,
+            export: number + usize::from(self.offset),
             order: file + 1,
             line,
             offset,
@@ -177,6 +201,11 @@ impl<'s, const N: usize> Scan<'s, N> {
     }
 }
 
+/// Shards use the low bits of a key's digest, since partitions use the high ones.
+pub(crate) fn is_in_shard(shard: Shard, key: Digest) -> bool {
+    shard.contains(key.0 as u64)
+}
+
 /// Whether a data file is stored without gzip. A browser may decompress a download and keep its name.
 fn is_decompressed(export: &Export, file: &DataFile) -> bool {
     let has_bytes = |file: &&DataFile| file.listed.as_ref().is_some_and(|listed| listed.size > 0);
@@ -233,22 +262,30 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             false => RecordRules::scan,
         };
         let mut offset = batch.offset;
-        for (line, bytes) in
-            (batch.first_line..).zip(batch.lines.split_inclusive(|byte| *byte == b'\n'))
-        {
+        self.cancel.check()?;
+        for (line, bytes) in batch.numbered_lines() {
             let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
             let scanned = scan(rules, text).and_then(|scanned| {
                 self.kinds(number, scanned.kinds)?;
                 Ok(scanned)
             });
             match scanned {
+                Ok(scanned) if !is_in_shard(self.shard, scanned.key) => {}
                 Ok(scanned) => own.put(
                     RecordDigests {
                         key: scanned.key,
                         spot: RecordPosition {
-                            export: number as u16,
+                            export: number as u16 + self.offset,
                             file: in_export as u32,
-                            line,
+                            line: match self
+                                .has_times_as_lines
+                                .then(|| rules.format.read_record(text))
+                            {
+                                Some(Ok(ExportRecord::Change(change))) => {
+                                    change.write_timestamp_us.cast_unsigned()
+                                }
+                                _ => line,
+                            },
                         },
                         old: scanned.old,
                         new: scanned.new,

@@ -9,6 +9,7 @@ mod record;
 
 pub use record::{IMAGES_BYTES, PLAIN_BYTES, RecordDigests, RecordPosition};
 
+use lookback_command::CommandError;
 use record::take;
 
 #[allow(deprecated)]
@@ -41,7 +42,7 @@ struct Partition {
 /// Writing or reading a spill file failed.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot write temporary files: {0}; name a folder with more room by --temp-dir")]
-pub struct SpillError(#[from] io::Error);
+pub struct SpillError(#[from] pub(crate) io::Error);
 
 impl<const N: usize> Spill<N> {
     /// An empty store that spills to `folder`, by default the system's temporary folder. The files are unnamed, so they disappear
@@ -83,13 +84,40 @@ impl<const N: usize> Spill<N> {
         let Partition { memory, file, .. } = &mut *part;
         let file = match file {
             Some(file) => file,
-            None => file.insert(match &self.folder {
-                Some(folder) => tempfile::tempfile_in(folder)?,
-                None => tempfile::tempfile()?,
-            }),
+            None => file.insert(temporary_file(self.folder.as_deref())?),
         };
         file.write_all(memory)?;
         memory.clear();
+        Ok(())
+    }
+
+    /// Adds one entry without a [`Writer`].
+    pub(crate) fn put(&self, entry: [u8; N]) -> Result<(), SpillError> {
+        self.append(self.partition_of(&entry), &entry)
+    }
+
+    /// Empties the store, passing the records of each key in the order of their positions.
+    pub(crate) fn for_each_key(
+        &self,
+        visit: &mut impl FnMut(&[RecordDigests]) -> Result<(), CommandError>,
+    ) -> Result<(), CommandError> {
+        for number in 0..PARTS {
+            match self.take(number, (PARTS * PART_MEMORY_BYTES / N) as u64)? {
+                PartitionContent::Parted(finer) => finer.for_each_key(visit)?,
+                PartitionContent::Sorted(entries) | PartitionContent::OneKey { entries, .. } => {
+                    for of_key in entries
+                        .chunk_by(|one, other| one.first_chunk::<16>() == other.first_chunk())
+                    {
+                        visit(
+                            &of_key
+                                .iter()
+                                .map(RecordDigests::from_bytes)
+                                .collect::<Vec<_>>(),
+                        )?;
+                    }
+                }
+            }
+        }
         Ok(())
     }
 
@@ -99,7 +127,7 @@ impl<const N: usize> Spill<N> {
     }
 
     /// Empties a partition, passing its entries to `block` in batches.
-    fn drain(
+    pub(crate) fn drain(
         &self,
         number: usize,
         mut block: impl FnMut(&[[u8; N]]) -> Result<(), SpillError>,
@@ -136,7 +164,15 @@ impl<const N: usize> Spill<N> {
                 all.extend_from_slice(block);
                 Ok(())
             })?;
-            all.sort_unstable();
+            // The same order as that of the bytes, but most comparisons end after one word.
+            let head = |entry: &[u8; N]| {
+                entry
+                    .first_chunk()
+                    .map_or(0, |head| u64::from_be_bytes(*head))
+            };
+            all.sort_unstable_by(|one, other| {
+                head(one).cmp(&head(other)).then_with(|| one.cmp(other))
+            });
             return Ok(PartitionContent::Sorted(all));
         }
         let finer = Self::of_level(self.folder.as_deref(), self.level + 1);
@@ -178,6 +214,11 @@ pub enum PartitionContent<const N: usize> {
         /// How many more there are.
         left_out: u64,
     },
+}
+
+/// An unnamed file in `folder`, by default in the system's temporary folder.
+pub(crate) fn temporary_file(folder: Option<&Path>) -> Result<File, SpillError> {
+    Ok(folder.map_or_else(tempfile::tempfile, tempfile::tempfile_in)?)
 }
 
 fn fill(file: &mut File, buffer: &mut [u8]) -> io::Result<usize> {

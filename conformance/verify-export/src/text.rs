@@ -48,6 +48,10 @@ fn write_export(text: &mut String, export: &ExportReport) {
         let _ = writeln!(text, "            its manifests cannot be used");
         return;
     };
+    if export.place.starts_with(crate::table::SCHEME) {
+        let _ = writeln!(text, "            table, {}", plural(read.records, "item"));
+        return;
+    }
     let _ = writeln!(text, "            {}, {}", read.kind, read.format);
     let _ = writeln!(
         text,
@@ -105,7 +109,7 @@ fn difference(text: &mut String, one: &Difference) {
     };
     let _ = writeln!(text, "{kind:<11} {}", one.key);
     let mut at = |word: &str, location: &Option<Location>| {
-        if let Some(location) = location {
+        if let Some(location) = location.as_ref().filter(|location| location.line > 0) {
             let _ = writeln!(
                 text,
                 "            {word} {} line {}",

@@ -11,7 +11,7 @@ mod record;
 mod summary;
 
 pub use crate::compat::verify::*;
-pub use digest::Digest;
+pub use digest::{Digest, JsonAttribute, JsonItem};
 pub use files::{ETag, entry_faults};
 pub use record::{KeyKinds, RecordDigests, RecordRules, Shape};
 pub use summary::summary_faults;

@@ -101,7 +101,7 @@ fn what_cannot_be_verified_ends_with_2_and_says_what_to_do() {
         (vec!["ftp://x"], "s3://BUCKET/PREFIX"),
         (vec!["s3://"], "there is no bucket in it"),
         (vec![".", "--key", "a,b,c"], "such as id or id,sort"),
-        (vec![".", "--incremental", "x"], "--against"),
+        (vec![".", "--repair", "x"], "--against"),
     ] {
         let (status, out, err) = verify(&args);
         assert_eq!((status, out.as_str()), (2, ""), "{args:?}: {err}");

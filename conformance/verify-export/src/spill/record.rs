@@ -40,21 +40,22 @@ impl RecordDigests {
         let flags = if self.old.is_some() { HAS_OLD } else { 0 }
             | if self.new.is_some() { HAS_NEW } else { 0 };
         let image = |image: Option<Digest>| image.map_or(0, |image| image.0).to_be_bytes();
-        let (old, new) = (image(self.old), image(self.new));
-        let pieces: [&[u8]; 8] = [
-            &self.key.0.to_be_bytes(),
-            &self.spot.export.to_be_bytes(),
-            &self.spot.file.to_be_bytes(),
-            &self.spot.line.to_be_bytes(),
-            &[flags],
-            &[0],
-            &old,
-            &new,
+        let position = u128::from(self.spot.export) << 112
+            | u128::from(self.spot.file) << 80
+            | u128::from(self.spot.line) << 16
+            | u128::from(flags) << 8;
+        let words = [
+            self.key.0.to_be_bytes(),
+            position.to_be_bytes(),
+            image(self.old),
+            image(self.new),
         ];
         let mut bytes = [0; N];
-        for (target, source) in bytes.iter_mut().zip(pieces.into_iter().flatten()) {
-            *target = *source;
-        }
+        let length = N.min(IMAGES_BYTES);
+        bytes
+            .split_at_mut(length)
+            .0
+            .copy_from_slice(words.as_flattened().split_at(length).0);
         bytes
     }
 

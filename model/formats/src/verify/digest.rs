@@ -1,5 +1,9 @@
 //! Digests of items.
 
+mod json;
+
+pub use json::{JsonAttribute, JsonItem};
+
 use lookback_protocol::number::Number;
 use lookback_protocol::value::{AttributeValue, Attributes};
 use twox_hash::XxHash3_128;
@@ -77,10 +81,14 @@ fn attributes(item: &Attributes) -> u128 {
 }
 
 fn attribute(name: &str, inner: &AttributeValue) -> u128 {
+    named(name, value(inner))
+}
+
+fn named(name: &str, value: u128) -> u128 {
     pair(
         Kind::Attribute,
         bytes(Kind::Attribute, name.as_bytes()),
-        value(inner),
+        value,
     )
 }
 

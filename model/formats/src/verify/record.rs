@@ -4,7 +4,7 @@ use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::key::KeyType;
 use lookback_protocol::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
 
-use super::Digest;
+use super::{Digest, JsonItem};
 use crate::format::Format;
 use crate::laws::KeyNames;
 use crate::manifest::{ExportKind, View};
@@ -84,7 +84,33 @@ impl RecordRules {
         self.record(line, true)
     }
 
+    /// The quick way for a valid item in JSON. An item is never larger than its text, so a short line needs no size check.
+    fn json_item(&self, line: &[u8]) -> Option<RecordDigests> {
+        let applies = self.shape == Shape::Items
+            && self.format == Format::DynamoDbJson
+            && line.len() < ITEM_SIZE_BYTES_MAX;
+        let text = line
+            .strip_prefix(b"{\"Item\":")
+            .filter(|_| applies)?
+            .strip_suffix(b"}")?;
+        let item = JsonItem::read(str::from_utf8(text).ok()?)?;
+        let digest = item.digest();
+        let (key, kinds) = match &self.key {
+            Some(names) => item.key(names)?,
+            None => (digest, [None, None]),
+        };
+        Some(RecordDigests {
+            key,
+            kinds,
+            old: None,
+            new: self.images.then_some(digest),
+        })
+    }
+
     fn record(&self, line: &[u8], is_projected: bool) -> Result<RecordDigests, String> {
+        if let Some(digests) = self.json_item(line) {
+            return Ok(digests);
+        }
         match (self.shape, self.format.read_record(line)?) {
             (Shape::Items, ExportRecord::Item(item)) => self.item(&item),
             (

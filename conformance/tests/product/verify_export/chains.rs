@@ -1,0 +1,111 @@
+//! Open chains, shards and repair files.
+
+use std::fs;
+use std::path::Path;
+
+use lookback_formats::Format;
+use serde_json::Value;
+use tempfile::tempdir;
+
+use super::exports::{Table, full, incremental, objects, options, table, verified};
+use crate::program::lookback;
+
+fn day(number: u32) -> Table {
+    table(20 + number)
+        .into_iter()
+        .chain([(3, 1_000 + number)])
+        .collect()
+}
+
+fn changes(bucket: &Path, number: u32, before: &Table) -> std::path::PathBuf {
+    let hours = (24 * i64::from(number - 1), 24 * i64::from(number));
+    incremental(
+        bucket,
+        100 - number,
+        "NEW_AND_OLD_IMAGES",
+        hours,
+        (before, &day(number)),
+    )
+}
+
+#[test]
+fn an_open_chain_is_checked_for_gaps_and_old_images() {
+    let bucket = tempdir().unwrap();
+    let report = || verified(&options(bucket.path())).unwrap();
+    let first = full(bucket.path(), 0, Format::DynamoDbJson, 0, &day(0));
+    let days: Vec<_> = (1..=10)
+        .map(|number| changes(bucket.path(), number, &day(number - 1)))
+        .collect();
+    let running = first.with_file_name("01801640000000-ffffffff");
+    fs::create_dir(&running).unwrap();
+    fs::write(running.join("_started"), "").unwrap();
+    assert!(
+        report().sound && report().exports.len() == 11,
+        "{}",
+        report().json()
+    );
+
+    fs::remove_dir_all(&days[4]).unwrap();
+    assert!(
+        report().findings[0]
+            .what
+            .contains("no export covers 2027-02-07T05:00:00.000Z to 2027-02-08")
+    );
+
+    changes(
+        bucket.path(),
+        5,
+        &day(4).into_iter().chain([(3, 0)]).collect(),
+    );
+    assert!(report().findings.is_empty() && report().json().contains(r#""old-image": 1"#));
+}
+
+#[test]
+fn shards_divide_the_differences_and_a_damaged_export_gives_no_repair() {
+    let bucket = tempdir().unwrap();
+    let first = full(bucket.path(), 1, Format::Ion, 0, &table(100));
+    let last = full(
+        bucket.path(),
+        2,
+        Format::DynamoDbJson,
+        0,
+        &(20..110).map(|key| (key, key * 10 + key / 95)).collect(),
+    );
+    let file = bucket.path().join("repair.jsonl");
+    let repair = |shard: &str| {
+        let [first, last, path] = [&first, &last, &file].map(|path| path.to_str().unwrap());
+        let ended = lookback(&[
+            "verify-export",
+            first,
+            "--against",
+            last,
+            "--key",
+            "pk",
+            "--shard",
+            shard,
+            "--repair",
+            path,
+        ]);
+        assert_eq!(ended.status, Some(1), "{}", ended.err);
+        let text = fs::read_to_string(&file).ok()?;
+        fs::remove_file(&file).unwrap();
+        Some(
+            text.lines()
+                .map(|line| serde_json::from_str(line).unwrap())
+                .collect::<Vec<Value>>(),
+        )
+    };
+    let whole = repair("0/1").unwrap();
+    assert_eq!(
+        ["PutRequest", "DeleteRequest"]
+            .map(|kind| whole.iter().filter_map(|it| it.get(kind)).count()),
+        [25, 10]
+    );
+    let parts = ["0/3", "1/3", "2/3"]
+        .map(|shard| repair(shard).unwrap())
+        .concat();
+    assert!(parts.len() == whole.len() && whole.iter().all(|request| parts.contains(request)));
+
+    fs::remove_file(&objects(&first.join("data"))[0]).unwrap();
+    assert_eq!(repair("0/1"), None);
+}

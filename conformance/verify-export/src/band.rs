@@ -1,0 +1,279 @@
+//! Judges the keys in which a restored table differs from a full export of the same instant.
+//!
+//! A restore may read each item at any instant of a band. Incremental exports show the table at several *cuts* in and around
+//! that band. Their periods share one end, the *base*, and have their cut at the other: a period lasts at least 15 minutes.
+//!
+//! A change that is undone within a period may leave no record (EXPORT-INCR-015, -018). So a difference without a record is
+//! only a violation if the table shows no sign of such changes.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use indicatif::ProgressBar;
+use lookback_command::CommandError;
+use lookback_formats::manifest::{ExportKind, View};
+use lookback_formats::verify::Digest;
+use tokio::runtime::Handle;
+
+use crate::compare::{DifferenceKind, KeyDifference, Side};
+use crate::finding::Findings;
+use crate::inputs::Loader;
+use crate::lookup::{self, Difference};
+use crate::scan::Scan;
+use crate::spill::RecordDigests;
+use crate::{Extras, Options, Verified, pool};
+
+/// The full export and the table have the numbers 0 and 1.
+const FIRST_CUT: u16 = 2;
+
+/// The band of a restore, and the incremental exports around it. Instants are microseconds since the Unix epoch.
+#[derive(Clone, Debug)]
+pub struct Band {
+    /// The instants at which the restore may have read an item. Both ends must be cuts.
+    pub instants_us: RangeInclusive<i64>,
+    /// The end that all periods share.
+    pub base_us: i64,
+    /// The other end of each period, with the location of its export.
+    pub cuts: Vec<(i64, String)>,
+}
+
+/// What became of the differing keys.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Judgement {
+    /// Keys whose restored state is one that the table had within the band.
+    pub explained: u64,
+    /// Keys that may have had the restored state between two cuts.
+    pub undecided: u64,
+    /// Keys that were not written within the band.
+    pub violations: u64,
+    /// How many of the violations rest on the absence of a record.
+    pub unrecorded: u64,
+    /// The first violations, or else the first undecided keys.
+    pub examples: Vec<Difference>,
+}
+
+#[derive(Default)]
+struct Tally {
+    count: u64,
+    kept: BTreeSet<KeyDifference>,
+}
+
+/// The judgement of one key, before the signs of the whole table are known.
+#[derive(Default)]
+struct Tallies {
+    explained: Tally,
+    undecided: Tally,
+    violations: Tally,
+    /// No record, and the item should not exist.
+    unrecorded_absent: Tally,
+    /// No record, and the item should exist.
+    unrecorded_present: Tally,
+    /// No record, and only the full export has the item. That export has a band too, and may have caught a short-lived item.
+    unrecorded_missing: Tally,
+    /// Whether any key has lost its record.
+    has_lost_records: bool,
+    /// Whether items may have been created and deleted between two cuts.
+    may_hide_items: bool,
+    /// Whether a change to an existing item was undone and lost its record.
+    may_hide_changes: bool,
+}
+
+struct Judge<'j> {
+    band: &'j Band,
+    /// The numbers of the exports whose cuts are within the band, by increasing distance from the base.
+    inside: Vec<u16>,
+    kept_max: usize,
+    tallies: Tallies,
+}
+
+impl Verified {
+    /// Judges the differences between a full export and a table, which [`Extras::keeps_differences`] has kept. This blocks.
+    ///
+    /// # Errors
+    /// An incremental export cannot be read, is damaged, or is of another period.
+    pub fn judge(
+        self,
+        mut band: Band,
+        options: &Options,
+        extras: &Extras,
+        runtime: &Handle,
+    ) -> Result<Judgement, CommandError> {
+        let (Some(differing), Some(table), [_]) = (
+            &self.differing,
+            &self.sides.last_table,
+            self.sides.exports.as_slice(),
+        ) else {
+            return Err(CommandError(
+                "only the differences between one export and a table can be judged".to_owned(),
+            ));
+        };
+        band.cuts
+            .sort_by_key(|(cut_us, _)| cut_us.abs_diff(band.base_us));
+        let (findings, bar, key) = (
+            Findings::new(1),
+            ProgressBar::hidden(),
+            Some(&table.scan.key),
+        );
+        let loader = Loader {
+            options,
+            extras,
+            runtime,
+            findings: &findings,
+        };
+        let mut exports = Vec::new();
+        for (cut_us, location) in &band.cuts {
+            let period = (band.base_us.min(*cut_us), band.base_us.max(*cut_us));
+            let export = loader.single(location)?.filter(|export| {
+                matches!(export.kind, ExportKind::Incremental { from, to, view: View::NewAndOldImages } if (from.0, to.0) == period)
+            });
+            exports.push(export.ok_or_else(|| {
+                CommandError(format!(
+                    "{location} is not the incremental export that was requested"
+                ))
+            })?);
+        }
+        let mut scan =
+            Scan::new(&exports, key, differing, &findings, &bar).within(FIRST_CUT, extras);
+        scan.has_times_as_lines = true;
+        pool::run(&scan, scan.files(), options.threads.get())?;
+        if let Some(finding) = findings.finish().1.first() {
+            return Err(CommandError(format!(
+                "{} is damaged ({})",
+                finding.object,
+                finding.check.name()
+            )));
+        }
+        let inside = (FIRST_CUT..)
+            .zip(&band.cuts)
+            .filter(|(_, (cut_us, _))| band.instants_us.contains(cut_us));
+        let mut judge = Judge {
+            band: &band,
+            inside: inside.map(|(number, _)| number).collect(),
+            kept_max: options.differences_max,
+            tallies: Tallies::default(),
+        };
+        differing.for_each_key(&mut |records| {
+            judge.key(records);
+            Ok(())
+        })?;
+        let (mut judgement, kept) = judge.tallies.finish();
+        judgement.examples = lookup::describe(
+            &self.sides,
+            key,
+            &kept.into_iter().take(options.differences_max).collect(),
+        )?;
+        Ok(judgement)
+    }
+}
+
+impl Judge<'_> {
+    /// The item's state at the base and at the cut of a record.
+    fn states(&self, change: &RecordDigests) -> (Option<Digest>, Option<Digest>) {
+        if self.band.base_us < *self.band.instants_us.start() {
+            (change.old, change.new)
+        } else {
+            (change.new, change.old)
+        }
+    }
+
+    fn key(&mut self, records: &[RecordDigests]) {
+        let record = |number: u16| records.iter().find(|record| record.spot.export == number);
+        let (exported, restored) = (record(0), record(1));
+        let nearest = records
+            .iter()
+            .find(|record| record.spot.export >= FIRST_CUT);
+        let base = nearest.map_or(exported.and_then(|it| it.new), |change| {
+            self.states(change).0
+        });
+        let states: BTreeSet<_> = self
+            .inside
+            .iter()
+            .map(|number| record(*number).map_or(base, |change| self.states(change).1))
+            .collect();
+        let mut last_writes_us = self
+            .inside
+            .iter()
+            .filter_map(|number| Some(record(*number)?.spot.line.cast_signed()));
+        let is_written =
+            states.len() > 1 || last_writes_us.any(|at_us| at_us >= *self.band.instants_us.start());
+        // A longer period covers every write of a shorter one.
+        let end = FIRST_CUT + self.band.cuts.len() as u16;
+        let has_lost_record = nearest.is_some_and(|nearest| {
+            (nearest.spot.export..end).any(|number| record(number).is_none())
+        });
+        let tallies = &mut self.tallies;
+        tallies.has_lost_records |= has_lost_record;
+        tallies.may_hide_items |= is_written || has_lost_record;
+        tallies.may_hide_changes |= has_lost_record && base.is_some();
+
+        let (kind, key) = match (exported, restored) {
+            (None, None) => return,
+            (Some(one), None) => (DifferenceKind::Missing, one.key),
+            (None, Some(one)) => (DifferenceKind::Unexpected, one.key),
+            (Some(one), Some(_)) => (DifferenceKind::Differs, one.key),
+        };
+        let tally = if states.contains(&restored.and_then(|it| it.new)) {
+            &mut tallies.explained
+        } else if is_written {
+            &mut tallies.undecided
+        } else if self
+            .inside
+            .last()
+            .is_some_and(|number| record(*number).is_some())
+        {
+            // The period covers the whole band, and its last write precedes the band.
+            &mut tallies.violations
+        } else if nearest.is_none() && restored.is_none() {
+            &mut tallies.unrecorded_missing
+        } else if base.is_some() {
+            &mut tallies.unrecorded_present
+        } else {
+            &mut tallies.unrecorded_absent
+        };
+        tally.count += 1;
+        if tally.kept.len() < self.kept_max {
+            let position = |record: &RecordDigests| (record.spot, Side::New);
+            tally.kept.insert(KeyDifference {
+                key,
+                kind,
+                expected: exported.map(position),
+                found: restored.map(position),
+            });
+        }
+    }
+}
+
+impl Tallies {
+    fn finish(mut self) -> (Judgement, BTreeSet<KeyDifference>) {
+        let recorded = self.violations.count;
+        for (tally, is_doubtful) in [
+            (self.unrecorded_absent, self.may_hide_items),
+            (self.unrecorded_missing, self.has_lost_records),
+            (self.unrecorded_present, self.may_hide_changes),
+        ] {
+            let total = if is_doubtful {
+                &mut self.undecided
+            } else {
+                &mut self.violations
+            };
+            total.count += tally.count;
+            total.kept.extend(tally.kept);
+        }
+        let judgement = Judgement {
+            explained: self.explained.count,
+            undecided: self.undecided.count,
+            violations: self.violations.count,
+            unrecorded: self.violations.count - recorded,
+            examples: Vec::new(),
+        };
+        (
+            judgement,
+            if self.violations.count > 0 {
+                self.violations.kept
+            } else {
+                self.undecided.kept
+            },
+        )
+    }
+}

@@ -1,0 +1,66 @@
+//! Stops the threads of a verification after an interrupt, or after one of them has failed.
+
+use std::sync::OnceLock;
+use std::thread;
+
+use lookback_command::CommandError;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+/// A flag that all its clones share.
+#[derive(Clone, Debug, Default)]
+pub struct Cancel(watch::Sender<bool>);
+
+fn cancelled() -> CommandError {
+    CommandError("the comparison was cancelled".to_owned())
+}
+
+impl Cancel {
+    /// Makes the work end soon, with an error.
+    pub fn cancel(&self) {
+        self.0.send_replace(true);
+    }
+
+    pub(crate) fn check(&self) -> Result<(), CommandError> {
+        if *self.0.borrow() {
+            Err(cancelled())
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(crate) fn block_on<T>(
+        &self,
+        runtime: &Handle,
+        work: impl Future<Output = T>,
+    ) -> Result<T, CommandError> {
+        let mut flag = self.0.subscribe();
+        runtime.block_on(async {
+            tokio::select! {
+                biased;
+                _ = flag.wait_for(|is_set| *is_set) => Err(cancelled()),
+                result = work => Ok(result),
+            }
+        })
+    }
+
+    /// Runs each job on a thread of its own. The first error cancels the others and is returned.
+    pub(crate) fn in_parallel<J: Send>(
+        &self,
+        jobs: impl Iterator<Item = J>,
+        run: impl Fn(J) -> Result<(), CommandError> + Sync,
+    ) -> Result<(), CommandError> {
+        let cause = OnceLock::new();
+        thread::scope(|scope| {
+            for job in jobs {
+                scope.spawn(|| {
+                    if let Some(error) = run(job).err().filter(|error| error.0 != cancelled().0) {
+                        cause.get_or_init(|| error);
+                        self.cancel();
+                    }
+                });
+            }
+        });
+        cause.into_inner().map_or_else(|| self.check(), Err)
+    }
+}

@@ -1,0 +1,213 @@
+//! Divides the reading among jobs. Each stores the digests of its data files and Scan segments in a shared folder, and a last
+//! run compares them.
+//!
+//! Part K consists of `K.digests`, a file of keys for each of its segments, and `K.json`, which is written last.
+
+use std::fs::{self, File};
+use std::io::{self, BufReader, Read, Seek, Write};
+use std::path::{Path, PathBuf};
+
+use lookback_command::{CommandError, Shard};
+use lookback_formats::laws::KeyNames;
+use serde::{Deserialize, Serialize};
+
+use crate::report::ExportReport;
+use crate::sides::Sides;
+use crate::spill::{PARTS, Spill, Writer};
+
+/// Changes with the digests or their encoding.
+const VERSION: u32 = 1;
+/// The last run keeps a file open for each segment of each part.
+const PARTS_MAX: u64 = 1_000;
+
+#[derive(Serialize, Deserialize)]
+struct Index {
+    /// What all parts must agree on.
+    subject: String,
+    part: u64,
+    parts: u64,
+    entries: u64,
+    /// For each side: records, stored bytes and decompressed bytes.
+    totals: Vec<[u64; 3]>,
+    /// The side and the number of each segment.
+    segments: Vec<(u16, u32)>,
+}
+
+/// K and N. Beyond the limit, N is only known to be too large.
+pub fn numbers(shard: Shard) -> (u64, u64) {
+    let mut numbers = (0..2 * PARTS_MAX).filter(|number| shard.contains(*number));
+    let part = numbers.next().unwrap_or_default();
+    (part, numbers.next().map_or(u64::MAX, |next| next - part))
+}
+
+pub struct PartFolder<'p, const N: usize> {
+    pub folder: &'p Path,
+    pub sides: &'p Sides,
+    pub key: Option<&'p KeyNames>,
+    pub spill: &'p Spill<N>,
+}
+
+/// Removes an earlier result of this job, so that a failure cannot leave it standing.
+pub fn begin(folder: &Path, shard: Shard) -> Result<(), CommandError> {
+    let (part, parts) = numbers(shard);
+    if parts > PARTS_MAX {
+        return Err(CommandError(format!(
+            "--parts takes at most {PARTS_MAX} shards"
+        )));
+    }
+    match fs::create_dir_all(folder)
+        .and_then(|()| fs::remove_file(folder.join(format!("{part}.json"))))
+    {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(cannot_write(folder, &error)),
+        _ => Ok(()),
+    }
+}
+
+fn cannot_write(folder: &Path, error: &io::Error) -> CommandError {
+    CommandError(format!(
+        "cannot write to {}: {error}; give --parts another folder",
+        folder.display()
+    ))
+}
+
+impl<const N: usize> PartFolder<'_, N> {
+    fn subject(&self) -> String {
+        let exports: Vec<_> = self
+            .sides
+            .exports
+            .iter()
+            .map(|export| &export.summary.export_arn)
+            .collect();
+        let tables: Vec<_> = self
+            .sides
+            .tables()
+            .map(|(number, table)| {
+                (
+                    number,
+                    &table.scan.name,
+                    &table.scan.id,
+                    table.scan.segments_used(),
+                )
+            })
+            .collect();
+        serde_json::json!([
+            VERSION,
+            N,
+            exports,
+            tables,
+            self.key.map(|key| Vec::from_iter(key.iter()))
+        ])
+        .to_string()
+    }
+
+    fn keys_path(&self, side: u16, segment: u32) -> PathBuf {
+        self.folder
+            .join(format!("side-{side}-segment-{segment}.keys"))
+    }
+
+    pub fn store(&self, shard: Shard, reports: &[ExportReport]) -> Result<(), CommandError> {
+        let (part, parts) = numbers(shard);
+        let totals = reports
+            .iter()
+            .filter_map(|it| it.read.as_ref())
+            .map(|it| [it.records, it.stored_bytes, it.plain_bytes])
+            .collect();
+        let entries = (0..PARTS).map(|number| self.spill.entries(number)).sum();
+        self.write(Index {
+            subject: self.subject(),
+            part,
+            parts,
+            entries,
+            totals,
+            segments: Vec::new(),
+        })
+        .map_err(|error| cannot_write(self.folder, &error))
+    }
+
+    fn write(&self, mut index: Index) -> io::Result<()> {
+        let mut digests = File::create(self.folder.join(format!("{}.digests", index.part)))?;
+        for number in 0..PARTS {
+            self.spill
+                .drain(number, |block| Ok(digests.write_all(block.as_flattened())?))
+                .map_err(|error| error.0)?;
+        }
+        digests.sync_all()?;
+        for (side, table) in self.sides.tables() {
+            for (segment, keys) in table.key_files().iter_mut() {
+                keys.rewind()?;
+                io::copy(keys, &mut File::create(self.keys_path(side, *segment))?)?;
+                index.segments.push((side, *segment));
+            }
+        }
+        lookback_command::replace(
+            &self.folder.join(format!("{}.json", index.part)),
+            &serde_json::to_vec(&index)?,
+        )
+        .map(drop)
+    }
+
+    /// Loads every part, and adds its totals to `reports`.
+    pub fn join(&self, reports: &mut [ExportReport]) -> Result<(), CommandError> {
+        let mut parts = None;
+        for part in 0..PARTS_MAX {
+            let index = self.read(part, parts).map_err(|error| {
+                CommandError(format!("part {part} in {} cannot be used: {error}; run the same command with --shard {part}/N", self.folder.display()))
+            })?;
+            for (read, totals) in reports
+                .iter_mut()
+                .filter_map(|it| it.read.as_mut())
+                .zip(index.totals)
+            {
+                for (sum, more) in [
+                    &mut read.records,
+                    &mut read.stored_bytes,
+                    &mut read.plain_bytes,
+                ]
+                .into_iter()
+                .zip(totals)
+                {
+                    *sum = sum.saturating_add(more);
+                }
+            }
+            if *parts.insert(index.parts) == part + 1 {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn read(&self, part: u64, parts: Option<u64>) -> io::Result<Index> {
+        let index: Index = serde_json::from_str(&lookback_command::read(
+            &self.folder.join(format!("{part}.json")),
+        )?)?;
+        if index.subject != self.subject()
+            || index.part != part
+            || !(2..=PARTS_MAX).contains(&index.parts)
+            || parts.is_some_and(|parts| parts != index.parts)
+        {
+            return Err(io::Error::other("it was made from other inputs or options"));
+        }
+        let digests = File::open(self.folder.join(format!("{part}.digests")))?;
+        if index.entries.checked_mul(N as u64) != Some(digests.metadata()?.len()) {
+            return Err(io::Error::other("its file of digests has the wrong size"));
+        }
+        let (mut digests, mut writer, mut entry) = (
+            BufReader::with_capacity(1 << 20, digests),
+            Writer::new(self.spill),
+            [0; N],
+        );
+        for _ in 0..index.entries {
+            digests.read_exact(&mut entry)?;
+            writer.put(entry).map_err(io::Error::other)?;
+        }
+        writer.finish().map_err(io::Error::other)?;
+        for (side, segment) in &index.segments {
+            if let Some(table) = self.sides.table(*side) {
+                table
+                    .key_files()
+                    .insert(*segment, File::open(self.keys_path(*side, *segment))?);
+            }
+        }
+        Ok(index)
+    }
+}

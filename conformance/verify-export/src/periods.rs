@@ -1,0 +1,244 @@
+//! Orders the sides of a comparison, and checks that their periods fit together.
+
+use lookback_command::CommandError;
+use lookback_formats::manifest::{ExportKind, ManifestTime, View};
+
+use crate::compare::Relation;
+use crate::finding::{Check, Finding, Findings};
+use crate::manifests::Export;
+use crate::overlap::{self, Join};
+use crate::sides::Sides;
+
+/// Instants that a user gave in whole seconds may differ from those of a manifest by as much.
+const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
+
+/// Sorts the incremental exports, and returns the relation to check, if any, with notes for the report.
+pub fn relate(
+    sides: &mut Sides,
+    has_against: bool,
+    findings: &Findings,
+) -> Result<(Option<Relation>, Vec<String>), CommandError> {
+    if !has_against && sides.exports.len() < 2 {
+        return Ok((None, Vec::new()));
+    }
+    let ends_with_export = has_against && sides.last_table.is_none();
+    let end = sides
+        .exports
+        .len()
+        .saturating_sub(usize::from(ends_with_export));
+    sides
+        .exports
+        .get_mut(1..end)
+        .unwrap_or_default()
+        .sort_by_key(|export| export.kind.ends());
+    if ends_with_export && sides.first_table.is_none() {
+        let law = Relation::of(&sides.exports).map_err(CommandError)?;
+        return Ok((Some(law), check_periods(sides, law)?));
+    }
+    if !sides
+        .exports
+        .iter()
+        .enumerate()
+        .all(|(number, export)| export.kind.is_incremental() == (number > 0))
+    {
+        let rule = "give one full export, and only incremental ones by --incremental";
+        return match has_against {
+            true => Err(CommandError(format!(
+                "these exports cannot be compared with a table: {rule}"
+            ))),
+            false => Ok((
+                None,
+                vec![format!(
+                    "each export is checked by itself, not for gaps and old images: for that, {rule}"
+                )],
+            )),
+        };
+    }
+    sides.is_open = !has_against;
+    check_open_end(sides, findings)
+}
+
+/// Checks a full export and its incremental ones, after which comes a table or nothing.
+fn check_open_end(
+    sides: &Sides,
+    findings: &Findings,
+) -> Result<(Option<Relation>, Vec<String>), CommandError> {
+    let Some(first) = sides.exports.first() else {
+        return Ok((
+            Some(Relation::LaterFull),
+            vec!["a Scan is no snapshot: writes to either table make them differ".to_owned()],
+        ));
+    };
+    let shown = |export: &Export| export.objects.shown(&export.folder);
+    if let Some(other) = sides
+        .exports
+        .iter()
+        .find(|export| export.summary.table_id != first.summary.table_id)
+    {
+        return Err(CommandError(format!(
+            "{} and {} are of different tables; name the exports of one table by --incremental",
+            shown(first),
+            shown(other)
+        )));
+    }
+    let Coverage {
+        reached,
+        gaps,
+        mut notes,
+    } = Coverage::of(sides, first, sides.exports.len());
+    let mut law = Some(Relation::LaterFull);
+    for (export, from, to) in gaps {
+        if sides.is_open {
+            law = None;
+            findings.note("old images are not compared in a chain with a gap".to_owned());
+            let what = format!("follows a gap: no export covers {from} to {to}");
+            findings.add(Finding {
+                export: export.number,
+                order: 0,
+                line: None,
+                offset: None,
+                check: Check::Layout,
+                object: shown(export),
+                what,
+            });
+        } else {
+            return Err(gap(from, to));
+        }
+    }
+    if !sides.is_open {
+        notes.push(format!(
+            "the exported state is that of {reached}: later writes to the table make them differ"
+        ));
+        return Ok((law, notes));
+    }
+    notes.push(format!(
+        "the chain ends at {reached}; a lost last change of an item only shows with --against"
+    ));
+    if sides.exports.iter().any(|export| {
+        matches!(
+            export.kind,
+            ExportKind::Incremental {
+                view: View::NewImage,
+                ..
+            }
+        )
+    }) {
+        notes.push("exports with NEW_IMAGE have no old images to compare".to_owned());
+    }
+    Ok((law, notes))
+}
+
+/// The time that a chain covers.
+struct Coverage<'s> {
+    reached: ManifestTime,
+    /// Each uncovered period, with the export after it.
+    gaps: Vec<(&'s Export, ManifestTime, ManifestTime)>,
+    notes: Vec<String>,
+}
+
+impl<'s> Coverage<'s> {
+    /// Follows the exports from `first` up to the one before `end`.
+    fn of(sides: &'s Sides, first: &Export, end: usize) -> Self {
+        let (mut reached, mut gaps, mut notes) = (first.kind.ends(), Vec::new(), Vec::new());
+        for (export, join) in sides
+            .exports
+            .iter()
+            .zip(overlap::joins(&sides.kinds()))
+            .take(end)
+            .skip(1)
+        {
+            let ExportKind::Incremental { from, to, .. } = export.kind else {
+                continue;
+            };
+            match join {
+            Join::Adjoins => {}
+            Join::Overlaps => notes.push(format!("periods overlap from {from} to {reached}: the old images of {from} are not compared")),
+            Join::Redundant => {
+                notes.push(format!("other exports cover {from} to {to}: the export of that period is checked, but not applied"));
+                continue;
+            }
+        }
+            if from > reached {
+                gaps.push((export, reached, from));
+            }
+            reached = reached.max(to);
+        }
+        Self {
+            reached,
+            gaps,
+            notes,
+        }
+    }
+}
+
+/// Checks that the periods cover the time from the first export to the last without a gap. Returns notes for the report.
+fn check_periods(sides: &Sides, law: Relation) -> Result<Vec<String>, CommandError> {
+    let exports = &sides.exports;
+    let mut notes = Vec::new();
+    let (Some(first), Some(last)) = (exports.first(), exports.last()) else {
+        return Ok(notes);
+    };
+    let between = exports.get(1..exports.len() - 1).unwrap_or_default();
+    if law == Relation::LaterFull && between.is_empty() {
+        if first.kind.ends() != last.kind.ends() {
+            notes.push(format!(
+                "the exports are of {} and of {}: what was written between them makes them differ",
+                first.kind.ends(),
+                last.kind.ends()
+            ));
+        }
+        return Ok(notes);
+    }
+    let Coverage {
+        reached,
+        gaps,
+        mut notes,
+    } = Coverage::of(sides, first, exports.len() - 1);
+    if let Some((_, from, to)) = gaps
+        .into_iter()
+        .find(|(_, from, to)| to.0 - from.0 > TOLERANCE_US)
+    {
+        return Err(gap(from, to));
+    }
+    let end = last.kind.ends();
+    if (end.0 - reached.0).abs() > TOLERANCE_US {
+        return Err(if end > reached {
+            gap(reached, end)
+        } else {
+            CommandError(format!(
+                "the incremental exports end at {reached}, after the last export, which is of {end}: leave out what is \
+                 later"
+            ))
+        });
+    }
+    if end != reached {
+        notes.push(format!(
+            "the incremental exports end at {reached}, and the last export is of {end}: what was written in this \
+             second may differ"
+        ));
+    }
+    if let (
+        Relation::Composed(_),
+        ExportKind::Incremental { from, .. },
+        ExportKind::Incremental { from: whole, .. },
+    ) = (law, first.kind, last.kind)
+        && from != whole
+    {
+        return Err(CommandError(format!(
+            "the first export begins at {from}, and the last one at {whole}: they must begin at the same instant"
+        )));
+    }
+    let of_one_table = exports
+        .iter()
+        .all(|export| export.summary.table_id == first.summary.table_id);
+    if !of_one_table {
+        notes.push("the exports are not all of the same table".to_owned());
+    }
+    Ok(notes)
+}
+
+fn gap(from: ManifestTime, to: ManifestTime) -> CommandError {
+    CommandError(format!(
+        "no export covers {from} to {to}: give the incremental export of that period by --incremental"
+    ))
+}

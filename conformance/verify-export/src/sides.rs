@@ -1,0 +1,191 @@
+//! The inputs of a comparison, numbered in order: exports, with a table before or after them.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{BufReader, BufWriter, Seek, SeekFrom, Write};
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use lookback_command::CommandError;
+use lookback_formats::manifest::{ExportKind, ManifestTime};
+use lookback_protocol::value::Item;
+use lookback_protocol::wire::item_from_wire;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::runtime::Handle;
+
+use crate::Extras;
+use crate::manifests::Export;
+use crate::scan::is_in_shard;
+use crate::spill::{RecordDigests, RecordPosition, Spill, SpillError, Writer, temporary_file};
+use crate::table::TableScan;
+
+#[derive(Default)]
+pub struct Sides {
+    pub first_table: Option<TableSide>,
+    pub exports: Vec<Export>,
+    pub last_table: Option<TableSide>,
+    /// Whether nothing follows the incremental exports, so that only their old images can be compared.
+    pub is_open: bool,
+}
+
+impl Sides {
+    pub fn of(exports: &[Export]) -> Self {
+        Self {
+            exports: exports.to_vec(),
+            ..Self::default()
+        }
+    }
+
+    /// The number of the first export.
+    pub fn offset(&self) -> u16 {
+        u16::from(self.first_table.is_some())
+    }
+
+    /// A table counts as a full export of the present, and so does the missing end of an open chain.
+    pub fn kinds(&self) -> Vec<ExportKind> {
+        let present = ExportKind::Full {
+            at: ManifestTime(i64::MAX),
+        };
+        let first = self.first_table.iter().map(|_| present);
+        let last = (self.is_open || self.last_table.is_some()).then_some(present);
+        first
+            .chain(self.exports.iter().map(|export| export.kind))
+            .chain(last)
+            .collect()
+    }
+
+    pub fn tables(&self) -> impl Iterator<Item = (u16, &TableSide)> {
+        let last = self.offset() + self.exports.len() as u16;
+        let first = self.first_table.iter().map(|table| (0, table));
+        first.chain(self.last_table.iter().map(move |table| (last, table)))
+    }
+
+    pub fn table(&self, number: u16) -> Option<&TableSide> {
+        self.tables()
+            .find(|(own, _)| *own == number)
+            .map(|(_, table)| table)
+    }
+
+    pub fn export(&self, number: u16) -> Option<&Export> {
+        self.exports
+            .get(usize::from(number.checked_sub(self.offset())?))
+    }
+
+    /// The data file or table that a record is in.
+    pub fn object(&self, position: RecordPosition) -> String {
+        let file = self
+            .export(position.export)
+            .and_then(|export| export.files.get(position.file as usize));
+        let table = || {
+            self.table(position.export)
+                .map(|table| table.scan.location())
+        };
+        file.map(|file| file.shown.clone())
+            .or_else(table)
+            .unwrap_or_default()
+    }
+}
+
+/// A table in a comparison. Its keys go to one temporary file for each segment, so that differing items can be fetched
+/// without a second Scan. In its positions, `file` is the segment and `line` is the key's byte offset.
+pub struct TableSide {
+    pub scan: TableScan,
+    runtime: Handle,
+    keys: Mutex<BTreeMap<u32, File>>,
+}
+
+impl TableSide {
+    pub fn new(scan: TableScan, runtime: &Handle) -> Self {
+        Self {
+            scan,
+            runtime: runtime.clone(),
+            keys: Mutex::default(),
+        }
+    }
+
+    pub fn read_into<const N: usize>(
+        &self,
+        spill: &Spill<N>,
+        number: u16,
+        folder: Option<&Path>,
+        extras: &Extras,
+    ) -> Result<(), CommandError> {
+        self.scan.run(
+            extras.read_shard(),
+            &self.runtime,
+            &extras.cancel,
+            |segment| {
+                let mut keys = BufWriter::with_capacity(64 * 1024, temporary_file(folder)?);
+                let (mut writer, mut text) = (Writer::new(spill), String::new());
+                let mut spot = RecordPosition {
+                    export: number,
+                    file: segment.number,
+                    line: 0,
+                };
+                segment.for_each(|item| {
+                    let (key, _) = item.key(&self.scan.key).ok_or_else(|| {
+                        CommandError(format!(
+                            "the table {} returns an item without a valid key",
+                            self.scan.name
+                        ))
+                    })?;
+                    if !is_in_shard(extras.key_shard(), key) {
+                        return Ok(());
+                    }
+                    writer.put(
+                        RecordDigests {
+                            key,
+                            spot,
+                            old: None,
+                            new: Some(item.digest()),
+                        }
+                        .to_bytes(),
+                    )?;
+                    text.clear();
+                    item.write_key(&self.scan.key, &mut text);
+                    spot.line += text.len() as u64;
+                    Ok(keys.write_all(text.as_bytes()).map_err(SpillError::from)?)
+                })?;
+                let file = keys
+                    .into_inner()
+                    .map_err(|error| SpillError::from(error.into_error()))?;
+                self.key_files().insert(segment.number, file);
+                Ok(writer.finish()?)
+            },
+        )
+    }
+
+    pub fn key_files(&self) -> MutexGuard<'_, BTreeMap<u32, File>> {
+        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The key at a position, in DynamoDB JSON.
+    pub fn key(&self, position: RecordPosition) -> Result<Value, SpillError> {
+        let files = self.key_files();
+        let mut file = files
+            .get(&position.file)
+            .ok_or_else(|| std::io::Error::other("a file of keys is missing"))?;
+        file.seek(SeekFrom::Start(position.line))?;
+        let mut reader = serde_json::Deserializer::from_reader(BufReader::with_capacity(256, file));
+        Ok(Value::deserialize(&mut reader).map_err(std::io::Error::from)?)
+    }
+
+    /// The present state of the item at a position.
+    pub fn item(&self, position: RecordPosition) -> Result<Option<Item>, CommandError> {
+        let item = self.runtime.block_on(self.scan.get(&self.key(position)?))?;
+        if let Some(rate) = self.scan.units_per_s {
+            let units = item.as_ref().map_or(1, |item| {
+                lookback_protocol::value::item_size_bytes(item).div_ceil(4096)
+            });
+            std::thread::sleep(std::time::Duration::from_secs(units as u64) / rate.get());
+        }
+        Ok(item)
+    }
+
+    /// As [`Self::item`], but only the key if the item has been deleted since the Scan.
+    pub fn item_or_key(&self, position: RecordPosition) -> Result<Option<Item>, CommandError> {
+        let key = serde_json::from_value(self.key(position)?).ok();
+        Ok(self.item(position)?.or_else(|| item_from_wire(key?).ok()))
+    }
+}

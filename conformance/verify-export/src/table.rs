@@ -1,0 +1,351 @@
+//! Reads a table or an index with a parallel Scan.
+
+use std::num::NonZero;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use lookback_client::pagination::Cursors;
+use lookback_client::retry::Backoff;
+use lookback_client::{Answer, RawAnswer, Request, Target};
+use lookback_command::{CommandError, Shard};
+use lookback_formats::laws::KeyNames;
+use lookback_formats::verify::JsonItem;
+use lookback_protocol::value::Item;
+use lookback_protocol::wire::{WireItem, item_from_wire};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use tokio::runtime::Handle;
+
+use crate::cancel::Cancel;
+
+/// What a location starts with if it names a table.
+pub const SCHEME: &str = "dynamodb://";
+/// The read units per second that one segment is expected to reach.
+const SEGMENT_UNITS_PER_S: u32 = 1_000;
+/// The size of a strongly consistent read unit.
+const UNIT_BYTES: f64 = 4096.0;
+/// How long a throttled request is retried. A table with little capacity needs minutes to pay for one page.
+const THROTTLED_MAX: Duration = Duration::from_secs(600);
+
+/// A callback for every item of a Scan.
+pub type ItemObserver = Arc<dyn Fn(&JsonItem<'_>) + Send + Sync>;
+
+/// A table, and how to read it.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct TableScan {
+    /// The service.
+    pub target: Arc<dyn Target>,
+    /// The table's name.
+    pub name: String,
+    /// Its TableId, which tells it from an earlier table of that name.
+    pub(crate) id: Option<Value>,
+    /// The table's key.
+    pub key: KeyNames,
+    /// An index to read instead of the table.
+    pub index: Option<String>,
+    /// How many segments are read at once.
+    pub segments: NonZero<u32>,
+    /// The limit of read units per second, for all segments together.
+    pub units_per_s: Option<NonZero<u32>>,
+    /// Sees every item.
+    pub observer: Option<ItemObserver>,
+    /// How many items have been read, for progress reports.
+    pub items_read: Arc<AtomicU64>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Page<'b> {
+    #[serde(borrow)]
+    items: Vec<&'b RawValue>,
+    last_evaluated_key: Option<Value>,
+    consumed_capacity: Option<Value>,
+}
+
+/// The key in a description that has a KeySchema.
+pub fn key_of(description: &Value) -> Option<KeyNames> {
+    let name = |role: &str| {
+        let mut elements = description.get("KeySchema")?.as_array()?.iter();
+        let element = elements.find(|it| it.get("KeyType").is_some_and(|it| it == role))?;
+        Some(element.get("AttributeName")?.as_str()?.to_owned())
+    };
+    Some(KeyNames {
+        hash: name("HASH")?,
+        range: name("RANGE"),
+    })
+}
+
+/// Sends a request that is safe to repeat, through throttles, server errors and broken connections. Unlike `retry::call`, it
+/// does not parse a successful response, and it outlasts a table's exhausted capacity.
+///
+/// # Errors
+/// No response arrived.
+pub async fn send(
+    target: &dyn Target,
+    operation: &str,
+    body: &Value,
+) -> Result<RawAnswer, CommandError> {
+    let (request, started) = (Request::of(operation, body), Instant::now());
+    let (mut backoff, mut reconnects) =
+        (Backoff::default(), Backoff::new(Duration::from_millis(100)));
+    let unreachable = |error| CommandError(format!("{operation} failed: {error}"));
+    loop {
+        let answer = match target.call(&request).await {
+            Ok(raw) if raw.status == 200 => return Ok(raw),
+            Ok(raw) => Answer::new(raw),
+            Err(error) => {
+                tokio::time::sleep(
+                    reconnects
+                        .server_error()
+                        .ok_or_else(|| unreachable(error))?,
+                )
+                .await;
+                continue;
+            }
+        };
+        if backoff
+            .retries(target, &answer)
+            .await
+            .map_err(unreachable)?
+        {
+            continue;
+        }
+        if !answer.is_throttle() || started.elapsed() > THROTTLED_MAX {
+            return Ok(answer.raw);
+        }
+        backoff = Backoff::default();
+    }
+}
+
+async fn read(
+    target: &dyn Target,
+    table: &str,
+    operation: &str,
+    body: &Value,
+) -> Result<Vec<u8>, CommandError> {
+    match send(target, operation, body).await? {
+        raw if raw.status == 200 => Ok(raw.body),
+        raw => Err(CommandError(format!(
+            "{operation} of the table {table} failed ({}); check its name, the region and the permissions",
+            Answer::new(raw).outline()
+        ))),
+    }
+}
+
+/// The parser's message is left out, since it may quote an item.
+fn invalid(table: &str, what: &str) -> CommandError {
+    CommandError(format!(
+        "the table {table} returns {what}; `lookback check` shows how the service differs from DynamoDB"
+    ))
+}
+
+impl TableScan {
+    /// Looks up the table's key.
+    ///
+    /// # Errors
+    /// The table cannot be described.
+    pub async fn open(
+        target: Arc<dyn Target>,
+        name: &str,
+        segments: NonZero<u32>,
+    ) -> Result<Self, CommandError> {
+        let body = read(
+            target.as_ref(),
+            name,
+            "DescribeTable",
+            &json!({ "TableName": name }),
+        )
+        .await?;
+        let described: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let key = described
+            .get("Table")
+            .and_then(key_of)
+            .ok_or_else(|| invalid(name, "no key schema"))?;
+        Ok(Self {
+            target,
+            name: name.to_owned(),
+            id: described.pointer("/Table/TableId").cloned(),
+            key,
+            index: None,
+            segments,
+            units_per_s: None,
+            observer: None,
+            items_read: Arc::default(),
+        })
+    }
+
+    /// The text that names this table in [`Options`](crate::Options).
+    pub fn location(&self) -> String {
+        format!("{SCHEME}{}", self.name)
+    }
+
+    /// Reads one item with a strongly consistent GetItem.
+    ///
+    /// # Errors
+    /// The request fails, or the response is invalid.
+    pub async fn get(&self, key: &Value) -> Result<Option<Item>, CommandError> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "PascalCase")]
+        struct Output {
+            item: Option<WireItem>,
+        }
+        let request = json!({ "TableName": self.name, "Key": key, "ConsistentRead": true });
+        let body = read(self.target.as_ref(), &self.name, "GetItem", &request).await?;
+        let output = serde_json::from_slice::<Output>(&body).ok();
+        let item = output.and_then(|output| output.item.map(item_from_wire).transpose().ok());
+        item.ok_or_else(|| invalid(&self.name, "an invalid item"))
+    }
+
+    /// Passes every item to the observer. This blocks.
+    ///
+    /// # Errors
+    /// A request fails, a response is invalid, or the work is cancelled.
+    pub fn observe(&self, runtime: &Handle, cancel: &Cancel) -> Result<(), CommandError> {
+        self.run(Shard::default(), runtime, cancel, |segment| {
+            segment.for_each(|_| Ok(()))
+        })
+    }
+
+    /// A low rate needs fewer segments.
+    pub(crate) fn segments_used(&self) -> u32 {
+        self.segments.get().min(
+            self.units_per_s
+                .map_or(u32::MAX, |rate| rate.get().div_ceil(SEGMENT_UNITS_PER_S)),
+        )
+    }
+
+    /// Calls `read` for each segment of a shard, on a thread of its own.
+    pub(crate) fn run(
+        &self,
+        shard: Shard,
+        runtime: &Handle,
+        cancel: &Cancel,
+        read: impl Fn(Segment<'_>) -> Result<(), CommandError> + Sync,
+    ) -> Result<(), CommandError> {
+        let total = self.segments_used() * crate::parts::numbers(shard).1 as u32;
+        let paid_until = &Mutex::new(Instant::now());
+        cancel.in_parallel(
+            (0..total).filter(|number| shard.contains(u64::from(*number))),
+            |number| {
+                read(Segment {
+                    scan: self,
+                    number,
+                    total,
+                    paid_until,
+                    runtime,
+                    cancel,
+                })
+            },
+        )
+    }
+}
+
+/// One segment of a running Scan.
+pub(crate) struct Segment<'s> {
+    scan: &'s TableScan,
+    pub number: u32,
+    total: u32,
+    /// When the units that were consumed so far fit the rate limit.
+    paid_until: &'s Mutex<Instant>,
+    runtime: &'s Handle,
+    cancel: &'s Cancel,
+}
+
+impl Segment<'_> {
+    pub fn for_each(
+        &self,
+        mut visit: impl FnMut(&JsonItem<'_>) -> Result<(), CommandError>,
+    ) -> Result<(), CommandError> {
+        let TableScan {
+            target,
+            name,
+            observer,
+            units_per_s,
+            ..
+        } = self.scan;
+        let (mut cursors, mut cursor) = (Cursors::default(), None);
+        let mut limit = units_per_s.map(|_| 1);
+        loop {
+            let request = self.request(cursor, limit);
+            let body = self
+                .cancel
+                .block_on(self.runtime, read(target.as_ref(), name, "Scan", &request))??;
+            let page: Page<'_> =
+                serde_json::from_slice(&body).map_err(|_| invalid(name, "an invalid Scan page"))?;
+            for text in &page.items {
+                let item =
+                    JsonItem::read(text.get()).ok_or_else(|| invalid(name, "an invalid item"))?;
+                observer.iter().for_each(|observer| observer(&item));
+                visit(&item)?;
+            }
+            self.scan
+                .items_read
+                .fetch_add(page.items.len() as u64, Ordering::Relaxed);
+            let Some(next) = page
+                .last_evaluated_key
+                .as_ref()
+                .filter(|key| **key != json!({}))
+            else {
+                return Ok(());
+            };
+            cursors
+                .advance(next)
+                .map_err(|endless| invalid(name, &endless.to_string()))?;
+            if let Some(rate) = units_per_s {
+                limit = Some(self.pace(f64::from(rate.get()), &page, body.len())?);
+            }
+            cursor = page.last_evaluated_key;
+        }
+    }
+
+    fn request(&self, cursor: Option<Value>, limit: Option<u32>) -> Value {
+        let is_parallel = self.total > 1;
+        let members = [
+            ("TableName", Some(json!(self.scan.name))),
+            ("IndexName", self.scan.index.clone().map(Value::from)),
+            ("ConsistentRead", Some(json!(self.scan.index.is_none()))),
+            ("Segment", is_parallel.then(|| json!(self.number))),
+            ("TotalSegments", is_parallel.then(|| json!(self.total))),
+            ("ExclusiveStartKey", cursor),
+            ("Limit", limit.map(Value::from)),
+            ("ReturnConsumedCapacity", limit.map(|_| json!("TOTAL"))),
+        ];
+        members
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?)))
+            .collect()
+    }
+
+    /// Waits until a page is paid for. Returns the Limit that makes the next page cost about one second.
+    fn pace(&self, rate: f64, page: &Page<'_>, body_bytes: usize) -> Result<u32, CommandError> {
+        let reported = page
+            .consumed_capacity
+            .as_ref()
+            .and_then(|it| it.get("CapacityUnits")?.as_f64());
+        let by_size = body_bytes as f64 / UNIT_BYTES;
+        // Some emulators report one unit for any page. JSON is rarely four times as large as its items.
+        let units = reported
+            .unwrap_or(by_size)
+            .max(by_size / 4.0)
+            .clamp(1.0, 1e5);
+        let until = {
+            let mut until = self
+                .paid_until
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
+            *until = (*until + Duration::from_secs_f64(units / rate)).max(Instant::now());
+            *until
+        };
+        self.cancel.block_on(self.runtime, async {
+            tokio::time::sleep_until(until.into()).await
+        })?;
+        let items = page.items.len() as f64;
+        Ok(
+            (items * (rate / f64::from(self.scan.segments_used()) / by_size).min(8.0)).max(1.0)
+                as u32,
+        )
+    }
+}

@@ -1,0 +1,345 @@
+//! Reads and compares the sides, and assembles the report.
+
+use std::num::NonZero;
+use std::sync::atomic::Ordering;
+
+use indicatif::ProgressBar;
+use lookback_command::CommandError;
+use lookback_formats::laws::KeyNames;
+use lookback_formats::manifest::View;
+
+use super::{Extras, Options, Verified};
+use crate::compare::{self, DifferenceKind, Differences, Relation, Subject};
+use crate::finding::Findings;
+use crate::parts::PartFolder;
+use crate::repair::RepairFile;
+use crate::report::{Comparison, ExportRead, ExportReport, Report};
+use crate::scan::Scan;
+use crate::sides::Sides;
+use crate::spill::Spill;
+use crate::{keys, lookup, pool};
+
+/// How many threads sort when a table is compared. The Scan takes far longer, and more threads need more memory.
+const TABLE_SORT_THREADS: NonZero<usize> = NonZero::<usize>::MIN.saturating_add(1);
+
+pub struct Run<'r> {
+    pub options: &'r Options,
+    pub extras: &'r Extras,
+    pub sides: Sides,
+    pub key: Option<KeyNames>,
+    pub law: Option<Relation>,
+    pub notes: Vec<String>,
+    pub findings: Findings,
+    pub bar: &'r ProgressBar,
+}
+
+impl Run<'_> {
+    /// Reads all sides at once.
+    fn read<const N: usize>(
+        &mut self,
+        spill: &Spill<N>,
+    ) -> Result<Vec<ExportReport>, CommandError> {
+        let projected = self.projected()?;
+        let Self {
+            options,
+            extras,
+            sides,
+            ..
+        } = &*self;
+        let mut scan = Scan::new(
+            &sides.exports,
+            self.key.as_ref(),
+            spill,
+            &self.findings,
+            self.bar,
+        )
+        .within(sides.offset(), extras);
+        scan.projected = projected;
+        let stored = extras
+            .parts
+            .as_deref()
+            .filter(|_| extras.stores_part().is_none());
+        let unread = sides
+            .tables()
+            .map(Some)
+            .chain([None])
+            .filter(|_| stored.is_none());
+        extras.cancel.in_parallel(unread, |table| match table {
+            Some((number, table)) => {
+                table.read_into(spill, number, options.temp_dir.as_deref(), extras)
+            }
+            None => pool::run(&scan, scan.files(), options.threads.get()),
+        })?;
+        let reports = sides
+            .exports
+            .iter()
+            .zip(scan.totals())
+            .map(|(export, totals)| ExportReport {
+                place: export.objects.shown(&export.folder),
+                read: Some(ExportRead {
+                    export_arn: export.summary.export_arn.clone(),
+                    kind: export.kind.to_string(),
+                    format: export.format.name().to_owned(),
+                    files: export.files.len() as u64,
+                    records: totals.records.load(Ordering::Relaxed),
+                    stored_bytes: totals.stored_bytes.load(Ordering::Relaxed),
+                    plain_bytes: totals.plain_bytes.load(Ordering::Relaxed),
+                }),
+            });
+        let mut reports: Vec<ExportReport> = reports.collect();
+        for (number, table) in sides.tables() {
+            let read = ExportRead {
+                kind: "table".to_owned(),
+                records: table.scan.items_read.load(Ordering::Relaxed),
+                ..ExportRead::default()
+            };
+            reports.insert(
+                usize::from(number),
+                ExportReport {
+                    place: table.scan.location(),
+                    read: Some(read),
+                },
+            );
+        }
+        if let Some(folder) = stored {
+            PartFolder {
+                folder,
+                sides,
+                key: self.key.as_ref(),
+                spill,
+            }
+            .join(&mut reports)?;
+        }
+        Ok(reports)
+    }
+
+    /// Ends a job that reads one part. A part with a finding is not stored, so that the last run cannot pass.
+    fn store<const N: usize>(
+        self,
+        folder: &std::path::Path,
+        spill: &Spill<N>,
+        exports: Vec<ExportReport>,
+    ) -> Result<Verified, CommandError> {
+        let remarks = self.findings.take_remarks();
+        let (finding_counts, findings) = self.findings.finish();
+        let (sound, shard) = (
+            finding_counts.is_empty() && !remarks.is_incomplete,
+            self.extras.shard,
+        );
+        let mut notes = Vec::from_iter(remarks.notes);
+        if sound {
+            PartFolder {
+                folder,
+                sides: &self.sides,
+                key: self.key.as_ref(),
+                spill,
+            }
+            .store(shard, &exports)?;
+            notes.push(format!("part {shard} is stored, and nothing is compared yet: after all jobs, run the same command without --shard"));
+        }
+        let key = self.key.map(|key| key.iter().map(str::to_owned).collect());
+        let report = Report {
+            sound,
+            exports,
+            key,
+            finding_counts,
+            findings,
+            comparison: None,
+            notes,
+        };
+        Ok(Verified {
+            report,
+            sides: self.sides,
+            differing: None,
+        })
+    }
+
+    pub fn execute<const N: usize>(mut self) -> Result<Verified, CommandError> {
+        let folder = self.options.temp_dir.as_deref();
+        let spill = Spill::<N>::new(folder);
+        let exports = self.read(&spill)?;
+        if let Some(folder) = self.extras.stores_part() {
+            return self.store(folder, &spill, exports);
+        }
+        self.bar.set_message("comparing");
+        let differing = (self.extras.keeps_differences || self.extras.repair.is_some())
+            .then(|| Spill::new(folder));
+        let subject = Subject {
+            sides: &self.sides,
+            has_key: self.key.is_some(),
+            law: self.law,
+            differing: differing.as_ref(),
+        };
+        let threads = match self.sides.tables().next() {
+            Some(_) => self.options.threads.min(TABLE_SORT_THREADS),
+            None => self.options.threads,
+        };
+        let differences = compare::compare_by(
+            subject,
+            &spill,
+            threads,
+            self.options.differences_max,
+            &self.findings,
+        )?;
+        self.note_undecided(&differences)?;
+        let comparison = match self.law {
+            Some(law) => Some(self.comparison(law, &differences)?),
+            None => None,
+        };
+        let full = self
+            .sides
+            .exports
+            .iter()
+            .any(|export| !export.kind.is_incremental());
+        if self.key.is_none() && full && self.options.key.is_none() {
+            self.notes.push(
+                "a full export does not contain its key: give it by --key HASH[,RANGE] to find keys that occur twice, and \
+                 to distinguish changed items from new ones"
+                    .to_owned(),
+            );
+        }
+        let remarks = self.findings.take_remarks();
+        self.notes.extend(remarks.notes);
+        let (finding_counts, findings) = self.findings.finish();
+        let holds = comparison.as_ref().is_none_or(|one| one.holds);
+        let is_intact = finding_counts.is_empty() && !remarks.is_incomplete;
+        if let (Some(path), Some(differing)) = (&self.extras.repair, &differing) {
+            // A record that could not be read would turn into the deletion of a good item.
+            let is_safe = is_intact && !differences.counts.contains_key(&DifferenceKind::OldImage);
+            self.notes
+                .push(match self.key.as_ref().filter(|_| is_safe) {
+                    Some(key) => RepairFile::create(path)?.write(&self.sides, key, differing)?,
+                    None => format!(
+                        "{} was NOT written: the exports are damaged or not fully verified",
+                        path.display()
+                    ),
+                });
+        }
+        let report = Report {
+            sound: is_intact && holds,
+            exports,
+            key: self.key.map(|key| key.iter().map(str::to_owned).collect()),
+            finding_counts,
+            findings,
+            comparison,
+            notes: self.notes,
+        };
+        Ok(Verified {
+            report,
+            sides: self.sides,
+            differing,
+        })
+    }
+
+    /// Finds the exports whose images lack the key, and gives up the checks that need it.
+    fn projected(&mut self) -> Result<Vec<usize>, CommandError> {
+        let mut projected = Vec::new();
+        let Some(key) = self.key.clone() else {
+            return Ok(projected);
+        };
+        let names = key.iter().collect::<Vec<_>>().join(",");
+        for (number, export) in self.sides.exports.iter().enumerate() {
+            let place = export.objects.shown(&export.folder);
+            if !keys::is_projected(export, &key)? {
+                continue;
+            }
+            projected.push(number);
+            let cause = format!(
+                "no item of {place} has the key {names:?}, as after a ProjectionExpression without it"
+            );
+            if export.kind.is_incremental() {
+                self.findings.note(cause);
+                continue;
+            }
+            if self.sides.tables().next().is_some() {
+                return Err(CommandError(format!(
+                    "{cause}; compare the table with an export that has its key"
+                )));
+            }
+            self.key = None;
+            let consequence = if !self
+                .sides
+                .exports
+                .iter()
+                .any(|export| export.kind.is_incremental())
+            {
+                "keys that occur twice cannot be found; correct --key or leave it out"
+            } else {
+                self.law = None;
+                "incremental exports cannot be applied to it"
+            };
+            self.findings.unverified(&format!("{cause}: {consequence}"));
+        }
+        Ok(projected)
+    }
+
+    /// Notes what the comparison could not decide.
+    fn note_undecided(&self, differences: &Differences) -> Result<(), CommandError> {
+        let Differences {
+            repeated,
+            uncompared,
+            undecided,
+            ..
+        } = *differences;
+        if repeated > 0 {
+            self.findings.note(format!(
+                "items that equal an earlier one: {repeated}. That is right only if a ProjectionExpression left out the key; \
+                 otherwise --key reports them as duplicates"
+            ));
+        }
+        if uncompared > 0 {
+            self.findings.unverified(&format!(
+                "{uncompared} equal items are too many to compare without a key"
+            ));
+        }
+        let first = differences.undecided_first.into_iter().collect();
+        for example in lookup::describe(&self.sides, self.key.as_ref(), &first)? {
+            self.findings.unverified(&format!(
+                "items that vanish without a record: {undecided}, such as {}. They are lost, or were created where periods \
+                 overlap and then deleted; periods that adjoin exactly would show which",
+                example.key
+            ));
+        }
+        Ok(())
+    }
+
+    fn comparison(
+        &self,
+        law: Relation,
+        differences: &Differences,
+    ) -> Result<Comparison, CommandError> {
+        let between = self.sides.kinds().len().saturating_sub(2);
+        let law = match (law, between) {
+            _ if self.sides.is_open => {
+                "each old image in the chain equals the state before it".to_owned()
+            }
+            (_, 0) if self.sides.tables().next().is_some() => {
+                "both sides hold the same items".to_owned()
+            }
+            _ if self.sides.last_table.is_some() => {
+                "the full export with its incremental ones applied equals the table".to_owned()
+            }
+            (Relation::LaterFull, 0) => "both full exports hold the same items".to_owned(),
+            (Relation::LaterFull, 1) => {
+                "the first full export with the incremental one applied equals the last one"
+                    .to_owned()
+            }
+            (Relation::LaterFull, _) => format!(
+                "the first full export with {between} incremental ones applied equals the last one"
+            ),
+            (Relation::Composed(View::NewAndOldImages), _) => {
+                "the incremental exports add up to the last one".to_owned()
+            }
+            (Relation::Composed(View::NewImage), _) => {
+                "the incremental exports do not contradict the last one".to_owned()
+            }
+        };
+        Ok(Comparison {
+            law,
+            holds: differences.counts.is_empty()
+                && differences.undecided + differences.uncompared == 0,
+            difference_counts: differences.counts.clone(),
+            differences: lookup::describe(&self.sides, self.key.as_ref(), &differences.kept)?,
+        })
+    }
+}
