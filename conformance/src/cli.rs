@@ -12,6 +12,7 @@ mod cases;
 mod check;
 mod clauses;
 mod compare;
+mod drill;
 mod explore;
 mod history;
 mod more_commands;

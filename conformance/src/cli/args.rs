@@ -462,7 +462,7 @@ fn run_prefix(text: &str) -> Result<String, String> {
     }
 }
 
-fn age(text: &str) -> Result<Duration, String> {
+pub(super) fn age(text: &str) -> Result<Duration, String> {
     let span = text.parse::<jiff::SignedDuration>().ok();
     span.and_then(|span| Duration::try_from(span).ok())
         .ok_or_else(|| "give a time, such as 90s, 30m or 12h".to_owned())

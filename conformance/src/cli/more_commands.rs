@@ -6,13 +6,16 @@ use clap::Subcommand;
 use lookback_command::{log, report_error};
 use tracing::Level;
 
-use super::rehearse;
+use super::{drill, rehearse};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum MoreCommands {
     /// Run your recovery script under many seeds of faults
     #[command(after_help = rehearse::EXAMPLES, display_order = 2)]
     Rehearse(Box<rehearse::RehearseArgs>),
+    /// Restore your own table into a copy, time it and compare it
+    #[command(display_order = 3)]
+    Drill(Box<drill::args::DrillArgs>),
 }
 
 impl MoreCommands {
@@ -20,6 +23,7 @@ impl MoreCommands {
         log(Level::WARN);
         let done = match self {
             Self::Rehearse(args) => rehearse::run(&args).await,
+            Self::Drill(args) => drill::run(*args).await,
         };
         done.map_or_else(|error| report_error(&error), ExitCode::from)
     }

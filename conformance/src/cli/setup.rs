@@ -131,28 +131,10 @@ pub async fn target(
     }
 }
 
-/// Connects to real DynamoDB, or to a substitute at `--endpoint`, after printing the account.
+/// Connects to real DynamoDB, or to a substitute at `--endpoint`, and prints and returns the line that names the account.
 ///
 /// # Errors
-/// There are no credentials, or it does not answer, or it rejects ListTables.
-pub async fn aws(
-    args: &AwsArgs,
-    url: Option<&str>,
-    region: &str,
-    lacks: impl IntoIterator<Item = Need>,
-) -> Result<Arc<RateLimitedTarget>, CommandError> {
-    let at = At {
-        endpoint: url.map(str::to_owned),
-        region: region.to_owned(),
-        ..At::default()
-    };
-    Ok(aws_at(args, &at, lacks).await?.0)
-}
-
-/// Like [`aws`], with `--s3-endpoint`. Also returns the line that names the account.
-///
-/// # Errors
-/// Those of [`aws`], or `--bucket` cannot be listed.
+/// There are no credentials, it does not answer, it rejects ListTables, or `--bucket` cannot be listed.
 pub async fn aws_at(
     args: &AwsArgs,
     at: &At,

@@ -11,6 +11,7 @@ use crate::aws::names::{ResourceFilter, now_ms};
 use crate::aws::shared_bucket::SharedBucket;
 use crate::target::Target;
 use lookback_client::RateLimitedTarget;
+use lookback_drill::sweep::Sweep;
 
 /// The exit status where something could not be deleted.
 const EXIT_LEFTOVERS: u8 = 1;
@@ -46,7 +47,9 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
         resumable,
         held,
     };
-    let (mut text, report) = if args.dry_run {
+    let limit = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
+    let on_progress = |line: &str| print(&format!("{line}\n"));
+    let (mut text, mut report) = if args.dry_run {
         let (resources, report) = dry_run(of_runs.as_ref(), &filter)
             .await
             .map_err(CommandError)?;
@@ -55,11 +58,16 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
             .map(|resource| format!("would delete {resource}\n"));
         (lines.collect(), report)
     } else {
-        let limit = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
-        let on_progress = |line: &str| print(&format!("{line}\n"));
         let report = clean(of_runs.as_ref(), &filter, limit, on_progress).await;
         (String::new(), report.map_err(CommandError)?)
     };
+    let drills = Sweep {
+        filter,
+        is_dry_run: args.dry_run,
+        wait_max: limit,
+        ..Sweep::default()
+    };
+    drills.run(target, &mut report, &on_progress).await?;
     text.push_str(&summary(args, &report));
     print(&text);
     Ok(if report.left.is_empty() {

@@ -1,6 +1,7 @@
 //! Data mutants: each defect of the data, of a write and of a table's origin, on each path.
 
 mod defects;
+mod drill;
 mod exploration;
 mod target;
 
@@ -36,7 +37,7 @@ const ORIGINS: [(&str, &str); 5] = [
 ];
 
 pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
-    let mut trials = Vec::new();
+    let mut trials = drill::trials();
     let mut add = |name: String,
                    id: String,
                    path: &'static str,

@@ -12,6 +12,7 @@ mod broken_buckets;
 mod buckets;
 mod connection;
 mod docs;
+mod drill;
 mod explore;
 #[cfg(unix)]
 mod explore_interrupted;

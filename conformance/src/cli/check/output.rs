@@ -67,22 +67,7 @@ impl Output {
         replay: Option<&PathBuf>,
     ) -> Result<(), CommandError> {
         let files = [&self.json, &self.junit, &self.html, &self.badge];
-        let mut named = BTreeSet::from_iter(replay);
-        for path in files.into_iter().flatten().chain(record) {
-            if !named.insert(path) && !path.starts_with("/dev") {
-                return Err(CommandError(format!(
-                    "two reports would be written to {}; give each a file of its own",
-                    path.display()
-                )));
-            }
-            ensure_writable(path).map_err(|error| {
-                CommandError(format!(
-                    "cannot write {}: {error}; give another file",
-                    path.display()
-                ))
-            })?;
-        }
-        Ok(())
+        check_report_paths(files.into_iter().flatten().chain(record), replay)
     }
 
     /// Prints the changes since the baseline, and writes the report files.
@@ -153,4 +138,27 @@ fn summary(text: &str) -> Result<(), CommandError> {
     let file = OpenOptions::new().create(true).append(true).open(&path);
     file.and_then(|mut file| file.write_all(text.as_bytes()))
         .map_err(|error| CommandError(format!("GITHUB_STEP_SUMMARY: {error}")))
+}
+
+/// Checks that each file can be written, is named only once, and is not the `input`.
+pub fn check_report_paths<'p>(
+    files: impl Iterator<Item = &'p PathBuf>,
+    input: Option<&'p PathBuf>,
+) -> Result<(), CommandError> {
+    let mut named = BTreeSet::from_iter(input);
+    for path in files {
+        if !named.insert(path) && !path.starts_with("/dev") {
+            return Err(CommandError(format!(
+                "two reports would be written to {}; give each a file of its own",
+                path.display()
+            )));
+        }
+        ensure_writable(path).map_err(|error| {
+            CommandError(format!(
+                "cannot write {}: {error}; give another file",
+                path.display()
+            ))
+        })?;
+    }
+    Ok(())
 }

@@ -206,7 +206,7 @@ impl Damaged {
             return answer;
         }
         let mut answer = self.model.call(request).await?;
-        if answer.status != 200 {
+        if answer.status != 200 || answer.body.is_empty() {
             return Ok(answer);
         }
         let mut output: Value = serde_json::from_slice(&answer.body).unwrap();

@@ -1,0 +1,137 @@
+//! Deletes the copy and the exported files of one drill.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::{StreamExt, TryStreamExt, stream};
+use lookback_client::s3::{ListedObject, S3Error};
+use lookback_command::CommandError;
+use lookback_runner::aws::clean::CleanupReport;
+use serde_json::{Value, json};
+
+use crate::exports;
+use crate::json::Pointers;
+use crate::service::{Service, success};
+
+/// How long a table that is not found may still appear (TABLE-002).
+pub const VISIBILITY_DELAY: Duration = Duration::from_secs(5);
+const PARALLEL_DELETES: usize = 16;
+
+/// A drill's folder in a bucket.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Folder {
+    bucket: String,
+    prefix: String,
+}
+
+impl Folder {
+    /// The folder that an export's request or description names.
+    pub fn of(export: &Value) -> Self {
+        Self {
+            bucket: export.text("/S3Bucket").to_owned(),
+            prefix: format!("{}/", export.text("/S3Prefix")),
+        }
+    }
+
+    fn label(&self) -> String {
+        format!("files in s3://{}/{}", self.bucket, self.prefix)
+    }
+
+    pub async fn objects(&self, service: &Service) -> Result<Vec<ListedObject>, CommandError> {
+        match service.buckets()?.list(&self.bucket, &self.prefix).await {
+            // The service may ignore the prefix, and these objects are going to be deleted.
+            Ok(objects) => Ok(objects
+                .into_iter()
+                .filter(|object| object.key.starts_with(&self.prefix))
+                .collect()),
+            Err(S3Error::Missing(_)) => Ok(Vec::new()),
+            Err(error) => Err(CommandError(error.to_string())),
+        }
+    }
+}
+
+/// What a drill may have created.
+#[derive(Debug, Default)]
+pub struct Resources {
+    pub has_copy: bool,
+    pub folders: BTreeSet<Folder>,
+    /// The ARNs of exports that may still be writing. An export cannot be cancelled.
+    pub exports: Vec<String>,
+    /// Whether an export may have started whose ARN never arrived.
+    pub has_unknown_export: bool,
+}
+
+impl Resources {
+    pub fn labels(&self, name: &str) -> Vec<String> {
+        self.has_copy
+            .then(|| format!("table {name}"))
+            .into_iter()
+            .chain(self.folders.iter().map(Folder::label))
+            .collect()
+    }
+
+    pub async fn delete(&self, service: &Service, report: &mut CleanupReport) {
+        let mut results = Vec::new();
+        if self.has_copy {
+            results.push(delete_copy(service).await);
+        }
+        for folder in &self.folders {
+            results.push(self.delete_folder(service, folder).await);
+        }
+        for (label, result) in self.labels(&service.name).into_iter().zip(results) {
+            match result {
+                Ok(()) => report.deleted.push(label),
+                Err(error) => report.left.push(format!("{label}: {error}")),
+            }
+        }
+    }
+
+    async fn delete_folder(&self, service: &Service, folder: &Folder) -> Result<(), CommandError> {
+        for arn in &self.exports {
+            exports::ended(service, arn).await?;
+        }
+        let (buckets, objects) = (service.buckets()?, folder.objects(service).await?);
+        let deletions =
+            stream::iter(&objects).map(|object| buckets.delete(&folder.bucket, &object.key));
+        deletions
+            .buffer_unordered(PARALLEL_DELETES)
+            .try_collect::<()>()
+            .await
+            .map_err(|error| CommandError(error.to_string()))?;
+        match self.has_unknown_export {
+            true => Err(CommandError(
+                "an export whose response was lost may still write there".to_owned(),
+            )),
+            false => Ok(()),
+        }
+    }
+}
+
+async fn delete_copy(service: &Service) -> Result<(), CommandError> {
+    if service.table(&service.name).await?.is_none() {
+        service.wait(VISIBILITY_DELAY).await?;
+    }
+    service
+        .poll("the deletion of the copy", async || {
+            let Some(copy) = service.table(&service.name).await? else {
+                return Ok(Some(()));
+            };
+            if !matches!(copy.text("/TableStatus"), "CREATING" | "DELETING") {
+                let answer = service
+                    .send("DeleteTable", &json!({ "TableName": service.name }))
+                    .await?;
+                if !matches!(
+                    answer.error(),
+                    Some(
+                        "ResourceInUseException"
+                            | "LimitExceededException"
+                            | "ResourceNotFoundException"
+                    )
+                ) {
+                    success("DeleteTable", answer)?;
+                }
+            }
+            Ok(None)
+        })
+        .await
+}

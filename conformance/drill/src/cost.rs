@@ -1,0 +1,58 @@
+//! What a drill costs at list prices.
+
+use lookback_client::prices::{self, gigabytes};
+
+use crate::json::Pointers;
+use crate::plan::{Plan, Reference};
+use crate::{cuts, indexes};
+
+/// How long the copy and the exports are assumed to exist.
+const HOURS: f64 = 2.0;
+
+/// The items of the bill, in dollars.
+pub fn items(plan: &Plan) -> Vec<(&'static str, f64)> {
+    let table = gigabytes(plan.recorded.count("/TableSizeBytes"));
+    let indexes: f64 = indexes::descriptions(&plan.recorded)
+        .map(|index| gigabytes(plan.index_bytes(index)))
+        .sum();
+    let parts = std::iter::once(&plan.recorded).chain(indexes::descriptions(&plan.recorded));
+    let capacity = parts.filter(|_| !plan.overrides_billing()).map(|part| {
+        part.count("/ProvisionedThroughput/ReadCapacityUnits") as f64
+            * prices::READ_CAPACITY_UNIT_HOUR
+            + part.count("/ProvisionedThroughput/WriteCapacityUnits") as f64
+                * prices::WRITE_CAPACITY_UNIT_HOUR
+    });
+    let hourly =
+        capacity.sum::<f64>() + (table + indexes) * prices::STORAGE_GB_MONTH / prices::MONTH_HOURS;
+    let live = if matches!(plan.reference, Reference::Live(_)) {
+        table
+    } else {
+        0.0
+    };
+    // Indexes are read with eventual consistency, at half the price.
+    let read_units = (table + live + indexes / 2.0) / gigabytes(prices::READ_UNIT_BYTES);
+    let mut items = vec![
+        ("restore", (table + indexes) * prices::RESTORE_GB),
+        ("two hours of the copy", hourly * HOURS),
+        ("reads", read_units * prices::READ_REQUEST_UNIT),
+    ];
+    if matches!(plan.reference, Reference::NewExport(_)) {
+        let count = cuts::Cuts::new(plan.instant_us, plan.backup_arn().is_some(), 0)
+            .map_or(0, |cuts| cuts.instants_us.len());
+        let incremental = count as f64
+            * gigabytes(prices::INCREMENTAL_EXPORT_BYTES_MIN)
+            * prices::INCREMENTAL_EXPORT_GB;
+        items.push((
+            "exports",
+            table
+                * (prices::FULL_EXPORT_GB
+                    + prices::S3_STORAGE_GB_MONTH * HOURS / prices::MONTH_HOURS)
+                + incremental,
+        ));
+    }
+    items.push((
+        "transfer, if this machine is outside AWS",
+        (2.0 * table + indexes) * prices::TRANSFER_OUT_GB,
+    ));
+    items
+}

@@ -1,0 +1,348 @@
+//! Compares the items of the copy with an export or with the live table.
+
+use std::num::NonZero;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use indicatif::ProgressBar;
+use lookback_command::{CommandError, Shard};
+use lookback_formats::manifest::ManifestTime;
+use lookback_verify_export::band::Band;
+use lookback_verify_export::lookup::Difference;
+use lookback_verify_export::table::TableScan;
+use lookback_verify_export::{self as verify, Extras, Verified};
+use serde_json::Value;
+
+use crate::cuts::Cuts;
+use crate::drill::{Drill, blocking};
+use crate::exports;
+use crate::json::seconds;
+use crate::options::{Bucket, Options};
+use crate::plan::Reference;
+use crate::report::{Check, Data, Report, Status, counted};
+
+type Inputs = (verify::Options, Extras);
+
+fn inputs(options: &Options, location: &str) -> Inputs {
+    let verification = verify::Options {
+        export: location.to_owned(),
+        incrementals: Vec::new(),
+        against: None,
+        key: None,
+        differences_max: options.differences_max,
+        findings_max: 1,
+        threads: std::thread::available_parallelism().unwrap_or(NonZero::<usize>::MIN),
+        temp_dir: options.temp_dir.clone(),
+        s3: options.s3.clone(),
+    };
+    (
+        verification,
+        Extras {
+            credentials: options.s3_credentials.clone(),
+            shard: options.shard,
+            ..Extras::default()
+        },
+    )
+}
+
+/// Checks that there is an export at a location.
+pub async fn check_location(options: &Options, location: &str) -> Result<(), CommandError> {
+    let (options, extras) = inputs(options, location);
+    blocking(move |runtime| verify::check_manifests(&options, &extras, runtime)).await
+}
+
+/// Reads the whole copy once. `export` is the ARN of the full export, if that has been started.
+pub async fn compare(
+    drill: &Drill,
+    copy: TableScan,
+    export: Option<String>,
+    report: &mut Report,
+) -> Result<(), CommandError> {
+    let (plan, service) = (&drill.plan, &drill.plan.service);
+    let mut tables = vec![copy.clone()];
+    let (location, reference) = match &plan.reference {
+        Reference::NewExport(bucket) => {
+            drill.progress.set("waiting for the export");
+            let arn = match export {
+                Some(arn) => arn,
+                None => exports::start_full(drill, bucket).await?,
+            };
+            (
+                exports::completed(service, bucket, &arn).await?,
+                "the export of the same instant",
+            )
+        }
+        Reference::GivenExport(location) => (location.clone(), "the given export"),
+        Reference::Live(rate) => {
+            let mut live = TableScan::open(
+                Arc::clone(&service.target),
+                &plan.table,
+                plan.options.segments,
+            )
+            .await?;
+            live.units_per_s = Some(*rate);
+            tables.push(live.clone());
+            (live.location(), "the live table")
+        }
+        Reference::Nothing => return read_only(drill, copy, report).await,
+    };
+    drill.progress.count(
+        &format!("comparing the copy with {reference}"),
+        &tables.last().unwrap_or(&copy).items_read,
+    );
+    let (mut options, extras) = inputs(&plan.options, &location);
+    options.against = Some(copy.location());
+    let inputs = (
+        options,
+        Extras {
+            tables,
+            cancel: drill.cancel.clone(),
+            keeps_differences: plan.options.bucket.is_some(),
+            ..extras
+        },
+    );
+    let (started, (options, extras)) = (Instant::now(), inputs.clone());
+    let verified = blocking(move |runtime| {
+        verify::verify_with(&options, &extras, runtime, &ProgressBar::hidden())
+    })
+    .await?;
+    report.times.comparison_s = Some(started.elapsed().as_secs_f64());
+    if verified
+        .report
+        .findings
+        .first()
+        .is_some_and(|finding| finding.object == copy.location())
+    {
+        report.checks.push(Check::new(
+            "data",
+            Status::Failed,
+            "a Scan of the copy returns a key twice",
+        ));
+        return Ok(());
+    }
+    let mut data = differences(
+        &verified.report,
+        reference,
+        copy.items_read.load(Ordering::Relaxed),
+    )?;
+    let mut judged = Ok(());
+    match &plan.reference {
+        Reference::Live(_) => data.drifted = std::mem::take(&mut data.undecided),
+        Reference::NewExport(bucket) if data.undecided > 0 => {
+            judged = judge(
+                drill,
+                bucket,
+                verified,
+                inputs,
+                &mut data,
+                &mut report.not_proved,
+            )
+            .await
+        }
+        _ => {}
+    }
+    if !plan.options.shows_values {
+        data.examples.iter_mut().for_each(hide_values);
+    }
+    report.checks.push(verdict(&data, &plan.options));
+    report.not_proved.extend(limits(&data, drill));
+    report.data = Some(data);
+    judged
+}
+
+async fn read_only(
+    drill: &Drill,
+    copy: TableScan,
+    report: &mut Report,
+) -> Result<(), CommandError> {
+    let (items, cancel) = (Arc::clone(&copy.items_read), drill.cancel.clone());
+    drill.progress.count("reading the copy", &items);
+    blocking(move |runtime| copy.observe(runtime, &cancel)).await?;
+    let detail = format!(
+        "the copy has {}, but the table no longer exists; --export names an export to compare with",
+        counted(items.load(Ordering::Relaxed), "item")
+    );
+    report
+        .checks
+        .push(Check::new("data", Status::Unproved, detail));
+    Ok(())
+}
+
+/// The result of a comparison, with every difference undecided.
+fn differences(
+    compared: &verify::Report,
+    reference: &str,
+    items: u64,
+) -> Result<Data, CommandError> {
+    let unusable = |cause: String| CommandError(format!("{reference} cannot be used: {cause}"));
+    // A finding's text may quote an item.
+    if let Some(finding) = compared.findings.first() {
+        return Err(unusable(format!(
+            "{} is damaged ({})",
+            finding.object,
+            finding.check.name()
+        )));
+    }
+    let comparison = compared
+        .comparison
+        .as_ref()
+        .filter(|_| compared.sound || compared.is_damaged());
+    let comparison = comparison.ok_or_else(|| {
+        unusable("it cannot be fully verified; `lookback verify-export` says why".to_owned())
+    })?;
+    Ok(Data {
+        compared_with: reference.to_owned(),
+        items,
+        difference_counts: comparison.difference_counts.clone(),
+        undecided: comparison.difference_counts.values().sum(),
+        examples: comparison.differences.clone(),
+        ..Data::default()
+    })
+}
+
+/// Decides differences by incremental exports around the instant.
+async fn judge(
+    drill: &Drill,
+    bucket: &Bucket,
+    verified: Verified,
+    (options, extras): Inputs,
+    data: &mut Data,
+    not_proved: &mut Vec<String>,
+) -> Result<(), CommandError> {
+    let plan = &drill.plan;
+    let window = exports::reach(drill, plan.instant_us).await?;
+    let Some(cuts) = Cuts::new(
+        plan.instant_us,
+        plan.backup_arn().is_some(),
+        window.earliest_us,
+    ) else {
+        not_proved.push("Which keys were written around the instant: the recovery window starts too late to show it.".to_owned());
+        return Ok(());
+    };
+    drill.progress.set(&format!(
+        "judging {} by {} incremental exports",
+        counted(data.undecided, "difference"),
+        cuts.instants_us.len()
+    ));
+    exports::reach(drill, cuts.end_us()).await?;
+    let mut started = Vec::new();
+    for cut_us in cuts.instants_us {
+        started.push((
+            cut_us,
+            exports::start_incremental(drill, bucket, cuts.base_us, cut_us).await?,
+        ));
+    }
+    data.band = Some([*cuts.band_us.start(), *cuts.band_us.end()].map(ManifestTime));
+    let mut band = Band {
+        instants_us: cuts.band_us,
+        base_us: cuts.base_us,
+        cuts: Vec::new(),
+    };
+    for (cut_us, arn) in started {
+        band.cuts.push((
+            cut_us,
+            exports::completed(&plan.service, bucket, &arn).await?,
+        ));
+    }
+    let judgement =
+        blocking(move |runtime| verified.judge(band, &options, &extras, runtime)).await?;
+    if judgement.unrecorded > 0 {
+        not_proved.push(format!(
+            "For {} with no recorded write, that no write was made and exactly undone within {} s. Exports may omit such a \
+             pair; they show no sign of one in this table.",
+            counted(judgement.unrecorded, "wrong item"), seconds(cuts.step_us)
+        ));
+    }
+    (data.within_band, data.undecided, data.violations) = (
+        judgement.explained,
+        judgement.undecided,
+        judgement.violations,
+    );
+    data.examples = judgement.examples;
+    Ok(())
+}
+
+fn hide_values(difference: &mut Difference) {
+    difference.key = Value::Null;
+    for attribute in &mut difference.attributes {
+        (attribute.expected, attribute.found) = (None, None);
+    }
+}
+
+fn verdict(data: &Data, options: &Options) -> Check {
+    let scope = if options.shard == Shard::default() {
+        String::new()
+    } else {
+        format!(" in shard {}", options.shard)
+    };
+    let (copy, reference) = (
+        format!("the copy ({})", counted(data.items, "item")),
+        &data.compared_with,
+    );
+    if data.difference_counts.is_empty() {
+        return Check::new(
+            "data",
+            Status::Passed,
+            format!("{copy} equals {reference}{scope}"),
+        );
+    }
+    let classes = [
+        (
+            data.violations,
+            "wrong, with no write in the band that could explain it",
+        ),
+        (data.within_band, "correct for another instant of the band"),
+        (data.undecided, "undecided"),
+        (data.drifted, "counted as drift"),
+    ];
+    let classes: Vec<String> = classes
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, class)| format!("{count} {class}"))
+        .collect();
+    let (status, tolerance) = match data.undecided + data.drifted {
+        _ if data.violations > 0 => (Status::Failed, String::new()),
+        0 => (Status::Passed, String::new()),
+        open if open <= options.tolerated => (
+            Status::Passed,
+            format!(", within --tolerate {}", options.tolerated),
+        ),
+        _ => (Status::Unproved, String::new()),
+    };
+    Check::new(
+        "data",
+        status,
+        format!(
+            "{copy} differs from {reference}{scope} ({}): {}{tolerance}",
+            data.counts_text(),
+            classes.join("; ")
+        ),
+    )
+}
+
+/// What this comparison cannot show.
+fn limits(data: &Data, drill: &Drill) -> Vec<String> {
+    let shard = drill.plan.options.shard;
+    let general = match drill.plan.reference {
+        Reference::NewExport(_) => {
+            "That the service kept every acknowledged write: one that both the restore and the export lack does not show."
+        }
+        Reference::Live(_) => {
+            "That the copy is the table as of the instant: later writes and a faulty restore look alike. --bucket tells them apart."
+        }
+        _ => {
+            "That the given export is of the same instant: writes between the two and a faulty restore look alike."
+        }
+    };
+    let undecided = (data.undecided > 0 && data.band.is_some()).then(|| {
+        format!("The state of {}. The table was written within the band, and exports do not keep every version.", counted(data.undecided, "undecided key"))
+    });
+    let others = (shard != Shard::default())
+        .then(|| format!("Anything about the keys outside shard {shard}."));
+    undecided
+        .into_iter()
+        .chain(others)
+        .chain([general.to_owned()])
+        .collect()
+}

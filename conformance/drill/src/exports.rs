@@ -1,0 +1,109 @@
+//! Requests exports of the source table, and waits for them.
+
+use lookback_command::CommandError;
+use serde_json::{Value, json};
+
+use crate::drill::Drill;
+use crate::json::{Pointers, seconds, with};
+use crate::options::Bucket;
+use crate::plan::Window;
+use crate::service::{Service, success};
+
+/// Waits until an instant can be exported, and returns the window then.
+pub async fn reach(drill: &Drill, instant_us: i64) -> Result<Window, CommandError> {
+    let (service, table) = (&drill.plan.service, &drill.plan.table);
+    service
+        .poll("the latest restorable time to advance", async || {
+            let window = Window::of(service, table).await?.ok_or_else(|| {
+                CommandError(format!("point-in-time recovery of {table} was turned off"))
+            })?;
+            Ok((window.latest_us >= instant_us).then_some(window))
+        })
+        .await
+}
+
+/// Starts the export of the drill's instant, and returns its ARN.
+pub async fn start_full(drill: &Drill, bucket: &Bucket) -> Result<String, CommandError> {
+    reach(drill, drill.plan.instant_us).await?;
+    start(
+        drill,
+        bucket,
+        0,
+        json!({ "ExportTime": seconds(drill.plan.instant_us) }),
+    )
+    .await
+}
+
+/// Starts the export of the period between two instants, and returns its ARN.
+pub async fn start_incremental(
+    drill: &Drill,
+    bucket: &Bucket,
+    base_us: i64,
+    cut_us: i64,
+) -> Result<String, CommandError> {
+    let period = json!({
+        "ExportFromTime": seconds(base_us.min(cut_us)),
+        "ExportToTime": seconds(base_us.max(cut_us)),
+        "ExportViewType": "NEW_AND_OLD_IMAGES",
+    });
+    start(
+        drill,
+        bucket,
+        cut_us,
+        json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period }),
+    )
+    .await
+}
+
+async fn start(
+    drill: &Drill,
+    bucket: &Bucket,
+    token: i64,
+    scope: Value,
+) -> Result<String, CommandError> {
+    const OPERATION: &str = "ExportTableToPointInTime";
+    let name = drill.plan.name();
+    let members = [
+        ("TableArn", drill.plan.recorded.text("/TableArn")),
+        ("S3Bucket", &bucket.name),
+        ("S3Prefix", &format!("{}{name}", bucket.prefix)),
+        ("ExportFormat", "DYNAMODB_JSON"),
+        // A retry must not start a second export, which the clean-up would not wait for.
+        ("ClientToken", &format!("{name}-{token}")),
+    ];
+    let request = members.into_iter().fold(scope, |request, (member, value)| {
+        with(request, member, value)
+    });
+    let started = success(OPERATION, drill.create(OPERATION, request).await?)?;
+    Ok(started.text("/ExportDescription/ExportArn").to_owned())
+}
+
+/// The description of an export once it has completed or failed.
+pub async fn ended(service: &Service, arn: &str) -> Result<Value, CommandError> {
+    service
+        .poll("an export", async || {
+            let described = service
+                .call("DescribeExport", json!({ "ExportArn": arn }))
+                .await?;
+            let export = described.at("/ExportDescription");
+            Ok((export.text("/ExportStatus") != "IN_PROGRESS").then(|| export.clone()))
+        })
+        .await
+}
+
+/// The location of an export once it has completed.
+pub async fn completed(
+    service: &Service,
+    bucket: &Bucket,
+    arn: &str,
+) -> Result<String, CommandError> {
+    let export = ended(service, arn).await?;
+    match (export.text("/ExportStatus"), export.text("/ExportManifest")) {
+        ("COMPLETED", "") => Err(CommandError("the service's export has no manifest; leave out --bucket to compare with the live table".to_owned())),
+        ("COMPLETED", manifest) => Ok(format!("{}/{manifest}", bucket.root)),
+        (status, _) => Err(CommandError(format!(
+            "the export is {status} ({}: {}); check the permissions on the bucket (docs/drill.md)",
+            export.text("/FailureCode"), export.text("/FailureMessage")
+        ))),
+    }
+}

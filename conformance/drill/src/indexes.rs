@@ -1,0 +1,220 @@
+//! Checks that the copy has the source's keys and indexes, and that each index holds what the copy's items imply.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use lookback_command::CommandError;
+use lookback_formats::laws::KeyNames;
+use lookback_formats::verify::{Digest, JsonItem};
+use lookback_protocol::key::KeyType;
+use lookback_verify_export::table::TableScan;
+use serde_json::Value;
+
+use crate::drill::{Drill, blocking};
+use crate::json::Pointers;
+use crate::report::{Check, Status, counted};
+
+/// The pauses before each Scan of an index that differs, since indexes are eventually consistent (ITEM-013).
+const PAUSES_S: [u64; 3] = [0, 15, 60];
+const HASH_BYTES_MAX: usize = 2048;
+const RANGE_BYTES_MAX: usize = 1024;
+
+/// The global and local indexes of a table's description.
+pub fn descriptions(table: &Value) -> impl Iterator<Item = &Value> {
+    table
+        .list("/GlobalSecondaryIndexes")
+        .iter()
+        .chain(table.list("/LocalSecondaryIndexes"))
+}
+
+fn non_key_attributes(index: &Value) -> BTreeSet<&str> {
+    index
+        .list("/Projection/NonKeyAttributes")
+        .iter()
+        .map(|name| name.text(""))
+        .collect()
+}
+
+fn key_type(table: &Value, name: &str) -> Option<KeyType> {
+    let definition = table
+        .list("/AttributeDefinitions")
+        .iter()
+        .find(|it| it.text("/AttributeName") == name)?;
+    KeyType::from_name(definition.text("/AttributeType"))
+}
+
+/// A restore keeps the key and the indexes (RESTORED-SETTINGS-001, -002).
+pub fn check_schema(source: &Value, copy: &Value) -> Check {
+    let is_same = |one: &Value, other: &Value| {
+        ["/IndexName", "/KeySchema", "/Projection/ProjectionType"]
+            .iter()
+            .all(|member| one.at(member) == other.at(member))
+            && non_key_attributes(one) == non_key_attributes(other)
+    };
+    let mut problems =
+        Vec::from_iter((!is_same(source, copy)).then(|| "the key differs".to_owned()));
+    for index in descriptions(source)
+        .filter(|index| !matches!(index.text("/IndexStatus"), "CREATING" | "DELETING"))
+    {
+        if !descriptions(copy).any(|restored| is_same(index, restored)) {
+            problems.push(format!(
+                "the index {} is missing or differs",
+                index.text("/IndexName")
+            ));
+        }
+    }
+    for name in copy
+        .list("/AttributeDefinitions")
+        .iter()
+        .map(|it| it.text("/AttributeName"))
+    {
+        if key_type(source, name).is_some_and(|kind| Some(kind) != key_type(copy, name)) {
+            problems.push(format!("the key attribute {name} has another type"));
+        }
+    }
+    match problems.is_empty() {
+        true => Check::new(
+            "schema",
+            Status::Passed,
+            "the copy has the key and the indexes of the source",
+        ),
+        false => Check::new("schema", Status::Failed, problems.join("; ")),
+    }
+}
+
+/// The number of some items and the sum of their digests, which does not depend on their order.
+#[derive(Default)]
+struct Checksum(Mutex<(u64, u128)>);
+
+impl Checksum {
+    fn add(&self, digest: Digest) {
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        *state = (state.0 + 1, state.1.wrapping_add(digest.0));
+    }
+
+    fn get(&self) -> (u64, u128) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+struct Index {
+    name: String,
+    /// Each key attribute with its type and its largest size. Items that predate the index may not fit, and are left out of it.
+    keys: Vec<(String, Option<KeyType>, usize)>,
+    /// `None` for all attributes.
+    projected: Option<BTreeSet<String>>,
+    expected: Checksum,
+}
+
+pub struct Indexes(Vec<Index>);
+
+impl Indexes {
+    pub fn of(table: &Value, key: &KeyNames) -> Self {
+        let index = |index: &Value| {
+            let keys = index.list("/KeySchema").iter().map(|element| {
+                let name = element.text("/AttributeName");
+                let bytes_max = if element.text("/KeyType") == "HASH" {
+                    HASH_BYTES_MAX
+                } else {
+                    RANGE_BYTES_MAX
+                };
+                (name.to_owned(), key_type(table, name), bytes_max)
+            });
+            let keys: Vec<_> = keys.collect();
+            let names = keys
+                .iter()
+                .map(|(name, ..)| name.as_str())
+                .chain(key.iter())
+                .chain(non_key_attributes(index));
+            let projected = (index.text("/Projection/ProjectionType") != "ALL")
+                .then(|| names.map(str::to_owned).collect());
+            Index {
+                name: index.text("/IndexName").to_owned(),
+                keys,
+                projected,
+                expected: Checksum::default(),
+            }
+        };
+        Self(descriptions(table).map(index).collect())
+    }
+
+    /// Notes an item of the table.
+    pub fn add(&self, item: &JsonItem<'_>) {
+        for index in &self.0 {
+            let is_member = index.keys.iter().all(|(name, wanted, bytes_max)| {
+                item.get(name)
+                    .and_then(|it| it.key_shape)
+                    .is_some_and(|(kind, bytes)| Some(kind) == *wanted && bytes <= *bytes_max)
+            });
+            if is_member {
+                let projected = item.attributes().iter().filter(|it| {
+                    index
+                        .projected
+                        .as_ref()
+                        .is_none_or(|names| names.contains(&*it.name))
+                });
+                index
+                    .expected
+                    .add(Digest::of_attributes(projected.map(|it| it.digest)));
+            }
+        }
+    }
+
+    /// Reads each index, after all items have been added.
+    pub async fn check(
+        &self,
+        drill: &Drill,
+        table: &TableScan,
+        checks: &mut Vec<Check>,
+    ) -> Result<(), CommandError> {
+        for Index { name, expected, .. } in &self.0 {
+            let (expected, mut found) = (expected.get(), (0, 0));
+            for pause_s in PAUSES_S {
+                drill
+                    .plan
+                    .service
+                    .wait(Duration::from_secs(pause_s))
+                    .await?;
+                found = read(drill, table.clone(), name).await?;
+                if found == expected {
+                    break;
+                }
+            }
+            let items = counted(found.0, "item");
+            let (status, detail) = match found {
+                _ if found == expected => (
+                    Status::Passed,
+                    format!("holds exactly the {items} that it should"),
+                ),
+                (count, _) if count == expected.0 => (
+                    Status::Failed,
+                    format!("holds {items}, but not with the values of the copy"),
+                ),
+                _ => (
+                    Status::Failed,
+                    format!("holds {items} instead of {}", expected.0),
+                ),
+            };
+            checks.push(Check::new(&format!("index {name}"), status, detail));
+        }
+        Ok(())
+    }
+}
+
+async fn read(
+    drill: &Drill,
+    mut scan: TableScan,
+    index: &str,
+) -> Result<(u64, u128), CommandError> {
+    let checksum = Arc::new(Checksum::default());
+    let (shared, cancel) = (Arc::clone(&checksum), drill.cancel.clone());
+    scan.index = Some(index.to_owned());
+    scan.items_read = Arc::default();
+    scan.observer = Some(Arc::new(move |item| shared.add(item.digest())));
+    drill
+        .progress
+        .count(&format!("reading the index {index}"), &scan.items_read);
+    blocking(move |runtime| scan.observe(runtime, &cancel)).await?;
+    Ok(checksum.get())
+}

@@ -1,0 +1,47 @@
+//! Reads responses by JSON pointer. What is absent reads as empty.
+
+use serde_json::Value;
+
+pub trait Pointers {
+    fn at(&self, pointer: &str) -> &Value;
+
+    fn text(&self, pointer: &str) -> &str {
+        self.at(pointer).as_str().unwrap_or_default()
+    }
+
+    fn list(&self, pointer: &str) -> &[Value] {
+        self.at(pointer).as_array().map_or(&[], Vec::as_slice)
+    }
+
+    fn count(&self, pointer: &str) -> u64 {
+        self.at(pointer).as_u64().unwrap_or_default()
+    }
+
+    /// A timestamp in microseconds since the Unix epoch, rounded to a millisecond.
+    fn instant_us(&self, pointer: &str) -> Option<i64> {
+        let seconds = self
+            .at(pointer)
+            .as_f64()
+            .filter(|seconds| (0.0..1e11).contains(seconds))?;
+        Some((seconds * 1e3).round() as i64 * 1_000)
+    }
+}
+
+impl Pointers for Value {
+    fn at(&self, pointer: &str) -> &Value {
+        self.pointer(pointer).unwrap_or(&Value::Null)
+    }
+}
+
+/// Microseconds as the seconds of a request.
+pub fn seconds(instant_us: i64) -> f64 {
+    instant_us as f64 / 1e6
+}
+
+/// An object with one more member.
+pub fn with(mut object: Value, name: &str, value: impl Into<Value>) -> Value {
+    if let Some(members) = object.as_object_mut() {
+        members.insert(name.to_owned(), value.into());
+    }
+    object
+}

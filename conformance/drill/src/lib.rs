@@ -1,0 +1,30 @@
+//! The restore drill: restores a table into a copy, measures the time, compares data and settings, and deletes the copy.
+//!
+//! [`Plan::new`] only reads. A [`Drill`] carries the plan out and gives a [`Report`]. [`sweep`] deletes what killed drills left.
+//!
+//! A drill's requests go through `service`, which rejects every change to anything but the copy. `restore` makes the copy,
+//! `exports` the evidence, and `data`, `indexes`, `lookups` and `settings` compare them.
+
+mod cleanup;
+mod cost;
+mod cuts;
+mod data;
+mod drill;
+mod exports;
+mod heartbeat;
+mod indexes;
+mod json;
+mod lookups;
+mod names;
+mod options;
+mod plan;
+pub mod report;
+mod restore;
+mod service;
+mod settings;
+pub mod sweep;
+
+pub use drill::{Drill, Progress};
+pub use options::{Bucket, Options, Origin};
+pub use plan::Plan;
+pub use report::Report;

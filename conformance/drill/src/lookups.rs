@@ -1,0 +1,126 @@
+//! Checks on a sample that GetItem and Query find what a Scan of the copy has returned.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use lookback_command::CommandError;
+use lookback_formats::laws::KeyNames;
+use lookback_formats::verify::{Digest, JsonItem};
+use lookback_protocol::value::AttributeValue::{self, B, N, S};
+use lookback_protocol::value::Item;
+use lookback_protocol::wire::item_from_wire;
+use lookback_verify_export::table::TableScan;
+use serde_json::{Value, json};
+
+use crate::json::Pointers;
+use crate::report::{Check, Status, counted};
+use crate::service::Service;
+
+const SAMPLE_ITEMS: usize = 50;
+const QUERY_ITEMS: usize = 25;
+
+/// The items whose attributes have the smallest sum of digests: an even sample that does not depend on the order of a Scan.
+pub struct Sample {
+    key: KeyNames,
+    /// By rank: the key in DynamoDB JSON, and the item's digest.
+    items: Mutex<BTreeMap<u64, (String, Digest)>>,
+    /// Lets most items pass without taking the lock.
+    rank_max: AtomicU64,
+}
+
+impl Sample {
+    pub fn new(key: &KeyNames) -> Self {
+        Self {
+            key: key.clone(),
+            items: Mutex::default(),
+            rank_max: AtomicU64::new(u64::MAX),
+        }
+    }
+
+    pub fn add(&self, item: &JsonItem<'_>) {
+        let rank = item.attributes().iter().fold(0_u64, |sum, attribute| {
+            sum.wrapping_add(attribute.digest.0 as u64)
+        });
+        if rank > self.rank_max.load(Ordering::Relaxed) {
+            return;
+        }
+        let mut key = String::new();
+        item.write_key(&self.key, &mut key);
+        let mut items = self.items.lock().unwrap_or_else(PoisonError::into_inner);
+        items.insert(rank, (key, item.digest()));
+        if items.len() > SAMPLE_ITEMS
+            && let Some((dropped, _)) = items.pop_last()
+        {
+            self.rank_max.store(dropped, Ordering::Relaxed);
+        }
+    }
+
+    /// `None` for an empty table.
+    pub async fn check(
+        &self,
+        service: &Service,
+        table: &TableScan,
+    ) -> Result<Option<Check>, CommandError> {
+        let items = std::mem::take(&mut *self.items.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut problems = BTreeSet::new();
+        for (key, digest) in items.values() {
+            let key: Value = serde_json::from_str(key).unwrap_or_default();
+            if table.get(&key).await?.as_ref().map(Digest::of) != Some(*digest) {
+                problems.insert("GetItem does not return an item as Scan does");
+            }
+            let page = self.query_from(service, &key).await?;
+            if !page.iter().any(|item| Digest::of(item) == *digest) {
+                problems.insert("Query does not return an item as Scan does");
+            }
+            if self.key.range.as_ref().is_some_and(|range| {
+                !page.is_sorted_by(|one, next| precedes(one.get(range), next.get(range)))
+            }) {
+                problems.insert("Query returns items out of order");
+            }
+        }
+        Ok((!items.is_empty()).then(|| match problems.is_empty() {
+            true => Check::new(
+                "lookups",
+                Status::Passed,
+                format!(
+                    "GetItem and Query find a sample of {}, in order",
+                    counted(items.len() as u64, "item")
+                ),
+            ),
+            false => Check::new(
+                "lookups",
+                Status::Failed,
+                Vec::from_iter(problems).join("; "),
+            ),
+        }))
+    }
+
+    /// The items of a partition from a key on.
+    async fn query_from(&self, service: &Service, key: &Value) -> Result<Vec<Item>, CommandError> {
+        let request = json!({
+            "TableName": service.name,
+            "KeyConditionExpression": if self.key.range.is_some() { "#h = :h AND #r >= :r" } else { "#h = :h" },
+            "ExpressionAttributeNames": Value::from_iter(["#h", "#r"].into_iter().zip(self.key.iter())),
+            "ExpressionAttributeValues": Value::from_iter([":h", ":r"].into_iter().zip(self.key.iter().map(|name| key.get(name).cloned()))),
+            "ConsistentRead": true,
+            "Limit": QUERY_ITEMS,
+        });
+        let page = service.call("Query", request).await?;
+        let item = |item: &Value| item_from_wire(serde_json::from_value(item.clone()).ok()?).ok();
+        Ok(page
+            .list("/Items")
+            .iter()
+            .map(|it| item(it).unwrap_or_default())
+            .collect())
+    }
+}
+
+fn precedes(one: Option<&AttributeValue>, next: Option<&AttributeValue>) -> bool {
+    match one.zip(next) {
+        Some((S(one), S(next))) => one < next,
+        Some((N(one), N(next))) => one < next,
+        Some((B(one), B(next))) => one < next,
+        _ => false,
+    }
+}

@@ -1,0 +1,55 @@
+//! The name of a drill, which its copy and its folder in S3 carry: `lb-<run id>-drill-<nine random digits>`.
+//!
+//! The clean-up of other commands, and of earlier releases, takes it for a foreign name and so cannot end a running drill.
+
+use lookback_runner::aws::names::{Disposition, ResourceFilter};
+
+const INFIX: &str = "-drill-";
+
+/// The digits separate drills that start in the same millisecond.
+pub fn fresh() -> String {
+    format!(
+        "{}{INFIX}{:09}",
+        lookback_runner::run::Options::new().prefix,
+        fastrand::u32(..1_000_000_000)
+    )
+}
+
+pub fn classify(filter: &ResourceFilter, name: &str) -> Disposition {
+    let is_suffix =
+        |digits: &str| digits.len() == 9 && digits.bytes().all(|byte| byte.is_ascii_digit());
+    match name.split_once(INFIX) {
+        Some((run, digits))
+            if is_suffix(digits)
+                && run.matches('-').count() == 1
+                && name.starts_with(&filter.prefix) =>
+        {
+            ResourceFilter {
+                prefix: String::new(),
+                ..filter.clone()
+            }
+            .classify(&format!("{run}-0"))
+        }
+        _ => Disposition::Foreign,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_generated_names_are_drills() {
+        let (name, filter) = (fresh(), ResourceFilter::of_run("lb"));
+        assert_eq!(classify(&filter, &name), Disposition::Wanted);
+        assert_eq!(filter.classify(&name), Disposition::Foreign);
+        for other in [
+            "lb-orders-drill-123456789",
+            &format!("{name}-mine"),
+            &format!("x{name}"),
+            "orders",
+        ] {
+            assert_eq!(classify(&filter, other), Disposition::Foreign, "{other}");
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! What a drill is asked to do.
+
+use std::num::NonZero;
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::time::Duration;
+
+use lookback_command::Shard;
+use lookback_verify_export::place::S3;
+use object_store::aws::AwsCredentialProvider;
+
+/// What is restored.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Origin {
+    /// The latest restorable instant.
+    #[default]
+    Latest,
+    /// An instant, in microseconds since the Unix epoch.
+    At(i64),
+    /// The backup with this ARN.
+    Backup(String),
+}
+
+/// Where exports go. Parsed from `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Bucket {
+    /// The bucket's name.
+    pub name: String,
+    /// Empty, or a key prefix that ends with a slash.
+    pub prefix: String,
+    /// Where its objects are read: `s3://NAME`, or a folder that shows the bucket.
+    pub root: String,
+}
+
+impl FromStr for Bucket {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let text = text
+            .strip_prefix("s3://")
+            .unwrap_or(text)
+            .trim_end_matches('/');
+        let is_plain = |part: &str| {
+            !matches!(part, "" | "." | "..")
+                && part
+                    .chars()
+                    .all(|it| it.is_ascii_alphanumeric() || "-_.=".contains(it))
+        };
+        if !text.split('/').all(is_plain) {
+            return Err("give BUCKET or BUCKET/PREFIX, of letters, digits and - _ . =");
+        }
+        let (name, prefix) = text
+            .split_once('/')
+            .map_or((text, String::new()), |(name, prefix)| {
+                (name, format!("{prefix}/"))
+            });
+        Ok(Self {
+            name: name.to_owned(),
+            prefix,
+            root: format!("s3://{name}"),
+        })
+    }
+}
+
+/// The options of a drill.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The source table. A backup names its own.
+    pub table: Option<String>,
+    /// What is restored.
+    pub origin: Origin,
+    /// Compare with an export of the same instant, which is written here.
+    pub bucket: Option<Bucket>,
+    /// Without a bucket: compare with the export at this location instead of the live table.
+    pub export: Option<String>,
+    /// How exports are read.
+    pub s3: S3,
+    /// Renewable credentials for reading exports.
+    pub s3_credentials: Option<AwsCredentialProvider>,
+    /// The read units per second on the live table; by default 500, or a quarter of its capacity if that is less.
+    pub read_units_per_s: Option<NonZero<u32>>,
+    /// The segments of a parallel Scan.
+    pub segments: NonZero<u32>,
+    /// The part of the keys that is compared.
+    pub shard: Shard,
+    /// The drill fails if the table and its indexes take longer.
+    pub restore_time_max: Option<Duration>,
+    /// How long to wait for a restore, an export or a deletion.
+    pub wait_max: Duration,
+    /// How many keys may be undecided or have drifted in a drill that passes.
+    pub tolerated: u64,
+    /// Whether reports may contain keys and attribute values.
+    pub shows_values: bool,
+    /// How many differences are listed.
+    pub differences_max: usize,
+    /// The folder for temporary files.
+    pub temp_dir: Option<PathBuf>,
+    /// How often the copy is marked as in use.
+    pub heartbeat_period: Duration,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            table: None,
+            origin: Origin::Latest,
+            bucket: None,
+            export: None,
+            s3: S3::default(),
+            s3_credentials: None,
+            read_units_per_s: None,
+            segments: NonZero::<u32>::MIN.saturating_add(3),
+            shard: Shard::default(),
+            restore_time_max: None,
+            wait_max: Duration::from_hours(24),
+            tolerated: 0,
+            shows_values: false,
+            differences_max: 20,
+            temp_dir: None,
+            heartbeat_period: Duration::from_secs(10),
+        }
+    }
+}

@@ -1,0 +1,374 @@
+//! What a drill will restore and compare, found by reading only.
+
+use std::num::NonZero;
+use std::sync::Arc;
+
+use lookback_client::Target;
+use lookback_client::prices::{self, Dollars};
+use lookback_command::CommandError;
+use lookback_formats::manifest::ManifestTime;
+use lookback_protocol::time::SECOND_US;
+use serde_json::{Value, json};
+
+use crate::json::{Pointers, seconds, with};
+use crate::options::{Bucket, Options, Origin};
+use crate::report::row;
+use crate::service::Service;
+use crate::{cost, data, indexes, names};
+
+const READ_UNITS_PER_S_DEFAULT: u64 = 500;
+/// A provisioned copy whose Scan would take longer is restored as an on-demand table.
+const PROVISIONED_SCAN_S_MAX: u64 = 600;
+
+/// What point-in-time recovery can reach, in microseconds since the Unix epoch.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Window {
+    pub earliest_us: i64,
+    pub latest_us: i64,
+}
+
+impl Window {
+    pub async fn of(service: &Service, table: &str) -> Result<Option<Self>, CommandError> {
+        let described = service
+            .call("DescribeContinuousBackups", json!({ "TableName": table }))
+            .await?;
+        let recovery = described.at("/ContinuousBackupsDescription/PointInTimeRecoveryDescription");
+        let ends = recovery
+            .instant_us("/EarliestRestorableDateTime")
+            .zip(recovery.instant_us("/LatestRestorableDateTime"));
+        let ends = ends.filter(|_| recovery.text("/PointInTimeRecoveryStatus") == "ENABLED");
+        Ok(ends.map(|(earliest_us, latest_us)| Self {
+            earliest_us,
+            latest_us,
+        }))
+    }
+}
+
+/// What the copy is compared with.
+pub(crate) enum Reference {
+    NewExport(Bucket),
+    GivenExport(String),
+    /// The live table, at so many read units per second.
+    Live(NonZero<u32>),
+    Nothing,
+}
+
+/// A drill that has not changed anything yet.
+pub struct Plan {
+    pub(crate) service: Service,
+    pub(crate) options: Options,
+    pub(crate) table: String,
+    /// The description of the source table, unless it has been deleted.
+    pub(crate) live: Option<Value>,
+    /// What the copy inherits: the live description, or the one that the backup recorded.
+    pub(crate) recorded: Value,
+    pub(crate) instant_us: i64,
+    pub(crate) window: Option<Window>,
+    /// When the window was read, in seconds since the Unix epoch.
+    pub(crate) planned_s: f64,
+    pub(crate) reference: Reference,
+}
+
+impl Plan {
+    /// Reads the table or backup, and checks that the drill is possible.
+    ///
+    /// # Errors
+    /// There is nothing to restore, or the bucket or export cannot be used.
+    pub async fn new(target: Arc<dyn Target>, options: Options) -> Result<Self, CommandError> {
+        let service = Service {
+            target,
+            name: names::fresh(),
+            wait_max: options.wait_max,
+        };
+        let backup = match &options.origin {
+            Origin::Backup(arn) => Some(backup(&service, arn, options.table.as_deref()).await?),
+            _ => None,
+        };
+        let named = backup
+            .as_ref()
+            .map(|(recorded, _)| recorded.text("/TableName"))
+            .or(options.table.as_deref());
+        let named =
+            named.ok_or_else(|| CommandError("give --table NAME or --backup ARN".to_owned()))?;
+        // A table that was created again under the same name is not the backup's source.
+        let is_source = |live: &Value| {
+            let has_other_id = |id: &Value| {
+                !id.is_null() && !live.at("/TableId").is_null() && id != live.at("/TableId")
+            };
+            live.text("/TableStatus") != "DELETING"
+                && !backup
+                    .iter()
+                    .any(|(recorded, _)| has_other_id(recorded.at("/TableId")))
+        };
+        let live = service.table(named).await?.filter(is_source);
+        let table = live
+            .as_ref()
+            .map_or(named, |live| live.text("/TableName"))
+            .to_owned();
+        let window = match &live {
+            Some(_) if backup.is_some() && options.bucket.is_none() => {
+                Window::of(&service, &table).await.unwrap_or(None)
+            }
+            Some(_) => Window::of(&service, &table).await?,
+            None => None,
+        };
+        let (recorded, instant_us) = match (backup, &live) {
+            (Some(backup), _) => backup,
+            (None, Some(live)) => (live.clone(), instant_us(&table, window, &options.origin)?),
+            (None, None) => {
+                let region = &service.target.describe().identities.region;
+                return Err(CommandError(format!(
+                    "there is no table {table} in {region}; check --table, --region and the account, or give --backup ARN"
+                )));
+            }
+        };
+        let reference = match (&options.bucket, &options.export, &live) {
+            (Some(bucket), ..) => Reference::NewExport(bucket.clone()),
+            (None, Some(export), _) => Reference::GivenExport(export.clone()),
+            (None, None, Some(live)) => Reference::Live(
+                options
+                    .read_units_per_s
+                    .unwrap_or_else(|| default_rate(live)),
+            ),
+            (None, None, None) => Reference::Nothing,
+        };
+        let plan = Self {
+            planned_s: service.now().await?,
+            service,
+            options,
+            table,
+            live,
+            recorded,
+            instant_us,
+            window,
+            reference,
+        };
+        plan.check_reference().await?;
+        Ok(plan)
+    }
+
+    /// Finds mistakes before a restore has been paid for.
+    async fn check_reference(&self) -> Result<(), CommandError> {
+        if let Some(folder) = self
+            .options
+            .temp_dir
+            .as_ref()
+            .filter(|folder| !folder.is_dir())
+        {
+            return Err(CommandError(format!(
+                "{} is not a folder; correct --temp-dir",
+                folder.display()
+            )));
+        }
+        match &self.reference {
+            Reference::NewExport(_)
+                if self
+                    .window
+                    .is_none_or(|window| self.instant_us < window.earliest_us) =>
+            {
+                Err(CommandError(format!(
+                    "{} cannot be exported as of {}, because point-in-time recovery does not reach that instant; leave out --bucket, \
+                 or give an existing export by --export",
+                    self.table,
+                    ManifestTime(self.instant_us)
+                )))
+            }
+            Reference::NewExport(Bucket { name, prefix, .. }) => {
+                let listed = self
+                    .service
+                    .buckets()?
+                    .list(name, &format!("{prefix}{}/", self.name()))
+                    .await;
+                listed.map(drop).map_err(|error| CommandError(format!("cannot list the bucket {name}: {error}; give --bucket an existing bucket in the table's region")))
+            }
+            Reference::GivenExport(location) => data::check_location(&self.options, location).await,
+            Reference::Live(_) | Reference::Nothing => Ok(()),
+        }
+    }
+
+    /// The name of the copy, and of the drill's folder in the bucket.
+    pub fn name(&self) -> &str {
+        &self.service.name
+    }
+
+    pub(crate) fn backup_arn(&self) -> Option<&str> {
+        match &self.options.origin {
+            Origin::Backup(arn) => Some(arn),
+            _ => None,
+        }
+    }
+
+    /// The size of an index. A backup does not record it, so the table's size stands in.
+    pub(crate) fn index_bytes(&self, index: &Value) -> u64 {
+        index
+            .at("/IndexSizeBytes")
+            .as_u64()
+            .unwrap_or(self.recorded.count("/TableSizeBytes"))
+    }
+
+    /// Whether the inherited capacity is too small to read the copy.
+    pub(crate) fn overrides_billing(&self) -> bool {
+        std::iter::once(&self.recorded)
+            .chain(indexes::descriptions(&self.recorded))
+            .any(|part| {
+                let units = self.index_bytes(part) / prices::READ_UNIT_BYTES;
+                units.checked_div(part.count("/ProvisionedThroughput/ReadCapacityUnits"))
+                    > Some(PROVISIONED_SCAN_S_MAX)
+            })
+    }
+
+    /// The estimated cost on AWS.
+    pub fn cost(&self) -> Dollars {
+        Dollars(cost::items(self).iter().map(|(_, amount)| amount).sum())
+    }
+
+    /// The plan for the terminal.
+    pub fn text(&self) -> String {
+        let (items, bytes) = (
+            self.recorded.count("/ItemCount"),
+            self.recorded.count("/TableSizeBytes"),
+        );
+        let origin = self
+            .backup_arn()
+            .map_or("point-in-time recovery".to_owned(), |arn| {
+                format!("the backup {arn}")
+            });
+        let billing = if self.overrides_billing() {
+            ", on demand, because the provisioned capacity is too small to read it"
+        } else {
+            ""
+        };
+        let reference = match &self.reference {
+            Reference::NewExport(Bucket { name, prefix, .. }) => format!(
+                "with an export of the same instant, in s3://{name}/{prefix}{}/",
+                self.name()
+            ),
+            Reference::GivenExport(location) => format!("with the export {location}"),
+            Reference::Live(rate) => format!(
+                "with the live table, at {rate} read units per second (about {}). Differences are drift; --bucket would judge them",
+                crate::report::duration(
+                    (bytes / prices::READ_UNIT_BYTES) as f64 / f64::from(rate.get())
+                )
+            ),
+            Reference::Nothing => {
+                "with nothing: the table no longer exists. --export names an export to compare with"
+                    .to_owned()
+            }
+        };
+        let costs: Vec<String> = cost::items(self)
+            .iter()
+            .map(|(what, amount)| format!("{what} {}", Dollars(*amount)))
+            .collect();
+        [
+            row(
+                "table",
+                &format!(
+                    "{}: {items} items, {:.3} GB, by statistics that may be six hours old",
+                    self.table,
+                    prices::gigabytes(bytes)
+                ),
+            ),
+            row(
+                "restore",
+                &format!("as of {}, from {origin}", ManifestTime(self.instant_us)),
+            ),
+            row("into", &format!("{}{billing}", self.name())),
+            row("compare", &reference),
+            row(
+                "cost on AWS",
+                &format!(
+                    "about {} ({}; each rounded up, {})",
+                    self.cost(),
+                    costs.join(", "),
+                    prices::source()
+                ),
+            ),
+        ]
+        .concat()
+    }
+
+    /// The age of the newest restorable instant, in seconds.
+    pub(crate) fn latest_age_s(&self) -> Option<f64> {
+        self.window
+            .map(|window| (self.planned_s - seconds(window.latest_us)).max(0.0))
+    }
+}
+
+/// What a backup recorded of its table, in the shape of a table's description, and the backup's instant.
+async fn backup(
+    service: &Service,
+    arn: &str,
+    table: Option<&str>,
+) -> Result<(Value, i64), CommandError> {
+    let described = service
+        .call("DescribeBackup", json!({ "BackupArn": arn }))
+        .await;
+    let described = described.map_err(|error| {
+        CommandError(format!(
+            "{error}; give --backup an ARN from `aws dynamodb list-backups`"
+        ))
+    })?;
+    let backup = described.at("/BackupDescription");
+    let (source, status) = (
+        backup.text("/SourceTableDetails/TableName"),
+        backup.text("/BackupDetails/BackupStatus"),
+    );
+    if table.is_some_and(|table| table.rsplit('/').next() != Some(source)) {
+        return Err(CommandError(format!(
+            "the backup is of the table {source}; correct --table or leave it out"
+        )));
+    }
+    if status != "AVAILABLE" {
+        return Err(CommandError(format!(
+            "the backup is {status}; try again when it is AVAILABLE"
+        )));
+    }
+    let instant_us = backup.instant_us("/BackupDetails/BackupCreationDateTime");
+    let instant_us = instant_us
+        .ok_or_else(|| CommandError("DescribeBackup returns no creation time".to_owned()))?;
+    let features = backup
+        .at("/SourceTableFeatureDetails")
+        .as_object()
+        .into_iter()
+        .flatten();
+    let recorded = features.fold(
+        backup.at("/SourceTableDetails").clone(),
+        |all, (name, value)| with(all, name, value.clone()),
+    );
+    let bytes = recorded
+        .count("/TableSizeBytes")
+        .max(backup.count("/BackupDetails/BackupSizeBytes"));
+    Ok((with(recorded, "TableSizeBytes", bytes), instant_us))
+}
+
+fn instant_us(table: &str, window: Option<Window>, origin: &Origin) -> Result<i64, CommandError> {
+    let Window { earliest_us, latest_us } = window.ok_or_else(|| CommandError(format!(
+        "point-in-time recovery is off for {table}; give --backup ARN, or turn it on: aws dynamodb update-continuous-backups \
+         --table-name {table} --point-in-time-recovery-specification PointInTimeRecoveryEnabled=true"
+    )))?;
+    match *origin {
+        Origin::At(at_us) if (earliest_us..=latest_us).contains(&at_us) => {
+            Ok(at_us - at_us % 1_000)
+        }
+        Origin::At(_) => Err(CommandError(format!(
+            "{table} can be restored from {} to {}; give --at a time between them",
+            ManifestTime(earliest_us),
+            ManifestTime(latest_us)
+        ))),
+        // A whole second means the same to a restore and to an export, however they round.
+        _ => Ok((latest_us - latest_us % SECOND_US).max(earliest_us)),
+    }
+}
+
+fn default_rate(live: &Value) -> NonZero<u32> {
+    let limits = [
+        "/ProvisionedThroughput/ReadCapacityUnits",
+        "/OnDemandThroughput/MaxReadRequestUnits",
+    ]
+    .map(|limit| live.count(limit));
+    let rate = limits
+        .into_iter()
+        .filter(|limit| *limit > 0)
+        .fold(READ_UNITS_PER_S_DEFAULT, |rate, limit| rate.min(limit / 4));
+    NonZero::new(rate as u32).unwrap_or(NonZero::<u32>::MIN)
+}

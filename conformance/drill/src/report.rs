@@ -1,0 +1,229 @@
+//! The result of a drill, for the terminal and as JSON, JUnit XML and HTML.
+
+mod html;
+mod junit;
+mod text;
+
+use std::collections::BTreeMap;
+
+use lookback_formats::manifest::ManifestTime;
+use lookback_verify_export::compare::DifferenceKind;
+use lookback_verify_export::lookup::Difference;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::json::{seconds, with};
+use crate::plan::Plan;
+
+pub(crate) use text::{counted, duration, row};
+
+/// The result of a check or of the whole drill, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Status {
+    /// Proved.
+    Passed,
+    /// Neither proved nor disproved.
+    Unproved,
+    /// The drill could not finish.
+    Error,
+    /// The restore is wrong or too slow.
+    Failed,
+}
+
+impl Status {
+    /// The exit status of the command.
+    pub fn exit_status(self) -> u8 {
+        match self {
+            Self::Passed => 0,
+            Self::Failed => 1,
+            Self::Error => lookback_command::EXIT_ERROR,
+            Self::Unproved => 3,
+        }
+    }
+
+    fn word(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Unproved => "UNPROVED",
+            Self::Error => "ERROR",
+            Self::Failed => "FAILED",
+        }
+    }
+}
+
+/// One question that the drill has answered.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Check {
+    /// `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, or `drill` for an early end.
+    pub name: String,
+    /// Its result.
+    pub status: Status,
+    /// What was found.
+    pub detail: String,
+}
+
+impl Check {
+    /// A check with this result.
+    pub fn new(name: &str, status: Status, detail: impl Into<String>) -> Self {
+        Self {
+            name: name.to_owned(),
+            status,
+            detail: detail.into(),
+        }
+    }
+}
+
+/// Durations in seconds.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Times {
+    /// From the request until the copy was seen ACTIVE.
+    pub active_s: Option<f64>,
+    /// From the request until its indexes were ready too.
+    pub indexes_ready_s: Option<f64>,
+    /// The age of the newest restorable instant when the drill began; none without point-in-time recovery.
+    pub latest_restorable_age_s: Option<f64>,
+    /// The age of the restored instant when the drill began.
+    pub restored_age_s: f64,
+    /// Reading and comparing both sides, in real time.
+    pub comparison_s: Option<f64>,
+}
+
+/// The comparison of the items. Each differing key is in one of the four classes.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Data {
+    /// The other side.
+    pub compared_with: String,
+    /// The number of items in the copy.
+    pub items: u64,
+    /// How the copy differs from the other side.
+    pub difference_counts: BTreeMap<DifferenceKind, u64>,
+    /// The first and the last instant of the band, if differences were judged.
+    pub band: Option<[ManifestTime; 2]>,
+    /// Keys whose restored state is wrong.
+    pub violations: u64,
+    /// Keys whose restored state is one that the table had within the band.
+    pub within_band: u64,
+    /// Keys that the exports cannot decide.
+    pub undecided: u64,
+    /// Keys that differ from the live table.
+    pub drifted: u64,
+    /// Some keys of the worst class; without keys and values unless they were asked for.
+    pub examples: Vec<Difference>,
+}
+
+/// One setting of the table.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Setting {
+    /// Its name.
+    pub name: String,
+    /// How the copy compares.
+    #[serde(flatten)]
+    pub state: SettingState,
+}
+
+/// How a setting of the copy compares with that of the source.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(tag = "state", rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum SettingState {
+    /// Nothing is lacking.
+    Same,
+    /// The restore did not carry it over.
+    Differs {
+        /// The source's value; null if it is off.
+        source: Value,
+        /// The copy's value.
+        copy: Value,
+        /// Shell commands that put it back, on the table that the variables TABLE and TABLE_ARN name.
+        commands: Vec<String>,
+    },
+    /// It could not be read.
+    NotCompared {
+        /// Why not.
+        reason: String,
+    },
+}
+
+/// The result of a drill.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Report {
+    /// The source table.
+    pub table: String,
+    /// Its region.
+    pub region: String,
+    /// The service's URL, unless it is AWS.
+    pub endpoint: Option<String>,
+    /// The ARN of the restored backup; none for point-in-time recovery.
+    pub backup: Option<String>,
+    /// The restored instant.
+    pub instant: ManifestTime,
+    /// The name of the copy.
+    pub copy: String,
+    /// What was checked.
+    pub checks: Vec<Check>,
+    /// What was measured.
+    pub times: Times,
+    /// The comparison of the items, if it was made.
+    pub data: Option<Data>,
+    /// The settings. They do not affect the verdict, since DynamoDB documents that a restore drops them.
+    pub settings: Vec<Setting>,
+    /// What this drill does not show.
+    pub not_proved: Vec<String>,
+    /// What the drill created and did not delete.
+    pub left: Vec<String>,
+}
+
+impl Report {
+    pub(crate) fn new(plan: &Plan) -> Self {
+        let target = plan.service.target.describe();
+        let outside = "Anything about auto scaling, alarms, IAM policies, stream consumers and AWS Backup plans. They are kept outside \
+                       the table, and a restore does not bring them back.";
+        Self {
+            table: plan.table.clone(),
+            region: target.identities.region.clone(),
+            endpoint: target.url.clone(),
+            backup: plan.backup_arn().map(str::to_owned),
+            instant: ManifestTime(plan.instant_us),
+            copy: plan.name().to_owned(),
+            checks: Vec::new(),
+            times: Times {
+                latest_restorable_age_s: plan.latest_age_s(),
+                restored_age_s: (plan.planned_s - seconds(plan.instant_us)).max(0.0),
+                ..Times::default()
+            },
+            data: None,
+            settings: Vec::new(),
+            not_proved: vec![outside.to_owned()],
+            left: Vec::new(),
+        }
+    }
+
+    /// The worst status of any check.
+    pub fn verdict(&self) -> Status {
+        self.checks
+            .iter()
+            .map(|check| check.status)
+            .max()
+            .unwrap_or(Status::Unproved)
+    }
+
+    /// The report as JSON, with `version` and `verdict`.
+    pub fn json(&self) -> String {
+        let report = with(serde_json::to_value(self).unwrap_or_default(), "version", 1);
+        format!(
+            "{:#}\n",
+            with(
+                report,
+                "verdict",
+                serde_json::to_value(self.verdict()).unwrap_or_default()
+            )
+        )
+    }
+}

@@ -1,0 +1,87 @@
+//! The report as a self-contained page, without scripts.
+
+use lookback_runner::report::page::document;
+use maud::{Markup, html};
+
+use super::text::{COMMANDS_HINT, duration, setting_value};
+use super::{Report, SettingState, Status};
+
+fn class(status: Status) -> &'static str {
+    match status {
+        Status::Passed => "good",
+        Status::Unproved => "warn",
+        Status::Failed | Status::Error => "bad",
+    }
+}
+
+fn figure(name: &str, value: Option<String>) -> Markup {
+    html! { div { dt { (name) } dd { (value.as_deref().unwrap_or("–")) } } }
+}
+
+fn list(heading: &str, lines: &[String]) -> Markup {
+    html! { @if !lines.is_empty() { h2 { (heading) } ul { @for line in lines { li { (line) } } } } }
+}
+
+impl Report {
+    /// The report as an HTML page.
+    pub fn html(&self) -> String {
+        let body = html! {
+            main {
+                h1 { "Restore drill: " (self.table) }
+                p.headline.(class(self.verdict())) { (self.headline()) }
+                p.quiet {
+                    "As of " (self.instant) " (" (duration(self.times.restored_age_s)) " before the drill), from "
+                    (self.backup.as_deref().unwrap_or("point-in-time recovery")) ", in " (self.region)
+                    " at " (self.endpoint.as_deref().unwrap_or("AWS")) ", into " code { (self.copy) }
+                }
+                dl.figures {
+                    (figure("Until ACTIVE", self.times.active_s.map(duration)))
+                    (figure("Until indexes are ready", self.times.indexes_ready_s.map(duration)))
+                    (figure("Newest restorable instant", self.times.latest_restorable_age_s.map(|age_s| duration(age_s) + " ago")))
+                    (figure("Items in the copy", self.data.as_ref().map(|data| data.items.to_string())))
+                }
+                h2 { "Checks" }
+                ul.rows {
+                    @for check in &self.checks {
+                        li { b.(class(check.status)) { (check.status.word()) } b { (check.name) } span { (check.detail) } }
+                    }
+                }
+                @if let Some([from, to]) = self.data.as_ref().and_then(|data| data.band) {
+                    p.quiet { "The band: the restore may read an item at any instant from " (from) " to " (to) "." }
+                }
+                @if let Some((class, lines)) = self.examples() { (list(&format!("Differences: {class}"), &lines)) }
+                (list("Not deleted", &self.left))
+                (list("Not proved", &self.not_proved))
+                @if !self.settings.is_empty() { (self.settings_html()) }
+            }
+        };
+        document(
+            &format!("Restore drill of {}: Lookback", self.table),
+            include_str!("page.css"),
+            &body,
+        )
+    }
+
+    fn settings_html(&self) -> Markup {
+        html! {
+            h2 { "Settings" }
+            ul.rows {
+                @for setting in &self.settings {
+                    @match &setting.state {
+                        SettingState::Same => {},
+                        SettingState::Differs { source, copy, .. } => li {
+                            b.warn { "not restored" } b { (setting.name) }
+                            span { code { (setting_value(source)) } span.quiet { " (the copy has " (setting_value(copy)) ")" } }
+                        },
+                        SettingState::NotCompared { reason } => li { b.quiet { "not compared" } b { (setting.name) } span { (reason) } },
+                    }
+                }
+                @if let Some(names) = self.same_settings() { li { b.good { "same" } b { "other settings" } span { (names) } } }
+            }
+            @if !self.commands().is_empty() {
+                p { (COMMANDS_HINT) }
+                pre { code { (self.commands().join("\n")) } }
+            }
+        }
+    }
+}

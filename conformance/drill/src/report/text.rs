@@ -1,0 +1,257 @@
+//! The report for the terminal, and the phrases that all formats share.
+
+use lookback_client::shortened;
+use lookback_verify_export::compare::DifferenceKind;
+use lookback_verify_export::lookup::Difference;
+use serde_json::Value;
+
+use super::{Data, Report, SettingState, Status};
+
+const WIDTH: usize = 110;
+const LABEL_WIDTH: usize = 13;
+const VALUE_CHARACTERS_MAX: usize = 120;
+
+pub(super) const COMMANDS_HINT: &str =
+    "After a real restore, set TABLE and TABLE_ARN to the new table and run:";
+
+/// A label with wrapped text beside it.
+pub fn row(label: &str, text: &str) -> String {
+    let (first, rest) = (format!("{label:<LABEL_WIDTH$}"), " ".repeat(LABEL_WIDTH));
+    let options = textwrap::Options::new(WIDTH)
+        .initial_indent(&first)
+        .subsequent_indent(&rest)
+        .break_words(false)
+        .word_separator(textwrap::WordSeparator::AsciiSpace)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::fill(text, options) + "\n"
+}
+
+pub fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+pub fn duration(seconds: f64) -> String {
+    match seconds {
+        ..60.0 => format!("{seconds:.1}s"),
+        _ => format!(
+            "{:#}",
+            jiff::SignedDuration::from_secs(seconds.round() as i64)
+        ),
+    }
+}
+
+pub(super) fn setting_value(value: &Value) -> String {
+    match value {
+        Value::Null => "none".to_owned(),
+        Value::String(text) => text.clone(),
+        other => shortened(&other.to_string(), VALUE_CHARACTERS_MAX),
+    }
+}
+
+fn kind(kind: DifferenceKind) -> &'static str {
+    match kind {
+        DifferenceKind::Missing => "missing",
+        DifferenceKind::Unexpected => "extra",
+        DifferenceKind::Differs => "changed",
+        DifferenceKind::OldImage => "inconsistent in the export",
+    }
+}
+
+fn example(difference: &Difference) -> String {
+    let value = |value: &Option<Value>| value.as_ref().map_or("nothing".to_owned(), setting_value);
+    let attributes = difference.attributes.iter().map(|it| match difference.key {
+        Value::Null => it.name.clone(),
+        _ => format!(
+            "{} is {} instead of {}",
+            it.name,
+            value(&it.found),
+            value(&it.expected)
+        ),
+    });
+    let attributes = attributes.collect::<Vec<_>>().join(", ");
+    let key = if difference.key.is_null() {
+        "item".to_owned()
+    } else {
+        difference.key.to_string()
+    };
+    format!(
+        "{} {key}{}{attributes}",
+        kind(difference.kind),
+        if attributes.is_empty() { "" } else { ": " }
+    )
+}
+
+impl Data {
+    pub(crate) fn counts_text(&self) -> String {
+        self.difference_counts
+            .iter()
+            .map(|(of, count)| format!("{count} {}", kind(*of)))
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+}
+
+impl Report {
+    pub(super) fn headline(&self) -> String {
+        let verdict = self.verdict();
+        let names = self
+            .checks
+            .iter()
+            .filter(|check| check.status == verdict)
+            .map(|check| check.name.as_str());
+        let open = self
+            .data
+            .as_ref()
+            .map_or(0, |data| data.undecided + data.drifted);
+        let summary = match verdict {
+            Status::Passed if open > 0 => format!(
+                "{} restores, with {} unproved and tolerated",
+                self.table,
+                counted(open, "key")
+            ),
+            Status::Passed if self.data.as_ref().is_some_and(|data| data.items == 0) => {
+                format!("{} restores, but was empty at that instant", self.table)
+            }
+            Status::Passed => format!("{} restores", self.table),
+            Status::Unproved => {
+                format!("{} restores, but its data is not proved right", self.table)
+            }
+            Status::Error => "the drill did not finish".to_owned(),
+            Status::Failed => names.collect::<Vec<_>>().join(", "),
+        };
+        match self
+            .settings
+            .iter()
+            .filter(|it| matches!(it.state, SettingState::Differs { .. }))
+            .count()
+        {
+            0 => format!("{}: {summary}", verdict.word()),
+            count => format!(
+                "{}: {summary}; {} to put back",
+                verdict.word(),
+                counted(count as u64, "setting")
+            ),
+        }
+    }
+
+    /// The class of the listed differences, and a line for each. Without values, equal lines are listed once.
+    pub(super) fn examples(&self) -> Option<(&'static str, Vec<String>)> {
+        let data = self
+            .data
+            .as_ref()
+            .filter(|data| !data.examples.is_empty())?;
+        let classes = [
+            ("wrong", data.violations),
+            ("undecided", data.undecided),
+            ("drift", data.drifted),
+        ];
+        let (class, count) = classes.into_iter().find(|(_, count)| *count > 0)?;
+        let mut lines: Vec<String> = data.examples.iter().map(example).collect();
+        lines.sort();
+        lines.dedup();
+        let hint = if data.examples.iter().all(|it| it.key.is_null()) {
+            "; --show-values adds keys and values"
+        } else {
+            ""
+        };
+        lines.push(format!(
+            "({} of {count} examined{hint})",
+            data.examples.len()
+        ));
+        Some((class, lines))
+    }
+
+    pub(super) fn commands(&self) -> Vec<&str> {
+        let commands = self
+            .settings
+            .iter()
+            .flat_map(|setting| match &setting.state {
+                SettingState::Differs { commands, .. } => commands.as_slice(),
+                _ => &[],
+            });
+        commands.map(String::as_str).collect()
+    }
+
+    pub(super) fn same_settings(&self) -> Option<String> {
+        let same: Vec<&str> = self
+            .settings
+            .iter()
+            .filter(|it| it.state == SettingState::Same)
+            .map(|it| it.name.as_str())
+            .collect();
+        (!same.is_empty()).then(|| same.join(", "))
+    }
+
+    /// The report for the terminal.
+    pub fn text(&self) -> String {
+        let mut checks: String = self
+            .checks
+            .iter()
+            .map(|it| row(it.status.word(), &format!("{}: {}", it.name, it.detail)))
+            .collect();
+        let newest = self
+            .times
+            .latest_restorable_age_s
+            .map_or(String::new(), |age_s| {
+                format!(", and the newest restorable one {}", duration(age_s))
+            });
+        checks += &row(
+            "age",
+            &format!(
+                "the restored instant was {} old{newest}",
+                duration(self.times.restored_age_s)
+            ),
+        );
+        checks.extend(
+            self.data
+                .iter()
+                .filter_map(|data| data.band)
+                .map(|[from, to]| row("band", &format!("{from} to {to}"))),
+        );
+        let examples = self
+            .examples()
+            .map(|(class, lines)| row(class, &lines.join("\n")))
+            .unwrap_or_default();
+        let settings = self.settings.iter().filter_map(|it| match &it.state {
+            SettingState::Same => None,
+            SettingState::Differs { source, copy, .. } => Some(row(
+                "not restored",
+                &format!(
+                    "{}: {} (the copy has {})",
+                    it.name,
+                    setting_value(source),
+                    setting_value(copy)
+                ),
+            )),
+            SettingState::NotCompared { reason } => {
+                Some(row("not compared", &format!("{}: {reason}", it.name)))
+            }
+        });
+        let settings = settings
+            .chain(self.same_settings().map(|names| row("same", &names)))
+            .collect();
+        let commands = match self.commands().as_slice() {
+            [] => String::new(),
+            commands => format!("{COMMANDS_HINT}\n  {}\n", commands.join("\n  ")),
+        };
+        let limits = self
+            .not_proved
+            .iter()
+            .map(|it| row("not proved", it))
+            .chain(self.left.iter().map(|it| row("left", it)))
+            .collect();
+        let sections = [
+            checks,
+            examples,
+            settings,
+            commands,
+            limits,
+            self.headline() + "\n",
+        ];
+        sections
+            .into_iter()
+            .filter(|section| !section.is_empty())
+            .collect::<Vec<_>>()
+            .join("\n")
+    }
+}

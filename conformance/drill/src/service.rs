@@ -1,0 +1,216 @@
+//! A drill's access to the service: it can read anything, and change only its own copy.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use lookback_client::pagination::Cursors;
+use lookback_client::s3::Buckets;
+use lookback_client::{Answer, Target};
+use lookback_command::CommandError;
+use lookback_verify_export::table::send;
+use serde_json::{Value, json};
+
+use crate::json::{Pointers, with};
+
+/// Polls pause for this share of the time waited so far, which bounds the error of a measured duration.
+const PAUSE_SHARE: f64 = 0.05;
+const PAUSE_S_MIN: f64 = 0.5;
+const PAUSE_S_MAX: f64 = 10.0;
+/// A movable clock runs ahead this far. A service that is not done by then is busy with real work.
+const FAST_FORWARD_S_MAX: f64 = 1_900.0;
+/// How many polls in a row may fail.
+const POLL_FAILURES_MAX: u32 = 3;
+
+#[derive(Clone)]
+pub struct Service {
+    pub target: Arc<dyn Target>,
+    /// The name of the drill and of its copy.
+    pub name: String,
+    pub wait_max: Duration,
+}
+
+fn is_allowed(name: &str, operation: &str, body: &Value) -> bool {
+    let own = match operation {
+        "RestoreTableToPointInTime" | "RestoreTableFromBackup" => "/TargetTableName",
+        "ExportTableToPointInTime" => "/S3Prefix",
+        "TagResource" => "/ResourceArn",
+        "DeleteTable" => "/TableName",
+        _ => {
+            return ["Describe", "List", "Get", "Query"]
+                .iter()
+                .any(|verb| operation.starts_with(verb));
+        }
+    };
+    !name.is_empty() && body.text(own).rsplit('/').next() == Some(name)
+}
+
+/// The body of a successful response.
+pub fn success(operation: &str, answer: Answer) -> Result<Value, CommandError> {
+    match answer.json {
+        Some(body) if answer.raw.status == 200 => Ok(body),
+        _ if answer.not_implemented().is_some() => Err(CommandError(format!(
+            "the service does not implement {operation}"
+        ))),
+        _ => Err(CommandError(format!(
+            "{operation} failed: {}",
+            answer.outline()
+        ))),
+    }
+}
+
+impl Service {
+    pub async fn send(&self, operation: &str, body: &Value) -> Result<Answer, CommandError> {
+        if !is_allowed(&self.name, operation, body) {
+            return Err(CommandError(format!(
+                "{operation} was not sent, because it would change something other than the drill's copy"
+            )));
+        }
+        send(self.target.as_ref(), operation, body)
+            .await
+            .map(Answer::new)
+    }
+
+    pub async fn call(&self, operation: &str, body: Value) -> Result<Value, CommandError> {
+        success(operation, self.send(operation, &body).await?)
+    }
+
+    /// As [`Self::call`], but the error `absent` gives `None`.
+    pub async fn find(
+        &self,
+        operation: &str,
+        body: Value,
+        absent: &str,
+    ) -> Result<Option<Value>, CommandError> {
+        let answer = self.send(operation, &body).await?;
+        (answer.error() != Some(absent))
+            .then(|| success(operation, answer))
+            .transpose()
+    }
+
+    pub async fn table(&self, name: &str) -> Result<Option<Value>, CommandError> {
+        let found = self
+            .find(
+                "DescribeTable",
+                json!({ "TableName": name }),
+                "ResourceNotFoundException",
+            )
+            .await?;
+        Ok(found.map(|found| found.at("/Table").clone()))
+    }
+
+    /// The `elements` of all pages; `None` if the service lacks the operation.
+    pub async fn list(
+        &self,
+        operation: &str,
+        mut body: Value,
+        elements: &str,
+    ) -> Result<Option<Vec<Value>>, CommandError> {
+        let (cursor, start) = match operation {
+            "ListTables" => ("/LastEvaluatedTableName", "ExclusiveStartTableName"),
+            _ => ("/NextToken", "NextToken"),
+        };
+        let (mut all, mut cursors) = (Vec::new(), Cursors::default());
+        loop {
+            let answer = self.send(operation, &body).await?;
+            if answer.not_implemented().is_some() {
+                return Ok(None);
+            }
+            let page = success(operation, answer)?;
+            all.extend_from_slice(page.list(elements));
+            if page.at(cursor).is_null() || page.at(cursor) == "" {
+                return Ok(Some(all));
+            }
+            cursors
+                .advance_within_limits(page.at(cursor), all.len())
+                .map_err(|endless| CommandError(format!("{operation} returns {endless}")))?;
+            body = with(body, start, page.at(cursor).clone());
+        }
+    }
+
+    pub async fn tags(&self, table: &Value) -> Result<Option<Vec<Value>>, CommandError> {
+        self.list(
+            "ListTagsOfResource",
+            json!({ "ResourceArn": table.at("/TableArn") }),
+            "/Tags",
+        )
+        .await
+    }
+
+    pub fn buckets(&self) -> Result<&dyn Buckets, CommandError> {
+        self.target.buckets().ok_or_else(|| {
+            CommandError("the service's S3 is not known; give --s3-endpoint".to_owned())
+        })
+    }
+
+    /// The service's time, in seconds since the Unix epoch.
+    pub async fn now(&self) -> Result<f64, CommandError> {
+        self.target
+            .now()
+            .await
+            .map_err(|error| CommandError(error.to_string()))
+    }
+
+    pub async fn wait(&self, time: Duration) -> Result<(), CommandError> {
+        self.target
+            .wait(time)
+            .await
+            .map_err(|error| CommandError(error.to_string()))
+    }
+
+    /// Calls `look` until it gives a value. `what` continues "waiting for".
+    pub async fn poll<T>(
+        &self,
+        what: &str,
+        mut look: impl AsyncFnMut() -> Result<Option<T>, CommandError>,
+    ) -> Result<T, CommandError> {
+        let (started, mut waited_s, mut failures) = (Instant::now(), 0.0_f64, 0);
+        loop {
+            match look().await {
+                Ok(Some(found)) => return Ok(found),
+                Ok(None) => failures = 0,
+                Err(error) if failures + 1 >= POLL_FAILURES_MAX => return Err(error),
+                Err(_) => failures += 1,
+            }
+            if waited_s.max(started.elapsed().as_secs_f64()) >= self.wait_max.as_secs_f64() {
+                return Err(CommandError(format!(
+                    "gave up waiting for {what} after {} s; raise --max-wait",
+                    self.wait_max.as_secs()
+                )));
+            }
+            let pause_s = (waited_s * PAUSE_SHARE).clamp(PAUSE_S_MIN, PAUSE_S_MAX);
+            self.wait(Duration::from_secs_f64(pause_s)).await?;
+            waited_s += pause_s;
+            if waited_s > FAST_FORWARD_S_MAX && self.target.describe().movable_clock {
+                tokio::time::sleep(Duration::from_millis(200)).await;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_copy_can_be_changed() {
+        assert!(is_allowed(
+            "copy",
+            "DeleteTable",
+            &json!({ "TableName": "copy" })
+        ));
+        for operation in [
+            "DeleteTable",
+            "TagResource",
+            "PutItem",
+            "UpdateTable",
+            "DeleteBackup",
+            "RestoreTableFromBackup",
+        ] {
+            let body = json!({ "TableName": "orders", "ResourceArn": "arn:table/my-copy" });
+            assert!(
+                !is_allowed("copy", operation, &body) && !is_allowed("", operation, &body),
+                "{operation}"
+            );
+        }
+    }
+}

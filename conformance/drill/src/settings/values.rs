@@ -1,0 +1,215 @@
+//! Reads a setting in a form that can be compared. Null means off.
+
+use std::collections::BTreeSet;
+
+use lookback_command::CommandError;
+use serde_json::{Map, Value, json};
+
+use super::Kind;
+use crate::heartbeat;
+use crate::json::{Pointers, with};
+use crate::service::Service;
+
+/// Stands for the table's own ARN in a policy.
+pub const OWN_ARN: &str = "$TABLE_ARN";
+
+fn is_on(status: &str) -> bool {
+    matches!(status, "ENABLED" | "ENABLING" | "ACTIVE" | "UPDATING")
+}
+
+fn object<'n>(members: impl IntoIterator<Item = (&'n str, Value)>) -> Value {
+    let members = members.into_iter().filter(|(_, value)| !value.is_null());
+    let members: Map<_, _> = members
+        .map(|(name, value)| (name.to_owned(), value))
+        .collect();
+    (!members.is_empty()).then_some(members).into()
+}
+
+fn set<'n>(names: impl Iterator<Item = &'n str>) -> Value {
+    let names: BTreeSet<&str> = names.collect();
+    (!names.is_empty()).then(|| json!(names)).into()
+}
+
+/// The positive numbers among some members.
+fn rates(of: &Value, names: [&str; 2]) -> Value {
+    object(names.map(|name| {
+        (
+            name,
+            of.get(name)
+                .and_then(Value::as_u64)
+                .filter(|rate| *rate > 0)
+                .into(),
+        )
+    }))
+}
+
+/// The provisioned capacity of a table or an index.
+pub fn capacity(part: &Value) -> Value {
+    rates(
+        part.at("/ProvisionedThroughput"),
+        ["ReadCapacityUnits", "WriteCapacityUnits"],
+    )
+}
+
+fn time_to_live(described: &Value) -> Value {
+    let description = described.at("/TimeToLiveDescription");
+    is_on(description.text("/TimeToLiveStatus"))
+        .then(|| description.text("/AttributeName"))
+        .into()
+}
+
+fn stream(specification: &Value) -> Value {
+    (specification.at("/StreamEnabled") == true)
+        .then(|| specification.text("/StreamViewType"))
+        .into()
+}
+
+/// A setting that a backup records.
+pub fn recorded(kind: Kind, table: &Value) -> Option<Value> {
+    let indexes = table
+        .list("/GlobalSecondaryIndexes")
+        .iter()
+        .filter(|index| index.text("/IndexStatus") != "DELETING");
+    Some(match kind {
+        Kind::TimeToLive => time_to_live(table),
+        Kind::Stream => stream(table.at("/StreamDescription")),
+        Kind::Encryption => is_on(table.text("/SSEDescription/Status"))
+            .then(|| table.text("/SSEDescription/KMSMasterKeyArn"))
+            .into(),
+        Kind::Capacity if capacity(table).is_null() => json!("PAY_PER_REQUEST"),
+        Kind::Capacity => object([
+            ("table", capacity(table)),
+            (
+                "indexes",
+                object(indexes.map(|index| (index.text("/IndexName"), capacity(index)))),
+            ),
+        ]),
+        Kind::OnDemandLimits => rates(
+            table.at("/OnDemandThroughput"),
+            ["MaxReadRequestUnits", "MaxWriteRequestUnits"],
+        ),
+        Kind::Indexes => set(indexes.map(|index| index.text("/IndexName"))),
+        _ => return None,
+    })
+}
+
+/// A setting of the table with this description.
+pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value, CommandError> {
+    let by_name = json!({ "TableName": table.at("/TableName") });
+    Ok(match kind {
+        Kind::TimeToLive => time_to_live(&service.call("DescribeTimeToLive", by_name).await?),
+        Kind::Stream => stream(table.at("/StreamSpecification")),
+        Kind::Tags => {
+            let tags = service.tags(table).await?.ok_or_else(|| {
+                CommandError("the service does not implement ListTagsOfResource".to_owned())
+            })?;
+            let tags = tags
+                .iter()
+                .map(|tag| (tag.text("/Key"), tag.text("/Value").into()));
+            // Users cannot set the tags of AWS.
+            object(tags.filter(|(key, _)| *key != heartbeat::TAG && !key.starts_with("aws:")))
+        }
+        Kind::Recovery => {
+            let described = service.call("DescribeContinuousBackups", by_name).await?;
+            let recovery =
+                described.at("/ContinuousBackupsDescription/PointInTimeRecoveryDescription");
+            let days = recovery.at("/RecoveryPeriodInDays").as_u64().unwrap_or(35);
+            is_on(recovery.text("/PointInTimeRecoveryStatus"))
+                .then(|| json!({ "RecoveryPeriodInDays": days }))
+                .into()
+        }
+        Kind::DeletionProtection => (table.at("/DeletionProtectionEnabled") == true)
+            .then_some("on")
+            .into(),
+        Kind::Policy => policy(service, table.text("/TableArn")).await?,
+        Kind::Destinations => {
+            let described = service
+                .call("DescribeKinesisStreamingDestination", by_name)
+                .await?;
+            let active = described
+                .list("/KinesisDataStreamDestinations")
+                .iter()
+                .filter(|it| is_on(it.text("/DestinationStatus")));
+            object(active.map(|it| {
+                (
+                    it.text("/StreamArn"),
+                    it.at("/ApproximateCreationDateTimePrecision")
+                        .as_str()
+                        .unwrap_or("MILLISECOND")
+                        .into(),
+                )
+            }))
+        }
+        Kind::Insights => {
+            let mut indexes = Vec::new();
+            for name in table
+                .list("/GlobalSecondaryIndexes")
+                .iter()
+                .map(|index| index.text("/IndexName"))
+            {
+                indexes.push((
+                    name,
+                    insights(service, with(by_name.clone(), "IndexName", name)).await?,
+                ));
+            }
+            object([
+                ("table", insights(service, by_name).await?),
+                ("indexes", object(indexes)),
+            ])
+        }
+        Kind::Class => table
+            .at("/TableClassSummary/TableClass")
+            .as_str()
+            .unwrap_or("STANDARD")
+            .into(),
+        Kind::WarmThroughput => rates(
+            table.at("/WarmThroughput"),
+            ["ReadUnitsPerSecond", "WriteUnitsPerSecond"],
+        ),
+        Kind::Replicas => {
+            let regions = table
+                .list("/Replicas")
+                .iter()
+                .map(|replica| replica.text("/RegionName"));
+            set(regions.filter(|region| *region != service.target.describe().identities.region))
+        }
+        Kind::Encryption | Kind::Capacity | Kind::OnDemandLimits | Kind::Indexes => {
+            recorded(kind, table).into()
+        }
+    })
+}
+
+async fn insights(service: &Service, request: Value) -> Result<Value, CommandError> {
+    let described = service.call("DescribeContributorInsights", request).await?;
+    let mode = described
+        .at("/ContributorInsightsMode")
+        .as_str()
+        .unwrap_or("ACCESSED_AND_THROTTLED_KEYS");
+    Ok(is_on(described.text("/ContributorInsightsStatus"))
+        .then_some(mode)
+        .into())
+}
+
+async fn policy(service: &Service, arn: &str) -> Result<Value, CommandError> {
+    let Some(found) = service
+        .find(
+            "GetResourcePolicy",
+            json!({ "ResourceArn": arn }),
+            "PolicyNotFoundException",
+        )
+        .await?
+    else {
+        return Ok(Value::Null);
+    };
+    let parse = |text: &str| {
+        serde_json::from_str::<Value>(text)
+            .map_err(|_| CommandError("the policy is not JSON".to_owned()))
+    };
+    // The character after the ARN keeps `orders` from matching `orders-archive`.
+    let own = |text: String, end| text.replace(&format!("{arn}{end}"), &format!("{OWN_ARN}{end}"));
+    parse(
+        &['"', '/', '*']
+            .into_iter()
+            .fold(parse(found.text("/Policy"))?.to_string(), own),
+    )
+}

@@ -1,0 +1,235 @@
+//! Deletes what killed drills have left, and spares the running ones.
+//!
+//! Copies are found by ListTables and exported files by ListExports, so no state of the drill is needed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use lookback_client::{Request, Target, retry};
+use lookback_command::CommandError;
+use lookback_runner::aws::clean::CleanupReport;
+use lookback_runner::aws::names::{Disposition, ResourceFilter, started_ms};
+use serde_json::json;
+
+use crate::cleanup::{Folder, Resources};
+use crate::json::Pointers;
+use crate::service::Service;
+use crate::{heartbeat, names, restore};
+
+/// The options of a sweep for drills.
+#[derive(Clone, Debug)]
+pub struct Sweep {
+    /// Which drills to consider, by name and age.
+    pub filter: ResourceFilter,
+    /// Only report what would be deleted.
+    pub is_dry_run: bool,
+    /// How long to wait for what cannot be deleted yet.
+    pub wait_max: Duration,
+    /// How long a drill's heartbeat must stand still.
+    pub watch: Duration,
+}
+
+impl Default for Sweep {
+    fn default() -> Self {
+        Self {
+            filter: ResourceFilter::of_run("lb"),
+            is_dry_run: false,
+            wait_max: Duration::from_mins(30),
+            watch: Duration::from_secs(45),
+        }
+    }
+}
+
+impl Sweep {
+    /// Adds to `report`, and passes a line about each decision to `on_progress`.
+    ///
+    /// # Errors
+    /// The tables cannot be listed.
+    pub async fn run(
+        &self,
+        target: Arc<dyn Target>,
+        report: &mut CleanupReport,
+        on_progress: &dyn Fn(&str),
+    ) -> Result<(), CommandError> {
+        let reader = Service {
+            target,
+            name: String::new(),
+            wait_max: self.wait_max,
+        };
+        let mut drills = BTreeMap::new();
+        // A copy is created before the exports, so in this order a running drill's exports are never seen without it.
+        if let Err(error) = self.find_exports(&reader, &mut drills).await {
+            report
+                .unseen
+                .push(format!("files of drills may have been missed: {error}"));
+        }
+        for name in reader
+            .list("ListTables", json!({}), "/TableNames")
+            .await?
+            .unwrap_or_default()
+        {
+            if names::classify(&self.filter, name.text("")) != Disposition::Foreign {
+                drills.entry(name.text("").to_owned()).or_default().has_copy = true;
+            }
+        }
+        let mut candidates = Vec::new();
+        for (name, resources) in drills {
+            match names::classify(&self.filter, &name) {
+                Disposition::Wanted => candidates.push((
+                    Service {
+                        name,
+                        ..reader.clone()
+                    },
+                    resources,
+                )),
+                _ => report.young += resources.labels(&name).len(),
+            }
+        }
+        let reasons = join_all(
+            candidates
+                .iter()
+                .map(|(service, _)| self.reason_to_keep(service, on_progress)),
+        )
+        .await;
+        for ((service, resources), reason) in candidates.iter().zip(reasons) {
+            let labels = resources.labels(&service.name);
+            match reason {
+                Ok(Some(reason)) => {
+                    on_progress(&format!("kept: the drill {} {reason}", service.name))
+                }
+                Ok(None) if self.is_dry_run => labels
+                    .iter()
+                    .for_each(|label| on_progress(&format!("would delete {label}"))),
+                Ok(None) => {
+                    labels
+                        .iter()
+                        .for_each(|label| on_progress(&format!("deleting {label}")));
+                    resources.delete(service, report).await;
+                }
+                Err(error) => report.left.push(format!(
+                    "table {}: its drill may still be running: {error}",
+                    service.name
+                )),
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the folders that hold files, or will.
+    async fn find_exports(
+        &self,
+        reader: &Service,
+        drills: &mut BTreeMap<String, Resources>,
+    ) -> Result<(), CommandError> {
+        let mut unreadable = 0;
+        let mut is_empty = BTreeMap::new();
+        for summary in reader
+            .list("ListExports", json!({}), "/ExportSummaries")
+            .await?
+            .unwrap_or_default()
+        {
+            let arn = summary.text("/ExportArn");
+            // Every run of the catalogue leaves hundreds of entries.
+            if arn
+                .split('/')
+                .any(|table| started_ms(table, self.filter.now_ms).is_some())
+            {
+                continue;
+            }
+            // Unlike `Service::call`, this does not insist where a policy denies the exports of other tables.
+            let described = retry::call(
+                reader.target.as_ref(),
+                &Request::of("DescribeExport", &json!({ "ExportArn": arn })),
+            )
+            .await;
+            let Some(export) = described
+                .as_ref()
+                .ok()
+                .and_then(|answer| answer.at("/ExportDescription"))
+            else {
+                unreadable += 1;
+                continue;
+            };
+            let name = export
+                .text("/S3Prefix")
+                .rsplit('/')
+                .next()
+                .unwrap_or_default();
+            if names::classify(&self.filter, name) == Disposition::Foreign {
+                continue;
+            }
+            let folder = Folder::of(export);
+            if !is_empty.contains_key(&folder) {
+                is_empty.insert(
+                    folder.clone(),
+                    folder
+                        .objects(reader)
+                        .await
+                        .is_ok_and(|objects| objects.is_empty()),
+                );
+            }
+            if export.text("/ExportStatus") == "IN_PROGRESS"
+                || is_empty.get(&folder) == Some(&false)
+            {
+                let resources = drills.entry(name.to_owned()).or_default();
+                resources.folders.insert(folder);
+                resources.exports.push(arn.to_owned());
+            }
+        }
+        match unreadable {
+            0 => Ok(()),
+            _ => Err(CommandError(format!(
+                "{unreadable} exports cannot be described"
+            ))),
+        }
+    }
+
+    async fn reason_to_keep(
+        &self,
+        service: &Service,
+        on_progress: &dyn Fn(&str),
+    ) -> Result<Option<&'static str>, CommandError> {
+        let name = &service.name;
+        let look = async || {
+            Ok::<_, CommandError>(
+                service
+                    .table(name)
+                    .await?
+                    .filter(|copy| copy.text("/TableStatus") != "DELETING"),
+            )
+        };
+        let Some(copy) = look().await? else {
+            return Ok(None);
+        };
+        // A table that is being restored can be neither tagged nor deleted.
+        if restore::is_under_way(&copy) {
+            // A restore can take hours, so only a sweep for this very drill waits in real time.
+            if self.is_dry_run
+                || (self.filter.prefix != *name && !service.target.describe().movable_clock)
+            {
+                return Ok(Some(
+                    "is still restoring and may be running; sweep again later, or wait for it with its name as --prefix",
+                ));
+            }
+            on_progress(&format!("waiting for the restore of {name}"));
+            service
+                .poll("the restore", async || {
+                    Ok(look()
+                        .await?
+                        .is_none_or(|copy| !restore::is_under_way(&copy))
+                        .then_some(()))
+                })
+                .await?;
+        }
+        on_progress(&format!(
+            "watching {name} for up to {} s, to see whether its drill is running",
+            self.watch.as_secs()
+        ));
+        match heartbeat::is_alive(service, &copy, self.watch).await {
+            Err(_) if look().await?.is_none() => Ok(Some("is cleaning up by itself")),
+            is_alive => Ok(is_alive?.then_some("is still running")),
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! `lookback drill`: restores a table into a copy, compares it, and deletes the copy.
+
+pub mod args;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use indicatif::ProgressBar;
+use lookback_client::Target;
+use lookback_client::credentials::{CredentialCache, credentials};
+use lookback_command::{listen, print_diagnostic, quote, sanitised, write};
+use lookback_drill::report::{Check, Status};
+use lookback_drill::{Drill, Options, Plan, Progress, Report};
+
+use super::args::AwsArgs;
+use super::at::{ACCESS_KEY, At};
+use super::check::output::check_report_paths;
+use super::{CommandError, INTERRUPTED, print, setup};
+use args::DrillArgs;
+
+/// How often a log that is not a terminal gets a line while a step lasts.
+const LOG_PERIOD: Duration = Duration::from_secs(60);
+
+/// Runs the command, and returns the exit status of the drill's verdict.
+///
+/// # Errors
+/// There is no plan, it exceeds the budget, or a report cannot be written.
+pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
+    args.connection
+        .settle(args.aws, args.profile_name.as_deref())
+        .await?;
+    check_report_paths(
+        [&args.json, &args.junit, &args.html].into_iter().flatten(),
+        None,
+    )?;
+    let (target, options) = connect(&args).await?;
+    let plan = Plan::new(target, options).await?;
+    print(&format!("{}\n", plan.text()));
+    if let Some(budget) = args.budget.filter(|budget| plan.cost() > *budget) {
+        return Err(CommandError(format!(
+            "the estimate of {} is above --budget {budget}; nothing was changed",
+            plan.cost()
+        )));
+    }
+    if args.dry_run {
+        print("This is only the plan: nothing was changed or checked.\n");
+        return Ok(0);
+    }
+    if args.aws && !args.i_accept_costs {
+        let message = "nothing was changed or checked; add --i-accept-costs to run the drill";
+        // A job that asks for a gate or a report must not turn green without a drill.
+        if args.json.is_some()
+            || args.junit.is_some()
+            || args.html.is_some()
+            || args.options().restore_time_max.is_some()
+        {
+            return Err(CommandError(message.to_owned()));
+        }
+        print(&format!("This is only the plan: {message}.\n"));
+        return Ok(0);
+    }
+    let sweep = sweep_command(&args, plan.name());
+    let drill = Drill::new(plan);
+    let bar = ProgressBar::new_spinner();
+    let ended = tokio::select! {
+        ended = execute(&drill, args.keep, &sweep, &bar) => ended,
+        never = show(&drill.progress, &bar) => match never {},
+    };
+    bar.finish_and_clear();
+    let (report, is_interrupted) = ended?;
+    print(&report.text());
+    if !report.left.is_empty() {
+        print_diagnostic(&format!("to delete what is left: {sweep}"));
+    }
+    for (path, text) in [
+        (&args.json, report.json()),
+        (&args.junit, report.junit()?),
+        (&args.html, report.html()),
+    ] {
+        path.iter().try_for_each(|path| write(path, &text))?;
+    }
+    Ok(if is_interrupted {
+        INTERRUPTED
+    } else {
+        report.verdict().exit_status()
+    })
+}
+
+async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), CommandError> {
+    let (at, mut options) = (&args.connection, args.options());
+    options.s3.endpoint = at.s3_endpoint.clone().or(at.endpoint.clone());
+    options.s3.region.clone_from(&at.region);
+    if !args.aws {
+        options.s3.credentials = Some((
+            at.access_key.clone(),
+            at.secret_key.clone(),
+            at.session_token.clone(),
+        ));
+        return Ok((
+            Arc::new(
+                at.connect(at.endpoint.as_deref().unwrap_or_default(), "endpoint")
+                    .await?,
+            ),
+            options,
+        ));
+    }
+    let aws = AwsArgs {
+        profile_name: args.profile_name.clone(),
+        ..AwsArgs::default()
+    };
+    let (target, _) = setup::aws_at(&aws, at, []).await?;
+    let provider = credentials(&at.region, aws.profile_name.as_deref())
+        .await
+        .map_err(|error| CommandError(error.to_string()))?;
+    options.s3_credentials = Some(Arc::new(CredentialCache::new(provider)));
+    options.s3.endpoint.get_or_insert_with(|| {
+        format!(
+            "https://s3.{}.{}",
+            at.region,
+            lookback_client::partition::of(&at.region).domain
+        )
+    });
+    Ok((target, options))
+}
+
+/// Runs the drill and cleans up, also after a signal. Returns whether there was one.
+async fn execute(
+    drill: &Drill,
+    keeps: bool,
+    sweep: &str,
+    bar: &ProgressBar,
+) -> Result<(Report, bool), CommandError> {
+    let mut signals = listen()?;
+    bar.suspend(|| print_diagnostic(&format!("if this drill is killed, clean up with: {sweep}")));
+    let mut is_interrupted = false;
+    let interrupt = async {
+        signals.next().await;
+        is_interrupted = true;
+        bar.suspend(|| print_diagnostic("interrupted: a restore or an export has to end before it can be deleted; a second Ctrl-C stops at once"));
+    };
+    let mut report = drill.run(interrupt).await;
+    if !keeps {
+        tokio::select! {
+            () = drill.clean_up(&mut report) => {}
+            () = signals.next() => {
+                is_interrupted = true;
+                report.checks.push(Check::new("clean-up", Status::Error, "interrupted"));
+            }
+        }
+    }
+    Ok((report, is_interrupted))
+}
+
+/// Shows a spinner on a terminal, and otherwise a line for each step and each minute.
+async fn show(progress: &Progress, bar: &ProgressBar) -> Infallible {
+    let (mut logged_step, mut logged_at) = (String::new(), Instant::now());
+    loop {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        let (step, items) = progress.get();
+        let count = if items > 0 {
+            format!(", {items} items")
+        } else {
+            String::new()
+        };
+        let line = format!(
+            "[{}] {step}{count}",
+            indicatif::FormattedDuration(bar.elapsed())
+        );
+        if !bar.is_hidden() {
+            bar.set_message(sanitised(&line));
+            bar.tick();
+        } else if step != logged_step || logged_at.elapsed() >= LOG_PERIOD {
+            print_diagnostic(&line);
+            (logged_step, logged_at) = (step, Instant::now());
+        }
+    }
+}
+
+/// The command that deletes what this drill has left. It never contains a secret key.
+fn sweep_command(args: &DrillArgs, name: &str) -> String {
+    let At {
+        endpoint,
+        s3_endpoint,
+        region,
+        access_key,
+        is_prepared,
+        ..
+    } = &args.connection;
+    let options = [
+        ("endpoint", endpoint.as_ref()),
+        ("s3-endpoint", endpoint.as_ref().and(s3_endpoint.as_ref())),
+        ("region", Some(region)),
+        ("profile-name", args.profile_name.as_ref()),
+        (
+            "access-key",
+            Some(access_key).filter(|key| *key != ACCESS_KEY && !is_prepared),
+        ),
+    ];
+    let options: String = options
+        .iter()
+        .filter_map(|(name, value)| Some(format!(" --{name} {}", quote((*value)?))))
+        .collect();
+    format!(
+        "lookback sweep{}{options} --prefix {name} --older-than 0s",
+        if args.aws {
+            " --aws --i-accept-costs"
+        } else {
+            ""
+        }
+    )
+}

@@ -1,0 +1,149 @@
+//! The options of `lookback drill`.
+
+use std::num::NonZero;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::builder::Resettable;
+use clap::{ArgGroup, Args};
+use lookback_client::prices::Dollars;
+use lookback_command::Shard;
+use lookback_drill::{Bucket, Options, Origin};
+
+use crate::cli::args::age;
+use crate::cli::at::At;
+use crate::cli::verify_export::segments;
+
+const EXAMPLES: &str = "\
+Examples:
+  lookback drill --aws --region eu-west-1 --table orders     the plan and its cost; changes nothing
+  lookback drill --aws --region eu-west-1 --table orders --bucket drills --i-accept-costs
+  lookback drill --endpoint http://127.0.0.1:8000 --table orders --max-restore-time 30m
+
+Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish,
+3 the data is not proved right (drift, or undecided keys). See docs/drill.md.";
+
+const COMPARISON: &str = "Comparison";
+const REPORTS: &str = "Reports";
+const LIMITS: &str = "Limits";
+
+/// The options of `lookback drill`.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = EXAMPLES, group = ArgGroup::new("service").required(true).multiple(true).args(["endpoint", "aws"]))]
+#[command(mut_arg("endpoint", |option| option.help("The URL of the service")))]
+#[command(mut_arg("region", |option| option.help_heading(Resettable::Reset)))]
+pub struct DrillArgs {
+    /// The table to restore; it is only read
+    #[arg(long, value_name = "NAME", required_unless_present = "backup")]
+    table: Option<String>,
+    /// The instant to restore: 2027-02-03T04:05:06Z or epoch seconds [default: the latest restorable]
+    #[arg(long = "at", value_name = "TIME", value_parser = instant_us)]
+    at_us: Option<i64>,
+    /// Restore this backup instead of a point in time
+    #[arg(long, value_name = "ARN", conflicts_with = "at_us")]
+    backup: Option<String>,
+    /// Compare with an export of the same instant, written here [default: with the live table]
+    #[arg(long, value_name = "NAME[/PREFIX]")]
+    bucket: Option<Bucket>,
+    /// Fail if the table and its indexes take longer, such as 45m
+    #[arg(long, value_name = "TIME", value_parser = age)]
+    max_restore_time: Option<Duration>,
+    /// Real DynamoDB, with the credentials that the AWS SDKs find; not yet run on AWS
+    #[arg(long, requires = "region", conflicts_with_all = ["clock_url", "access_key", "secret_key"])]
+    pub aws: bool,
+    /// Carry the plan out; needed with --aws
+    #[arg(long)]
+    pub i_accept_costs: bool,
+    /// Print the plan, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
+    #[command(flatten)]
+    pub connection: At,
+    /// With --aws: a profile of ~/.aws/config
+    #[arg(
+        long,
+        value_name = "NAME",
+        requires = "aws",
+        help_heading = "Connection"
+    )]
+    pub profile_name: Option<String>,
+    /// Compare with an existing export, in a folder or in S3; for a table that no longer exists
+    #[arg(long, value_name = "EXPORT", conflicts_with = "bucket", help_heading = COMPARISON)]
+    export: Option<String>,
+    /// Read units per second on the live table [default: 500, at most a quarter of its capacity]
+    #[arg(long, value_name = "UNITS", conflicts_with_all = ["bucket", "export"], help_heading = COMPARISON)]
+    read_rate: Option<NonZero<u32>>,
+    /// Pass with up to N keys that have drifted or are undecided; a wrong item always fails
+    #[arg(long, value_name = "N", default_value = "0", help_heading = COMPARISON)]
+    tolerate: u64,
+    /// Segments of a parallel Scan
+    #[arg(long, value_name = "N", default_value = "4", value_parser = segments, help_heading = COMPARISON)]
+    segments: NonZero<u32>,
+    /// Compare only part K of N of the keys, K from 0; each job restores a copy of its own
+    #[arg(long, value_name = "K/N", default_value = "0/1", help_heading = COMPARISON)]
+    shard: Shard,
+    /// Keep the copy and the exports, which go on costing money, until a sweep
+    #[arg(long, help_heading = COMPARISON)]
+    pub keep: bool,
+    /// Write the report as JSON
+    #[arg(long, value_name = "FILE", help_heading = REPORTS)]
+    pub json: Option<PathBuf>,
+    /// Write the report as JUnit XML
+    #[arg(long, value_name = "FILE", help_heading = REPORTS)]
+    pub junit: Option<PathBuf>,
+    /// Write the report as a self-contained page
+    #[arg(long, value_name = "FILE", help_heading = REPORTS)]
+    pub html: Option<PathBuf>,
+    /// Put the keys and values of differing items into the reports
+    #[arg(long, help_heading = REPORTS)]
+    show_values: bool,
+    /// How many differing items are examined and listed
+    #[arg(long, value_name = "N", default_value = "20", help_heading = REPORTS)]
+    differences: usize,
+    /// Refuse a plan whose estimate is higher, in US dollars
+    #[arg(long, value_name = "DOLLARS", help_heading = LIMITS)]
+    pub budget: Option<Dollars>,
+    /// How long to wait for each restore, export and deletion, in seconds
+    #[arg(long, value_name = "S", default_value = "86400", help_heading = LIMITS)]
+    max_wait: u64,
+    /// Where temporary files go: 128 bytes and the key for each item [default: where the system has them]
+    #[arg(long, value_name = "DIR", help_heading = LIMITS)]
+    temp_dir: Option<PathBuf>,
+}
+
+impl DrillArgs {
+    /// The options of the library, without the access to S3.
+    pub fn options(&self) -> Options {
+        Options {
+            table: self.table.clone(),
+            origin: self
+                .backup
+                .clone()
+                .map(Origin::Backup)
+                .or(self.at_us.map(Origin::At))
+                .unwrap_or_default(),
+            bucket: self.bucket.clone(),
+            export: self.export.clone(),
+            read_units_per_s: self.read_rate,
+            segments: self.segments,
+            shard: self.shard,
+            restore_time_max: self.max_restore_time,
+            wait_max: Duration::from_secs(self.max_wait),
+            tolerated: self.tolerate,
+            shows_values: self.show_values,
+            differences_max: self.differences,
+            temp_dir: self.temp_dir.clone(),
+            ..Options::default()
+        }
+    }
+}
+
+fn instant_us(text: &str) -> Result<i64, &'static str> {
+    match (text.parse::<jiff::Timestamp>(), text.parse::<f64>()) {
+        (Ok(instant), _) => Ok(instant.as_microsecond()),
+        (_, Ok(seconds)) if (0.0..1e11).contains(&seconds) => Ok((seconds * 1e6).round() as i64),
+        _ => Err(
+            "give a time with its zone, such as 2027-02-03T04:05:06Z, or seconds since the Unix epoch",
+        ),
+    }
+}

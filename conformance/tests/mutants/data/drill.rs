@@ -1,0 +1,300 @@
+//! Whether `lookback drill` catches the data mutants of restores.
+//!
+//! A sample runs by default; `-- --include-ignored drilled-` runs all.
+
+use std::num::NonZero;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use libtest_mimic::Trial;
+use lookback_client::s3::Buckets;
+use lookback_client::{Answer, Description, RawAnswer, Request, Target, Unreachable};
+use lookback_conformance::target::model::Model;
+use lookback_drill::report::Status;
+use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
+use lookback_reference::Settings;
+use lookback_server::storage::{Location, Store};
+use lookback_traffic::dataset::{Activity, Dataset};
+use serde_json::{Value, json};
+
+use super::ORIGINS;
+use super::defects;
+use super::target::{Damaged, Defect};
+
+const SAMPLE: [&str; 5] = [
+    "text-is-trimmed",
+    "sort-keys-are-ordered-as-text",
+    "an-index-lacks-an-item",
+    "keys-are-not-found",
+    "deletes-are-lost",
+];
+
+pub fn trials() -> Vec<Trial> {
+    let mut mutants: Vec<_> = defects::all()
+        .into_iter()
+        .map(|(name, kind, defect)| (name.to_owned(), kind, None, defect))
+        .collect();
+    let loss = Defect::Items(|items, _| drop(items.pop()));
+    mutants.extend(ORIGINS.map(|(origin, _)| {
+        (
+            format!("loss-after-{origin}"),
+            "numbers",
+            Some(origin),
+            loss,
+        )
+    }));
+    mutants.push((
+        "items-with-a-time-to-live-are-lost".to_owned(),
+        "numbers",
+        None,
+        defects::EXPIRING_LOST,
+    ));
+    let mut trials = Vec::new();
+    for path in ["pitr", "backup", "system-backup"] {
+        for (name, kind, origin, defect) in mutants.clone() {
+            let trial = crate::trial(format!("drilled-{name}-on-{path}"), move || {
+                let report = drill(path, kind, origin, defect);
+                let data = report
+                    .checks
+                    .iter()
+                    .find(|check| check.name == "data")
+                    .map(|check| check.status);
+                let is_caught = match (defect, path) {
+                    (Defect::Read(_), _) => report.verdict() == Status::Failed,
+                    // A deleted table has no incremental exports, so the differences are reported without blame.
+                    (_, "system-backup") => data == Some(Status::Unproved),
+                    _ => data == Some(Status::Failed),
+                };
+                assert!(is_caught, "{}", report.text());
+            });
+            trials
+                .push(trial.with_ignored_flag(path != "pitr" || !SAMPLE.contains(&name.as_str())));
+        }
+        for kind in [
+            "numbers",
+            "text",
+            "bytes",
+            "documents",
+            "history",
+            "large",
+            "many",
+            "mixed",
+        ] {
+            let trial = crate::trial(
+                format!("drilled-other-spelling-of-{kind}-passes-on-{path}"),
+                move || {
+                    let report = drill(path, kind, None, defects::RESPELLED);
+                    assert_eq!(report.verdict(), Status::Passed, "{}", report.text());
+                },
+            );
+            trials.push(trial.with_ignored_flag((path, kind) != ("system-backup", "numbers")));
+        }
+    }
+    trials
+}
+
+/// Two models with the same history. Restores come from the damaged one, and the source and its exports from the sound one,
+/// so that a lost write is a defect of the restore alone.
+struct Twins {
+    sound: Model,
+    damaged: Damaged,
+    damaged_backup: Value,
+}
+
+impl Target for Twins {
+    fn describe(&self) -> &Description {
+        self.sound.describe()
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async {
+            let mut body: Value = serde_json::from_slice(&request.body).unwrap();
+            if request.operation.contains("Export") || !body.to_string().contains("-drill-") {
+                return self.sound.call(request).await;
+            }
+            if let Some(arn) = body.get_mut("BackupArn") {
+                arn.clone_from(&self.damaged_backup);
+            }
+            self.damaged
+                .call(&Request::of(&request.operation, &body))
+                .await
+        })
+    }
+
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
+        Box::pin(async move {
+            self.sound
+                .wait(time)
+                .await
+                .and(self.damaged.wait(time).await)
+        })
+    }
+
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
+        self.sound.now()
+    }
+
+    fn buckets(&self) -> Option<&dyn Buckets> {
+        self.sound.buckets()
+    }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn drill(
+    path: &'static str,
+    kind: &str,
+    origin: Option<&'static str>,
+    defect: Defect,
+) -> Report {
+    let folder = tempfile::tempdir().unwrap();
+    let sound = Model::new(Settings::default())
+        .with_store(Store::open(&Location::Folder(folder.path().into())).unwrap());
+    let damaged = Damaged::new(path, origin, defect);
+    let data: Dataset = serde_json::from_value(json!({ "kind": kind, "seed": 10 })).unwrap();
+    let (backup, damaged_backup) = (
+        prepare(&sound, &data, path, origin).await,
+        prepare(&damaged, &data, path, origin).await,
+    );
+    let mut bucket: Bucket = "drills".parse().unwrap();
+    bucket.root = folder.path().join("drills").display().to_string();
+    let options = Options {
+        table: Some("orders".to_owned()),
+        origin: backup
+            .as_str()
+            .map_or(Origin::Latest, |arn| Origin::Backup(arn.to_owned())),
+        export: Some(bucket.root.clone()),
+        bucket: (path != "system-backup").then_some(bucket),
+        // The mutants count the items of one sequential Scan.
+        segments: NonZero::<u32>::MIN,
+        ..Options::default()
+    };
+    let plan = Plan::new(
+        Arc::new(Twins {
+            sound,
+            damaged,
+            damaged_backup,
+        }),
+        options,
+    )
+    .await
+    .unwrap();
+    Drill::new(plan).run(std::future::pending()).await
+}
+
+/// Makes a call that has to succeed, and lets it take effect.
+async fn step(target: &dyn Target, operation: &str, body: Value) -> Value {
+    let answer = Answer::new(target.call(&Request::of(operation, &body)).await.unwrap());
+    assert!(answer.is_ok(), "{operation}: {}", answer.shown());
+    target.wait(Duration::from_mins(20)).await.unwrap();
+    answer.json.unwrap()
+}
+
+async fn protect(target: &dyn Target, table: &str) {
+    let request = json!({ "TableName": table, "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+    step(target, "UpdateContinuousBackups", request).await;
+}
+
+/// The ARN of a new backup; null for point-in-time recovery.
+async fn back_up(target: &dyn Target, table: &str, path: &str) -> Value {
+    match path {
+        "backup" => {
+            step(
+                target,
+                "CreateBackup",
+                json!({ "TableName": table, "BackupName": "nightly" }),
+            )
+            .await
+        }
+        "system-backup" => step(target, "DeleteTable", json!({ "TableName": table })).await,
+        _ => return Value::Null,
+    };
+    step(
+        target,
+        "ListBackups",
+        json!({ "TableName": table, "BackupType": "ALL" }),
+    )
+    .await["BackupSummaries"][0]["BackupArn"]
+        .take()
+}
+
+/// Creates the table `orders` by the way that `origin` names.
+async fn create(target: &dyn Target, data: &Dataset, origin: Option<&str>) {
+    let definition = |name: &str| {
+        let mut definition = Value::from(data.schema().definition(|_| origin.is_none()));
+        definition["TableName"] = json!(name);
+        definition["BillingMode"] = json!("PAY_PER_REQUEST");
+        definition
+    };
+    let (operation, request) = match origin {
+        None => ("CreateTable", definition("orders")),
+        Some("re-creation") => {
+            step(target, "CreateTable", definition("orders")).await;
+            step(target, "DeleteTable", json!({ "TableName": "orders" })).await;
+            ("CreateTable", definition("orders"))
+        }
+        Some("import-json") => {
+            let item = br#"{"Item":{"pk":{"N":"1"},"sk":{"N":"1"}}}"#;
+            target
+                .buckets()
+                .unwrap()
+                .put("drills", "item.json", item.to_vec())
+                .await
+                .unwrap();
+            (
+                "ImportTable",
+                json!({ "S3BucketSource": { "S3Bucket": "drills" }, "InputFormat": "DYNAMODB_JSON", "ClientToken": "once", "TableCreationParameters": definition("orders") }),
+            )
+        }
+        Some(path) => {
+            step(target, "CreateTable", definition("first")).await;
+            protect(target, "first").await;
+            match back_up(target, "first", path).await {
+                Value::Null => (
+                    "RestoreTableToPointInTime",
+                    json!({ "SourceTableName": "first", "TargetTableName": "orders", "UseLatestRestorableTime": true }),
+                ),
+                arn => (
+                    "RestoreTableFromBackup",
+                    json!({ "BackupArn": arn, "TargetTableName": "orders" }),
+                ),
+            }
+        }
+    };
+    step(target, operation, request).await;
+    // An import needs a second turn, after its files have been read.
+    step(target, "ListTables", json!({})).await;
+}
+
+/// Creates and loads `orders`, and returns the ARN of its backup.
+async fn prepare(target: &dyn Target, data: &Dataset, path: &str, origin: Option<&str>) -> Value {
+    target.buckets().unwrap().create("drills").await.unwrap();
+    create(target, data, origin).await;
+    protect(target, "orders").await;
+    let expiring = data
+        .after(Activity::Write, [].into())
+        .next_writes(Activity::PutExpiring(4_000_000_000));
+    for write in data
+        .next_writes(Activity::Write)
+        .into_iter()
+        .chain(expiring)
+    {
+        target
+            .call(&Request::of(
+                write.operation,
+                &write.body(&data.schema(), "orders"),
+            ))
+            .await
+            .unwrap();
+    }
+    let described = step(target, "DescribeTable", json!({ "TableName": "orders" })).await;
+    if path == "system-backup" {
+        step(
+            target,
+            "ExportTableToPointInTime",
+            json!({ "TableArn": described["Table"]["TableArn"], "S3Bucket": "drills" }),
+        )
+        .await;
+    }
+    back_up(target, "orders", path).await
+}

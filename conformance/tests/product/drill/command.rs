@@ -1,0 +1,73 @@
+//! The command, on the reference server.
+
+use std::time::Duration;
+
+use lookback_conformance::target::{Identities, Target, reference};
+use lookback_reference::Settings;
+use serde_json::json;
+
+use crate::orders::Orders;
+use crate::program::lookback;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn exit_statuses_and_messages() {
+    let started = reference::start(Settings::default(), Identities::default())
+        .await
+        .unwrap();
+    let (url, orders) = (started.running.url(), Orders::on(started.endpoint).await);
+    orders
+        .target
+        .buckets()
+        .unwrap()
+        .create("drills")
+        .await
+        .unwrap();
+    orders.target.wait(Duration::from_hours(1)).await.unwrap();
+    orders
+        .ask(
+            "PutItem",
+            json!({ "TableName": "orders", "Item": { "pk": { "S": "late" } } }),
+        )
+        .await;
+    for (options, status, expected) in [
+        ("orders --aws --region us-east-1", 0, "add --i-accept-costs"),
+        (
+            "orders --aws --region us-east-1 --max-restore-time 1h",
+            2,
+            "add --i-accept-costs",
+        ),
+        ("orders", 3, "1 counted as drift"),
+        (
+            "orders --bucket drills --junit /dev/stdout",
+            0,
+            "failures=\"0\" errors=\"0\"",
+        ),
+        (
+            "orders --bucket drills --max-restore-time 0s",
+            1,
+            "FAILED: time",
+        ),
+        ("orders --bucket drills --budget 0", 2, "above --budget"),
+        ("orders --bucket absent", 2, "an existing bucket"),
+        ("orders --export s3://drills/absent", 2, "no export here"),
+        (
+            "orders --at 2001-01-01T00:00:00Z",
+            2,
+            "give --at a time between",
+        ),
+        ("absent", 2, "there is no table absent"),
+    ] {
+        let line = format!("drill --endpoint {url} --table {options}");
+        let ended = tokio::task::block_in_place(|| lookback(&line.split(' ').collect::<Vec<_>>()));
+        let text = ended.out + &ended.err;
+        assert!(
+            ended.status == Some(status) && text.contains(expected),
+            "{options}: {:?}\n{text}",
+            ended.status
+        );
+        assert_eq!(
+            orders.ask("ListTables", json!({})).await["TableNames"],
+            json!(["orders"])
+        );
+    }
+}

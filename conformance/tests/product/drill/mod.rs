@@ -1,0 +1,7 @@
+//! `lookback drill`, and the sweep of drills.
+
+#[cfg(unix)]
+mod command;
+mod data;
+mod safety;
+mod shop;
