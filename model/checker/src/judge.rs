@@ -33,7 +33,7 @@ use crate::verdict::{Remark, Rule, RuleCount, Unknown, Verdict, Violation};
 pub struct Options {
     /// How many threads judge items; the verdict does not depend on it.
     pub threads: usize,
-    /// The step limit of one search. An item is reported as unknown after four searches that reach it.
+    /// The step limit of one search. An item is reported as unknown if none of four such searches decides it.
     pub steps_max: u64,
     /// How many violations with the same cause get a witness; the others are only counted.
     pub witnesses_max: usize,

@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 pub use artefacts::TracedArtefact;
 pub use builder::Builder;
 pub use changes::ItemChanges;
-pub(crate) use changes::{AttributeResult, Change, ItemAction, Observed};
+pub(crate) use changes::{Change, ItemAction, ItemFeatures, Observed};
 pub use clock::Clock;
 pub(crate) use duplicates::DuplicateSource;
 pub(crate) use expressions::{ExpressionPool, Expressions};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::items::{ItemProblem, band_of};
-use super::{CheckContext, Findings};
+use super::{CheckContext, Findings, retry};
 use crate::contract::{Grade, Joint};
 use crate::register::{Op, Order, Solver};
 use crate::trace::{ItemChanges, OpSource, TracedItem};
@@ -66,11 +66,10 @@ fn causes(
     item: &TracedItem,
 ) -> Vec<(Cause, Vec<Candidate>)> {
     let mut changes = ItemChanges::new(context.trace, item);
-    let may_expire = changes.may_expire();
     let ops = context.trace.ops_of(item);
     let mut impossible = |candidates: &[Candidate]| {
         let ops: Vec<Op> = candidates.iter().map(|candidate| candidate.op).collect();
-        solver.order(item.initial, &ops, &mut changes, may_expire) == Order::Impossible
+        retry::order(solver, item.initial, &ops, &mut changes) == Order::Impossible
     };
     let joint: Vec<(Candidate, Option<u32>)> = problem
         .joint

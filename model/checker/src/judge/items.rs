@@ -5,7 +5,7 @@ use std::thread;
 
 use super::CheckContext;
 use super::bands::Band;
-use super::retry::finds_order;
+use super::retry;
 use super::shared_instants::{Group, MemberInstants};
 use crate::contract::{Joint, Scope};
 use crate::register::windows::{Windows, intersection};
@@ -165,17 +165,8 @@ impl ItemProblem {
         changes: &mut ItemChanges<'_>,
         item: &TracedItem,
     ) -> Order {
-        let may_expire = changes.may_expire();
-        let mut solve = |ops: &[Op], changes: &mut ItemChanges<'_>| match solver.order(
-            item.initial,
-            ops,
-            changes,
-            may_expire,
-        ) {
-            Order::Unknown if finds_order(item.initial, ops, changes, solver.steps_max) => {
-                Order::Possible
-            }
-            order => order,
+        let mut solve = |ops: &[Op], changes: &mut ItemChanges<'_>| {
+            retry::order(solver, item.initial, ops, changes)
         };
         let mut order = solve(&self.joint, changes);
         if self.separate_reads.is_empty() {
@@ -228,8 +219,7 @@ impl ItemProblem {
                 hi_us,
                 ..*op
             });
-            let may_expire = changes.may_expire();
-            if solver.order(item.initial, &trial_ops, changes, may_expire) == Order::Impossible {
+            if retry::order(solver, item.initial, &trial_ops, changes) == Order::Impossible {
                 *results.outside_documented.entry(*artefact).or_default() += 1;
             }
         }

@@ -12,13 +12,18 @@
 //!   fewest of them, and tries only the earliest of identical ones.
 //! - `visited` prunes a state if an earlier one had the same step, value and required writes, a superset of its reads and a
 //!   subset of its optional writes.
+//!
+//! A guided search also uses `lookahead`, which discards a state as soon as it has lost what a later operation requires.
 
 mod layout;
+mod lookahead;
 mod simplify;
 mod visited;
 mod walk;
 
 use self::layout::Layout;
+use self::lookahead::NoFeatures;
+pub(crate) use self::lookahead::{Feature, Features, confirm_only_sources};
 pub(crate) use self::walk::SearchStrategy;
 use self::walk::Walk;
 use super::{Changes, Op, Order, ValueId};
@@ -53,18 +58,24 @@ pub fn search(
         reach: usize::MAX,
         penalty: 0,
     };
-    search_by(initial, ops, changes, steps_max, farthest_first)
+    search_by(
+        initial,
+        ops,
+        &mut NoFeatures(changes),
+        steps_max,
+        farthest_first,
+    )
 }
 
-/// Like [`search`], with a given strategy for optional writes.
+/// Like [`search`], with a lookahead and a given strategy for optional writes.
 pub(crate) fn search_by(
     initial: ValueId,
     ops: &[Op],
-    changes: &mut dyn Changes,
+    features: &mut dyn Features,
     steps_max: u64,
     strategy: SearchStrategy,
 ) -> SearchResult {
-    let simplified = simplify::simplify(initial, ops, changes);
+    let simplified = simplify::simplify(initial, ops, features.changes());
     if let Some(never) = simplified.ops.iter().find(|op| op.lo_us > op.hi_us) {
         return SearchResult {
             order: Order::Impossible,
@@ -72,8 +83,8 @@ pub(crate) fn search_by(
             steps: 0,
         };
     }
-    let layout = Layout::new(&simplified.ops, changes);
-    Walk::new(&layout, &simplified, changes, steps_max, strategy).run(initial)
+    let layout = Layout::new(&simplified.ops, features.changes());
+    Walk::new(&layout, &simplified, features, steps_max, strategy).run(initial)
 }
 
 /// Whether an operation leaves the item as it is.

@@ -1,7 +1,7 @@
 //! Evaluates the operations that are neither plain reads nor plain writes: updates, conditions, writes with `ReturnValues`,
 //! and partial reads.
 
-mod attributes;
+mod features;
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use lookback_protocol::item_op::ReturnValues;
 use lookback_protocol::value::{AttributeValue, Item};
 use rustc_hash::FxBuildHasher;
 
-pub(crate) use self::attributes::AttributeResult;
+pub(crate) use self::features::ItemFeatures;
 use super::expressions::{Parsed, evaluate_existence};
 use super::interner::StringInterner;
 use super::values::{read_text, write_text};
@@ -247,6 +247,18 @@ impl<'t> ItemChanges<'t> {
                 Action::Delete(_) => true,
             }
         })
+    }
+
+    /// The attributes that an update sets or removes, in whole or in part.
+    pub(crate) fn updated_attributes(&mut self, change: u32) -> Vec<String> {
+        let change = self.trace.changes.get(change as usize).copied();
+        let change = change.filter(|change| matches!(change.action, ItemAction::Update(_)));
+        let parsed = change.and_then(|change| self.parsed(change.expressions));
+        let updates = parsed
+            .iter()
+            .filter_map(|parsed| parsed.update.as_ref().ok());
+        let actions = updates.flat_map(|update| &update.actions);
+        actions.map(|action| action.path.root.to_owned()).collect()
     }
 
     fn parsed(&mut self, expressions: u32) -> Option<Arc<Parsed<'t>>> {

@@ -1,9 +1,10 @@
 //! Legal histories in which many unanswered updates offer countless wrong explanations.
 
-use lookback_checker::{Contract, Options, judge};
+use lookback_checker::history::read;
+use lookback_checker::{Contract, History, Options, judge};
 use serde_json::{Value, json};
 
-use crate::script::{Script, key};
+use crate::script::{Script, item, key};
 
 fn add(by: i64) -> Value {
     json!({
@@ -23,21 +24,17 @@ fn crowded() -> Script {
     script
 }
 
-fn passes_with_a_read(mut script: Script, strong: bool, counter: &str) -> bool {
+fn passes_with_a_read(script: &mut Script, strong: bool, counter: &str) -> bool {
     let input = json!({"TableName": "t", "Key": key("a"), "ConsistentRead": strong});
     let shown = json!({"pk": {"S": "a"}, "v": {"N": "1"}, "n": {"N": counter}});
     script.call(9_000, 9_001, "GetItem", input, json!({"Item": shown}));
-    let options = Options {
-        steps_max: 3_000,
-        ..Options::default()
-    };
-    judge(&script.history(), &Contract::dynamodb(), &options).is_pass()
+    passes_in_few_steps(&script.history())
 }
 
 #[test]
 fn acknowledged_writes_are_reordered_before_all_unanswered_ones_are_combined() {
-    assert!(passes_with_a_read(crowded(), true, "1"));
-    assert!(!passes_with_a_read(crowded(), true, "-1"));
+    assert!(passes_with_a_read(&mut crowded(), true, "1"));
+    assert!(!passes_with_a_read(&mut crowded(), true, "-1"));
 }
 
 #[test]
@@ -47,6 +44,49 @@ fn a_long_read_is_explained_where_its_value_was_written() {
         for value in 10..300 {
             script.put(10 * value, 10 * value + 1, "a", value);
         }
-        assert_eq!(passes_with_a_read(script, false, counter), passes);
+        assert_eq!(passes_with_a_read(&mut script, false, counter), passes);
     }
+}
+
+/// An excerpt of a soak with faults: 16 clients on one item, after dozens of unanswered writes.
+const HOT_ITEM: &str = include_str!("hot-item.jsonl");
+
+fn passes_in_few_steps(history: &History) -> bool {
+    let options = Options {
+        steps_max: 3_000,
+        ..Options::default()
+    };
+    judge(history, &Contract::dynamodb(), &options).is_pass()
+}
+
+#[test]
+fn a_recorded_hot_item_is_decided_in_few_steps() {
+    assert!(passes_in_few_steps(&read(HOT_ITEM.as_bytes()).unwrap()));
+}
+
+#[test]
+fn a_wrong_read_of_a_hot_item_does_not_pass() {
+    let (before, after) = HOT_ITEM.rsplit_once("c15-332").unwrap();
+    for shown in ["c11-381", "c15-333", "never written"] {
+        let history = read([before, shown, after].concat().as_bytes()).unwrap();
+        assert!(!passes_in_few_steps(&history), "{shown}");
+    }
+}
+
+#[test]
+fn an_unanswered_write_may_take_effect_much_later_but_only_once() {
+    let mut script = crowded();
+    script.timed_out(
+        3,
+        4,
+        "PutItem",
+        json!({"TableName": "t", "Item": item("a", 2)}),
+    );
+    for value in 10..500 {
+        script.put(10 * value, 10 * value + 1, "a", value);
+    }
+    script.get(6_000, 6_001, "a", Some(2));
+    assert!(passes_with_a_read(&mut script, false, "1"));
+    script.get(102, 103, "a", Some(2));
+    assert!(!passes_with_a_read(&mut script, false, "1"));
 }

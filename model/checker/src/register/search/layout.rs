@@ -230,3 +230,26 @@ fn optional_writes(ops: &[Op], slots: &[OpSlot], first: usize) -> (Vec<OptionalW
     }
     (all, count)
 }
+
+fn word_of(bit: usize) -> (usize, u64) {
+    (bit / WORD_BITS, 1 << (bit % WORD_BITS))
+}
+
+pub(super) fn is_set(bits: &[u64], bit: usize) -> bool {
+    let (word, bit) = word_of(bit);
+    bits.get(word).is_some_and(|word| word & bit != 0)
+}
+
+pub(super) fn set(bits: &mut [u64], bit: usize) {
+    let (word, bit) = word_of(bit);
+    if let Some(word) = bits.get_mut(word) {
+        *word |= bit;
+    }
+}
+
+pub(super) fn clear(bits: &mut [u64], bit: usize) {
+    let (word, bit) = word_of(bit);
+    if let Some(word) = bits.get_mut(word) {
+        *word &= !bit;
+    }
+}

@@ -4,10 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::SearchResult;
-use super::layout::{Kind, Layout, OpSlot, OptionalWrites};
+use super::layout::{Kind, Layout, OpSlot, OptionalWrites, clear, is_set, set};
+use super::lookahead::{Features, Lookahead};
 use super::simplify::Simplified;
 use super::visited::VisitedStates;
-use crate::register::{ABSENT, Changes, Effect, Op, Order, ValueId};
+use crate::register::{ABSENT, Effect, Op, Order, ValueId};
 
 /// The item's value at a step, and a bit for each pending operation that has taken effect.
 #[derive(Clone, Debug)]
@@ -38,7 +39,8 @@ pub(crate) struct SearchStrategy {
 pub(super) struct Walk<'a> {
     layout: &'a Layout,
     problem: &'a Simplified,
-    changes: &'a mut dyn Changes,
+    features: &'a mut dyn Features,
+    lookahead: Lookahead,
     open: PendingOps,
     visited: VisitedStates,
     /// The states that remain to be expanded.
@@ -78,14 +80,15 @@ impl<'a> Walk<'a> {
     pub fn new(
         layout: &'a Layout,
         problem: &'a Simplified,
-        changes: &'a mut dyn Changes,
+        features: &'a mut dyn Features,
         steps_max: u64,
         strategy: SearchStrategy,
     ) -> Self {
         Self {
             layout,
             problem,
-            changes,
+            lookahead: Lookahead::new(&problem.ops, layout, strategy.reach, features),
+            features,
             open: PendingOps::default(),
             visited: VisitedStates::new(layout.write_words, layout.read_words, layout.words()),
             queue: BinaryHeap::new(),
@@ -219,7 +222,7 @@ impl<'a> Walk<'a> {
         let after = match effect {
             Effect::Sees(seen) => return (seen == value).then_some(value),
             Effect::Writes(written) => return Some(written),
-            Effect::Changes(change) => self.changes.apply(change, value)?,
+            Effect::Changes(change) => self.features.changes().apply(change, value)?,
         };
         let alias = self.problem.aliases.get(&after);
         Some(alias.copied().unwrap_or(after))
@@ -239,7 +242,9 @@ impl<'a> Walk<'a> {
             let used = self.used(bits) + u32::from(stored.only_optional_left);
             let wanted = op.and_then(|op| self.layout.slots.get(op));
             let similarity = match wanted.map(|slot| slot.kind) {
-                Some(Kind::Sees(seen)) if !done => self.changes.likeness(stored.value, seen),
+                Some(Kind::Sees(seen)) if !done => {
+                    self.features.changes().likeness(stored.value, seen)
+                }
                 _ => 0,
             };
             let rank =
@@ -314,7 +319,7 @@ impl<'a> Walk<'a> {
         self.open.go_to(from.step, layout);
         self.steps += 1 + layout.words() as u64 / 16;
         if from.value != ABSENT
-            && let Some(expires_us) = self.changes.expires_us(from.value)
+            && let Some(expires_us) = self.features.changes().expires_us(from.value)
             && expires_us <= at_us
         {
             self.store(from, ABSENT, None, false);
@@ -344,7 +349,8 @@ impl<'a> Walk<'a> {
             .any(|op| effect_of(op) == effect && !self.is_done(op, &from.bits))
     }
 
-    /// Stores a successor and applies all pending reads that it satisfies. A successor that changes nothing is dropped.
+    /// Stores a successor and applies all pending reads that it satisfies. A successor that changes nothing or leads nowhere is
+    /// dropped.
     fn store(&mut self, from: &SearchState, value: ValueId, bit: Option<usize>, required: bool) {
         let begin = self.stored_bits.len();
         self.stored_bits.extend_from_slice(&from.bits);
@@ -374,12 +380,18 @@ impl<'a> Walk<'a> {
                 }
             }
         }
-        if !more {
+        let bits = self.stored_bits.get_mut(begin..).unwrap_or_default();
+        if let Some(bit) = bit {
+            set(bits, bit);
+        }
+        let change = (from.value, value);
+        if !more
+            || self
+                .lookahead
+                .is_dead_end(change, from.step, bits, self.features)
+        {
             self.stored_bits.truncate(begin);
             return;
-        }
-        if let (Some(bit), Some(bits)) = (bit, self.stored_bits.get_mut(begin..)) {
-            set(bits, bit);
         }
         self.stored.push(StoredState {
             step: from.step,
@@ -419,28 +431,5 @@ impl PendingOps {
         } else if at < list.len() {
             list.remove(at);
         }
-    }
-}
-
-fn word_of(bit: usize) -> (usize, u64) {
-    (bit / u64::BITS as usize, 1 << (bit % u64::BITS as usize))
-}
-
-fn is_set(bits: &[u64], bit: usize) -> bool {
-    let (word, bit) = word_of(bit);
-    bits.get(word).is_some_and(|word| word & bit != 0)
-}
-
-fn set(bits: &mut [u64], bit: usize) {
-    let (word, bit) = word_of(bit);
-    if let Some(word) = bits.get_mut(word) {
-        *word |= bit;
-    }
-}
-
-fn clear(bits: &mut [u64], bit: usize) {
-    let (word, bit) = word_of(bit);
-    if let Some(word) = bits.get_mut(word) {
-        *word &= !bit;
     }
 }

@@ -1,0 +1,203 @@
+//! Describes items and operations by their top-level attributes, for the lookahead of the search.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use lookback_protocol::expression::condition::{Comparator, Operand};
+use lookback_protocol::expression::update::{Change as Action, SetOperand, SetValue};
+use lookback_protocol::expression::{Condition, Update};
+use lookback_protocol::item_op::ReturnValues;
+use lookback_protocol::value::{AttributeValue, Item};
+
+use super::{Change, ItemAction, ItemChanges, Observed, StringInterner, write_text};
+use crate::register::search::{Feature, Features};
+use crate::register::{ABSENT, Changes, Effect, Op, ValueId};
+
+/// The features of one item: an attribute has a certain value, or is missing.
+pub(crate) struct ItemFeatures<'a, 't> {
+    changes: &'a mut ItemChanges<'t>,
+    /// The attributes whose absence is a feature: those that updates write.
+    updated: BTreeSet<String>,
+    texts: StringInterner,
+    of_values: BTreeMap<ValueId, Rc<[Feature]>>,
+}
+
+impl<'a, 't> ItemFeatures<'a, 't> {
+    pub fn new(changes: &'a mut ItemChanges<'t>, ops: &[Op]) -> Self {
+        let mut updated = BTreeSet::new();
+        for op in ops {
+            // An expiry removes attributes without any write.
+            if let (Effect::Changes(change), false) = (op.effect, changes.may_expire()) {
+                updated.extend(changes.updated_attributes(change));
+            }
+        }
+        Self {
+            changes,
+            updated,
+            texts: StringInterner::default(),
+            of_values: BTreeMap::new(),
+        }
+    }
+
+    fn feature(&mut self, name: &str, value: Option<&AttributeValue>) -> Feature {
+        let alone: Item = value
+            .map(|value| (String::new(), value.clone()))
+            .into_iter()
+            .collect();
+        write_text(&alone, &mut self.changes.buffer);
+        let text = std::str::from_utf8(&self.changes.buffer).unwrap_or_default();
+        Feature {
+            attribute: self.texts.insert(name),
+            content: Some(self.texts.insert(text)),
+        }
+    }
+
+    /// The features that a part of an item shows. Its maps and lists may be incomplete.
+    fn of_part(&mut self, part: ValueId) -> Vec<Feature> {
+        let part = self.changes.item(part);
+        let attributes = part.iter().flat_map(|part| part.iter());
+        attributes
+            .filter(|(_, value)| !matches!(value, AttributeValue::M(_) | AttributeValue::L(_)))
+            .map(|(name, value)| self.feature(name, Some(value)))
+            .collect()
+    }
+
+    fn of_condition(&mut self, condition: &Condition<'_>) -> Vec<Feature> {
+        match condition {
+            Condition::And(both) => both.iter().flat_map(|it| self.of_condition(it)).collect(),
+            Condition::Compare(Comparator::Equal, Operand::Path(path), Operand::Value(value))
+                if path.steps.is_empty() =>
+            {
+                vec![self.feature(path.root, Some(value))]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The features that the response of a write shows of the new item.
+    fn shown_after(&mut self, observed: Observed) -> Vec<Feature> {
+        match observed {
+            Observed::Done {
+                returned: ReturnValues::AllNew,
+                attributes: Some(item),
+            } => self.of_value(item).to_vec(),
+            Observed::Done {
+                returned: ReturnValues::UpdatedNew,
+                attributes: Some(part),
+            } => self.of_part(part),
+            _ => Vec::new(),
+        }
+    }
+
+    fn of_update(&mut self, update: &Update<'_>, observed: Observed) -> Vec<Feature> {
+        let shown = self.shown_after(observed);
+        let results = update.actions.iter().map(|action| {
+            let name = action.path.root;
+            match (&action.change, action.path.steps.is_empty()) {
+                (Action::Set(SetValue::Operand(SetOperand::Value(value))), true) => {
+                    self.feature(name, Some(value))
+                }
+                (Action::Remove, true) => self.feature(name, None),
+                _ => {
+                    let attribute = self.texts.insert(name);
+                    let shown = shown.iter().find(|it| it.attribute == attribute);
+                    Feature {
+                        attribute,
+                        content: shown.and_then(|it| it.content),
+                    }
+                }
+            }
+        });
+        results.collect()
+    }
+
+    fn change(&self, effect: Effect) -> Option<Change> {
+        match effect {
+            Effect::Changes(change) => self.changes.trace.changes.get(change as usize).copied(),
+            Effect::Sees(_) | Effect::Writes(_) => None,
+        }
+    }
+}
+
+impl Features for ItemFeatures<'_, '_> {
+    fn changes(&mut self) -> &mut dyn Changes {
+        self.changes
+    }
+
+    fn of_value(&mut self, value: ValueId) -> Rc<[Feature]> {
+        if let Some(known) = self.of_values.get(&value) {
+            return Rc::clone(known);
+        }
+        let item = self.changes.item(value).unwrap_or_default();
+        let missing = self
+            .updated
+            .iter()
+            .filter(|name| item.get(name.as_str()).is_none());
+        let missing: Vec<String> = missing.cloned().collect();
+        let mut features: Vec<Feature> = missing
+            .iter()
+            .map(|name| self.feature(name, None))
+            .collect();
+        features.extend(
+            item.iter()
+                .map(|(name, value)| self.feature(name, Some(value))),
+        );
+        features.sort_unstable();
+        Rc::clone(self.of_values.entry(value).or_insert(features.into()))
+    }
+
+    fn required_by(&mut self, effect: Effect) -> Vec<Feature> {
+        if let Effect::Sees(value) = effect {
+            return self.of_value(value).to_vec();
+        }
+        let Some(change) = self.change(effect) else {
+            return Vec::new();
+        };
+        let mut required = match change.observed {
+            Observed::Rejected { item } => {
+                return item.map_or_else(Vec::new, |item| self.of_value(item).to_vec());
+            }
+            Observed::Done {
+                returned: ReturnValues::AllOld,
+                attributes,
+            } => self.of_value(attributes.unwrap_or(ABSENT)).to_vec(),
+            Observed::Done {
+                returned: ReturnValues::UpdatedOld,
+                attributes: Some(part),
+            }
+            | Observed::Shown(Some(part))
+            | Observed::Holds(part) => self.of_part(part),
+            observed => {
+                let written = self.provided_by(effect);
+                let mut kept = self.shown_after(observed);
+                kept.retain(|shown| written.iter().all(|it| it.attribute != shown.attribute));
+                kept
+            }
+        };
+        if let Some(parsed) = self.changes.parsed(change.expressions)
+            && let Ok(Some(condition)) = &parsed.condition
+        {
+            required.extend(self.of_condition(condition));
+        }
+        required
+    }
+
+    fn provided_by(&mut self, effect: Effect) -> Vec<Feature> {
+        if let Effect::Writes(value) = effect {
+            return self.of_value(value).to_vec();
+        }
+        let Some(change) = self.change(effect).filter(|change| !change.is_read()) else {
+            return Vec::new();
+        };
+        let ItemAction::Update(key) = change.action else {
+            return self.of_value(change.writes().unwrap_or(ABSENT)).to_vec();
+        };
+        let mut provided = self.of_part(key);
+        if let Some(parsed) = self.changes.parsed(change.expressions)
+            && let Ok(update) = &parsed.update
+        {
+            provided.extend(self.of_update(update, change.observed));
+        }
+        provided
+    }
+}
