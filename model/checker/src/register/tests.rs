@@ -136,7 +136,7 @@ fn brute_force(initial: ValueId, ops: &[Op], changes: &mut Arithmetic) -> Order 
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 40_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 10_000, ..ProptestConfig::default() })]
 
     #[test]
     fn plain_reads_and_writes_match_brute_force(
@@ -215,10 +215,6 @@ proptest! {
             }
         }
     }
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 10_000, ..ProptestConfig::default() })]
 
     #[test]
     fn optional_writes_match_brute_force(

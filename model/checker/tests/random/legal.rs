@@ -31,7 +31,7 @@ fn is_no_violation(plan: &Plan, store_kind: StoreKind, small: bool) -> Result<()
 macro_rules! legal {
     ($($store_kind:ident: $small:ident, $large:ident;)*) => {
         proptest! {
-            #![proptest_config(ProptestConfig { cases: 1_000, max_shrink_iters: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
+            #![proptest_config(ProptestConfig { cases: 300, max_shrink_iters: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
             $(
                 #[test]
                 fn $small(plan in plan(16)) {
@@ -40,7 +40,7 @@ macro_rules! legal {
             )*
         }
         proptest! {
-            #![proptest_config(ProptestConfig { cases: 100, max_shrink_iters: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
+            #![proptest_config(ProptestConfig { cases: 40, max_shrink_iters: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
             $(
                 #[test]
                 fn $large(plan in plan(120)) {

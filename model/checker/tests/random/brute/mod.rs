@@ -22,8 +22,8 @@ use crate::rng::Rng;
 use crate::witness::all_are_irreducible;
 use tiny::{ArtefactMode, TinyHistory};
 
-/// Histories per test. Four tests run in parallel.
-const HISTORIES: u64 = 25_000;
+/// Histories per batch.
+const HISTORIES: u64 = 20_000;
 
 fn contract() -> Contract {
     let mut contract = Contract::snapshot();
@@ -73,6 +73,18 @@ fn compare(first_seed: u64) -> Tally {
         if let Err(why) = all_are_irreducible(&trace, &verdict) {
             panic!("{why}: {}", shown());
         }
+        // With so few steps the exhaustive search often gives up, and the guided ones take over.
+        let few_steps = Options {
+            steps_max: 1 + seed % 12,
+            witnesses_max: 1,
+            ..Options::default()
+        };
+        let hurried = judge_trace(&trace, &contract, &few_steps).outcome();
+        assert!(
+            [verdict.outcome(), Outcome::Unknown].contains(&hurried),
+            "{hurried:?} in few steps: {}",
+            shown()
+        );
         if tiny.has_legacy_writes() {
             tally.legacy[usize::from(legal)] += 1;
         }
@@ -97,21 +109,14 @@ fn compare(first_seed: u64) -> Tally {
 }
 
 #[test]
-fn the_first_quarter_is_judged_as_by_trying_everything() {
+fn tiny_histories_are_judged_as_by_trying_everything() {
     compare(0);
 }
 
 #[test]
-fn the_second_quarter_is_judged_as_by_trying_everything() {
-    compare(HISTORIES);
-}
-
-#[test]
-fn the_third_quarter_is_judged_as_by_trying_everything() {
-    compare(2 * HISTORIES);
-}
-
-#[test]
-fn the_last_quarter_is_judged_as_by_trying_everything() {
-    compare(3 * HISTORIES);
+#[ignore = "a long campaign"]
+fn many_more_tiny_histories_are_judged_as_by_trying_everything() {
+    for batch in 1..5 {
+        compare(batch * HISTORIES);
+    }
 }

@@ -7,23 +7,20 @@
     missing_docs
 )]
 
-#[path = "soaking/command.rs"]
 mod command;
-#[path = "soaking/damaged.rs"]
 mod damaged;
-#[path = "soaking/defective.rs"]
 mod defective;
-#[path = "process/guarded.rs"]
+#[path = "../process/guarded.rs"]
 mod guarded;
-#[path = "soaking/outcome.rs"]
 mod outcome;
+mod planted;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lookback_checker::history::{Entry, Header, Stats, VERSION};
 use lookback_checker::judge::{Options, judge};
-use lookback_checker::{Contract, Outcome, Verdict};
+use lookback_checker::{Contract, Verdict};
 use lookback_conformance::server::backend::Backend;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Running, Server};
@@ -41,8 +38,8 @@ fn plan(seed: u64) -> Plan {
     Plan {
         seed,
         profile,
-        clients: 6,
-        seconds: 90.0,
+        clients: 4,
+        seconds: 30.0,
         wait_s_max: 60.0,
         prefix: lookback_conformance::run::Options::new().prefix,
         restart: None,
@@ -108,12 +105,7 @@ async fn record(plan: &Plan, running: &Running) -> Recorded {
 
 fn verdict(recorded: &Recorded) -> Verdict {
     let contract = Contract::builtin("dynamodb").unwrap();
-    let options = Options {
-        // A loaded machine makes more calls overlap, which lengthens the search.
-        steps_max: 20_000_000,
-        ..Options::default()
-    };
-    judge(&recorded.history, &contract, &options)
+    judge(&recorded.history, &contract, &Options::default())
 }
 
 fn findings(verdict: &Verdict) -> String {
@@ -126,16 +118,9 @@ fn findings(verdict: &Verdict) -> String {
     violations.chain(unknowns).collect::<Vec<_>>().join("\n")
 }
 
-/// Tolerates a few unknowns: the bounded search may give up on an item with many concurrent writes.
 #[track_caller]
-fn assert_no_violation(verdict: &Verdict) {
-    assert_ne!(
-        verdict.outcome(),
-        Outcome::Violation,
-        "{}",
-        findings(verdict)
-    );
-    assert!(verdict.unknowns.len() <= 3, "{}", findings(verdict));
+fn assert_passes(verdict: &Verdict) {
+    assert!(verdict.is_pass(), "{}", findings(verdict));
     assert!(!verdict.rules.is_empty());
 }
 
@@ -149,7 +134,13 @@ fn any_request_has(recorded: &Recorded, member: &str) -> bool {
 
 async fn passes(choices: Choices) {
     let running = serve(ClockKind::Real, service(choices)).await;
-    let recorded = record(&plan(3), &running).await;
+    // Longer than a backup's tolerance, so that some writes must be in it.
+    let mut plan = Plan {
+        seconds: 75.0,
+        ..plan(3)
+    };
+    plan.profile.pace.pause_us = (1_000, 1_000_000);
+    let recorded = record(&plan, &running).await;
     let stats = Stats::of(&recorded.history);
     for kind in ["on-demand-backup", "point-in-time-restore"] {
         assert!(
@@ -165,7 +156,7 @@ async fn passes(choices: Choices) {
         assert!(any_request_has(&recorded, member), "no {member}");
     }
     let verdict = verdict(&recorded);
-    assert_no_violation(&verdict);
+    assert_passes(&verdict);
     running.shutdown().await;
 }
 
@@ -193,7 +184,7 @@ async fn a_frozen_clock_is_advanced() {
     };
     let recorded = record(&plan, &running).await;
     let verdict = verdict(&recorded);
-    assert_no_violation(&verdict);
+    assert_passes(&verdict);
     let stats = Stats::of(&recorded.history);
     assert!(stats.moved_us > 0);
 }
@@ -212,34 +203,7 @@ async fn a_deleted_table_comes_back_from_its_system_backup() {
         recorded.notes
     );
     let verdict = verdict(&recorded);
-    assert_no_violation(&verdict);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn planted_defects_are_found() {
-    for defect in defective::DEFECTS {
-        let backend = with_defect(*defect);
-        let running = serve(ClockKind::Real, Box::new(backend)).await;
-        // The interleaving depends on the machine, so one run may not trigger the defect.
-        let mut found = None;
-        for seed in 6..9 {
-            // Few clients, because proving that many concurrent calls have no valid order is slow.
-            let mut plan = Plan {
-                clients: 4,
-                ..plan(seed)
-            };
-            if *defect == defective::Defect::TooEarly {
-                use lookback_traffic::AdminOperationKind::{RecoveryOn, RestoreToSecond};
-                plan.profile.deeds = vec![(RecoveryOn, 1), (RestoreToSecond, 5)];
-            }
-            let recorded = record(&plan, &running).await;
-            found = Some(verdict(&recorded).outcome());
-            if found == Some(Outcome::Violation) {
-                break;
-            }
-        }
-        assert_eq!(found, Some(Outcome::Violation), "{defect:?}");
-    }
+    assert_passes(&verdict);
 }
 
 /// EXPORT-FORMAT-017.
@@ -247,9 +211,14 @@ async fn planted_defects_are_found() {
 async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
     let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
     let running = serve(ClockKind::Real, Box::new(service)).await;
+    let mut plan = Plan {
+        clients: 1,
+        ..plan(3)
+    };
+    plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::RestoreToSecond, 1)];
     let target = Arc::new(damaged::Damaged(endpoint(&running.url(), None).await));
     let never = std::future::pending();
-    let recorded = soak(&plan(3), target, None, &Progress::default(), never)
+    let recorded = soak(&plan, target, None, &Progress::default(), never)
         .await
         .unwrap();
     let findings: Vec<&String> = recorded.notes.contradictions.keys().collect();
@@ -278,7 +247,7 @@ async fn an_unimplemented_operation_is_noted_and_skipped() {
         Stats::of(&recorded.history).operations["CreateBackup"].answered,
         0
     );
-    assert_no_violation(&verdict(&recorded));
+    assert_passes(&verdict(&recorded));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -326,7 +295,7 @@ async fn faults_are_recorded_and_cause_no_violation() {
         );
     }
     let verdict = verdict(&recorded);
-    assert_no_violation(&verdict);
+    assert_passes(&verdict);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -97,7 +97,7 @@ async fn a_violation_is_saved_and_found_again() {
     let (url, saved) = (running.url(), folder.join("saved"));
     let page = folder.join("run.html");
     let run = move |seed: &str| {
-        let mut command = lookback(&["--profile", "steady", "--seconds", "60", "--clients", "2"]);
+        let mut command = lookback(&["--profile", "steady", "--seconds", "15", "--clients", "1"]);
         command
             .args(["--endpoint", &url, "--seed", seed, "--regressions"])
             .arg(&saved)

@@ -40,15 +40,6 @@ pub enum Defect {
     PitrDeclined,
 }
 
-/// Defects that the history alone reveals.
-pub const DEFECTS: &[Defect] = &[
-    Defect::ItemLost,
-    Defect::ValueInvented,
-    Defect::TooEarly,
-    Defect::WriteLost,
-    Defect::WrongTime,
-];
-
 pub struct DefectiveService {
     inner: Box<dyn Backend>,
     defect: Defect,

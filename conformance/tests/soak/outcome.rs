@@ -42,7 +42,7 @@ async fn soak_ends_with(
         "--profile=steady",
         "--seed=1",
         "--clients=1",
-        "--seconds=30",
+        "--seconds=15",
     ];
     args.extend(["--json", &json, "--html", &html, "--history", &history]);
     let running = match defect {

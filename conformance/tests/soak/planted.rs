@@ -1,0 +1,39 @@
+//! Defects that the history alone reveals. Each run is aimed at its defect, so that one short run triggers it many times.
+
+use lookback_checker::verdict::Rule;
+use lookback_conformance::server::clock::ClockKind;
+use lookback_traffic::AdminOperationKind::{Backup, RecoveryOn, RestoreToSecond};
+use lookback_traffic::{Family, Mix, TableShape};
+
+use crate::defective::Defect;
+use crate::{findings, plan, record, serve, verdict, with_defect};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn planted_defects_are_found() {
+    for (defect, operation, seconds, rule) in [
+        // During the first minute, a backup may legally show the empty table.
+        (Defect::ItemLost, Backup, 85.0, Rule::ItemOrder),
+        (Defect::ValueInvented, Backup, 15.0, Rule::ItemOrder),
+        (Defect::TooEarly, RestoreToSecond, 40.0, Rule::ItemOrder),
+        (Defect::WriteLost, Backup, 30.0, Rule::ItemOrder),
+        (Defect::WrongTime, Backup, 15.0, Rule::AnchorInCall),
+    ] {
+        let running = serve(ClockKind::Real, Box::new(with_defect(defect))).await;
+        let mut plan = plan(6);
+        (plan.clients, plan.seconds) = (2, seconds);
+        let profile = &mut plan.profile;
+        profile.tables = vec![TableShape::hash_only(6)];
+        // Without deletions, a missing item has no legal explanation.
+        profile.mix = Mix([(Family::Put, 3), (Family::Set, 1), (Family::GetStrong, 3)].into());
+        profile.pace.burst_per_mille = 0;
+        profile.deeds = vec![(RecoveryOn, 1), (operation, 20)];
+        let verdict = verdict(&record(&plan, &running).await);
+        let mut rules = verdict.violations.iter().map(|violation| violation.rule);
+        assert!(
+            rules.any(|it| it == rule),
+            "{defect:?}: {}",
+            findings(&verdict)
+        );
+        running.shutdown().await;
+    }
+}
