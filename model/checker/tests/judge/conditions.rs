@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::script::{Script, item, key, us};
+use crate::search::passes_in_few_steps;
 
 fn add_one(name: &str) -> Value {
     json!({
@@ -226,5 +227,5 @@ fn a_hot_item_with_hundreds_of_unanswered_writes_is_judged() {
     script.passes("dynamodb");
     // There are too few additions to reach this value.
     script.get(4_000, 4_001, "a", Some(value + 500));
-    assert!(!script.judge("dynamodb").is_pass());
+    assert!(!passes_in_few_steps(&script.history()));
 }

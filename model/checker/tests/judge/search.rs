@@ -51,7 +51,7 @@ fn a_long_read_is_explained_where_its_value_was_written() {
 /// An excerpt of a soak with faults: 16 clients on one item, after dozens of unanswered writes.
 const HOT_ITEM: &str = include_str!("hot-item.jsonl");
 
-fn passes_in_few_steps(history: &History) -> bool {
+pub fn passes_in_few_steps(history: &History) -> bool {
     let options = Options {
         steps_max: 3_000,
         ..Options::default()
