@@ -27,6 +27,11 @@ async fn planted_defects_are_found() {
         profile.mix = Mix([(Family::Put, 3), (Family::Set, 1), (Family::GetStrong, 3)].into());
         profile.pace.burst_per_mille = 0;
         profile.deeds = vec![(RecoveryOn, 1), (operation, 20)];
+        if defect == Defect::ItemLost {
+            // One late backup and few writes: judging many wrong backups is slow.
+            profile.deed_pause_us = (75_000_000, 80_000_000);
+            profile.pace.pause_us = (500_000, 2_000_000);
+        }
         let verdict = verdict(&record(&plan, &running).await);
         let mut rules = verdict.violations.iter().map(|violation| violation.rule);
         assert!(
