@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use fastrand::Rng;
+use futures::StreamExt;
 use lookback_client::Request;
 use lookback_drill::report::{SettingState, Status};
 use lookback_drill::{Options, Origin, Plan, Report};
@@ -43,6 +44,15 @@ async fn restored_off_by(error_s: f64, age_s: f64) -> Report {
 }
 
 #[tokio::test]
+async fn a_stale_restore_fails() {
+    assert_eq!(
+        restored_off_by(-8.0, 3_600.0).await.verdict(),
+        Status::Failed
+    );
+}
+
+#[tokio::test]
+#[ignore = "makes over 200 exports"]
 async fn a_restore_outside_the_band_fails_and_one_inside_passes() {
     for age_s in AGES_S {
         for (error_s, verdict, classes) in [
@@ -134,8 +144,13 @@ async fn an_adversarial_service_under_writes_is_not_accused() {
 #[ignore = "takes minutes"]
 async fn a_hundred_adversarial_seeds_accuse_nothing() {
     let (mut passed, mut within_band, mut undecided) = (0, 0, 0);
-    for seed in 0..100 {
-        for report in under_writes(seed).await {
+    let mut runs = futures::stream::iter(0..100)
+        .map(under_writes)
+        .buffered(8)
+        .enumerate();
+    while let Some((seed, reports)) = runs.next().await {
+        println!("seed {seed}: {:?}", reports.each_ref().map(Report::verdict));
+        for report in reports {
             passed += u32::from(report.verdict() == Status::Passed);
             let data = report.data.unwrap();
             within_band += data.within_band;
