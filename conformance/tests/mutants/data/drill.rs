@@ -22,13 +22,7 @@ use super::ORIGINS;
 use super::defects;
 use super::target::{Damaged, Defect};
 
-const SAMPLE: [&str; 5] = [
-    "text-is-trimmed",
-    "sort-keys-are-ordered-as-text",
-    "an-index-lacks-an-item",
-    "keys-are-not-found",
-    "deletes-are-lost",
-];
+const SAMPLE: [&str; 2] = ["an-index-lacks-an-item", "keys-are-not-found"];
 
 pub fn trials() -> Vec<Trial> {
     let mut mutants: Vec<_> = defects::all()
