@@ -6,6 +6,7 @@
 //!
 //! Each write states its own result. No expression is evaluated here, so the expected items share no logic with the model.
 
+mod cache;
 mod contents;
 mod documents;
 mod items;
@@ -19,6 +20,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub use cache::ContentsCache;
 pub use contents::Contents;
 pub use operations::{Effect, Expected, Write};
 pub use schema::{Index, Key, Scalar, Schema};
@@ -218,9 +220,28 @@ impl Dataset {
 
     /// The writes of the next round.
     pub fn next_writes(&self, activity: Activity) -> Vec<Write> {
+        self.writes_after(|| self.contents(), activity)
+    }
+
+    /// Whether this is `earlier` after zero or more further rounds.
+    fn continues(&self, earlier: &Self) -> bool {
+        let Self {
+            kind,
+            seed,
+            count,
+            layout,
+            flat,
+            rounds,
+        } = earlier;
+        (self.kind, self.seed, self.count, self.layout, self.flat)
+            == (*kind, *seed, *count, *layout, *flat)
+            && self.rounds.starts_with(rounds)
+    }
+
+    fn writes_after(&self, contents: impl FnOnce() -> Contents, activity: Activity) -> Vec<Write> {
         // Only random writes depend on the items before them.
         let before = if self.kind == Kind::Mixed {
-            self.contents()
+            contents()
         } else {
             Contents::default()
         };
@@ -246,13 +267,15 @@ impl Dataset {
 
     /// The items that the acknowledged writes leave.
     pub fn contents(&self) -> Contents {
-        Contents::of(self, |_, _| {})
+        let mut contents = Contents::default();
+        contents.replay(self, 0, |_, _| {});
+        contents
     }
 
     /// The acknowledged effects of the writes from a round on, in order.
     pub fn effects_since(&self, round: usize) -> Vec<Effect> {
         let mut effects = Vec::new();
-        Contents::of(self, |number, effect| {
+        Contents::default().replay(self, 0, |number, effect| {
             effects.extend((number >= round).then(|| effect.clone()))
         });
         effects

@@ -146,6 +146,7 @@ fn session<'a>(
         created: CreatedResources::default(),
         observed: Vec::new(),
         mismatches: Default::default(),
+        datasets: Default::default(),
         omitted_indexes: OmittedIndexes::of(case, &options.shared.lacks),
         missing_name: None,
         place: Vec::new(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
+use lookback_traffic::dataset::ContentsCache;
 use serde_json::Value;
 
 use super::Answer;
@@ -61,6 +62,8 @@ pub(super) struct Session<'a> {
     pub observed: Vec<Observed>,
     pub mismatches: Mismatches,
     pub omitted_indexes: OmittedIndexes,
+    /// The expected items of the generated data that the case has used.
+    pub datasets: ContentsCache,
     /// The name that the current step needed and that is not bound.
     pub missing_name: Option<String>,
     /// The current position for messages, including the current values of `each`.

@@ -73,7 +73,10 @@ async fn serve_connection(stream: TcpStream, state: Arc<State>, watcher: Watcher
         // On an error, hyper closes the connection without a response.
         async move { respond(&state, request.map(Body::new)).await }
     });
-    let connection = http1::Builder::new().serve_connection(TokioIo::new(stream), service);
+    // Copying a small response into one buffer costs less than a vectored write.
+    let connection = http1::Builder::new()
+        .writev(false)
+        .serve_connection(TokioIo::new(stream), service);
     // Client disconnects are not server errors.
     let _ = watcher.watch(connection).await;
 }

@@ -15,12 +15,16 @@ pub struct Contents {
 }
 
 impl Contents {
-    /// Replays the rounds. `observe` gets each acknowledged effect with the number of its round.
-    pub(super) fn of(dataset: &Dataset, mut observe: impl FnMut(usize, &Effect)) -> Self {
+    /// Replays the rounds from `first_round` on. `observe` gets each acknowledged effect with the number of its round.
+    pub(super) fn replay(
+        &mut self,
+        dataset: &Dataset,
+        first_round: usize,
+        mut observe: impl FnMut(usize, &Effect),
+    ) {
         let base = items::base(dataset);
-        let mut contents = Self::default();
-        for (number, round) in dataset.rounds.iter().enumerate() {
-            let writes = rounds::writes(dataset, &base, &contents, number, round.activity);
+        for (number, round) in dataset.rounds.iter().enumerate().skip(first_round) {
+            let writes = rounds::writes(dataset, &base, self, number, round.activity);
             let effects = writes.into_iter().flat_map(|write| {
                 let is_valid = write.expected.is_accepted();
                 write
@@ -31,11 +35,14 @@ impl Contents {
             for (position, (is_valid, effect)) in effects.enumerate() {
                 if is_valid != round.deviations.contains(&position) {
                     observe(number, &effect);
-                    contents.entries.insert(effect.0, (number, effect.1));
+                    self.entries.insert(effect.0, (number, effect.1));
                 }
             }
         }
-        contents
+    }
+
+    pub(super) fn key_count(&self) -> usize {
+        self.entries.len()
     }
 
     /// Drops the items that lack an attribute.

@@ -58,7 +58,7 @@ impl Session<'_> {
             _ => return Ok(None),
         };
         let dataset = self.dataset(&data)?;
-        let mut contents = dataset.contents();
+        let mut contents = self.datasets.contents(&dataset);
         if let Some(name) = &having {
             contents.retain_having(name);
         }
@@ -67,7 +67,7 @@ impl Session<'_> {
             None => Band::default(),
         };
         let period = since.map(|(since, has_old_images)| Period {
-            before: since.contents(),
+            before: self.datasets.contents(&since),
             written: contents
                 .written_since(since.round_count())
                 .map(|(key, _)| key.clone())

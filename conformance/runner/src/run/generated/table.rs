@@ -38,7 +38,7 @@ impl Session<'_> {
     ) -> Result<(), Stop> {
         let wanted: TableData = self.resolve(reference).await?;
         let dataset = self.dataset(&wanted.data)?;
-        let (schema, mut contents) = (&dataset.schema(), dataset.contents());
+        let (schema, mut contents) = (&dataset.schema(), self.datasets.contents(&dataset));
         if let Some(oldest) = &wanted.or_since {
             // A first Scan shows which versions the table has. All further reads have to agree with it.
             let mut band = Band::between(&self.dataset(oldest)?, &dataset);

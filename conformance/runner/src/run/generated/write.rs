@@ -34,7 +34,7 @@ impl Session<'_> {
             diverged: BTreeSet::new(),
             failure: None,
         };
-        for write in dataset.next_writes(activity) {
+        for write in self.datasets.next_writes(&dataset, activity) {
             // The result of a random write depends on the earlier writes of its key.
             if dataset.kind() == Kind::Mixed
                 && write

@@ -1,0 +1,96 @@
+//! Avoids replaying all rounds of a dataset for each comparison.
+
+use std::collections::VecDeque;
+
+use super::{Activity, Contents, Dataset, Write};
+
+/// The most versions that are kept.
+const VERSIONS_MAX: usize = 16;
+/// The most keys of all kept versions together.
+const KEYS_MAX: usize = 25_000;
+
+/// The contents of recently used datasets. Its results equal those of the methods of [`Dataset`].
+#[derive(Debug, Default)]
+pub struct ContentsCache {
+    versions: VecDeque<(Dataset, Contents)>,
+}
+
+impl ContentsCache {
+    /// [`Dataset::contents`], continued from the latest kept version of the dataset.
+    pub fn contents(&mut self, dataset: &Dataset) -> Contents {
+        let earlier = self
+            .versions
+            .iter()
+            .filter(|(version, _)| dataset.continues(version));
+        let (first_round, mut contents) = earlier
+            .max_by_key(|(version, _)| version.round_count())
+            .map(|(version, contents)| (version.round_count(), contents.clone()))
+            .unwrap_or_default();
+        if first_round < dataset.round_count() {
+            contents.replay(dataset, first_round, |_, _| {});
+            self.keep(dataset, &contents);
+        }
+        contents
+    }
+
+    /// [`Dataset::next_writes`].
+    pub fn next_writes(&mut self, dataset: &Dataset, activity: Activity) -> Vec<Write> {
+        dataset.writes_after(|| self.contents(dataset), activity)
+    }
+
+    fn keep(&mut self, dataset: &Dataset, contents: &Contents) {
+        if contents.key_count() > KEYS_MAX {
+            return;
+        }
+        self.versions.push_back((dataset.clone(), contents.clone()));
+        while self.versions.len() > VERSIONS_MAX
+            || self
+                .versions
+                .iter()
+                .map(|(_, it)| it.key_count())
+                .sum::<usize>()
+                > KEYS_MAX
+        {
+            self.versions.pop_front();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dataset::Kind;
+    use crate::draws::Draws;
+
+    #[test]
+    fn branches_of_similar_datasets_get_their_own_contents() {
+        let small = Dataset::new(Kind::Mixed, 1).with_count(6);
+        let mut datasets = vec![
+            small.with_next_seed(),
+            small.clone().with_layout(3),
+            small.clone().with_count(7),
+            small,
+            Dataset::new(Kind::Numbers, 1),
+        ];
+        let (mut cache, mut draws) = (ContentsCache::default(), Draws::new(7, 0));
+        for _ in 0..60 {
+            let parent = &datasets[draws.below(datasets.len() as u64) as usize];
+            let child = parent.after(Activity::Write, [draws.below(3) as usize].into());
+            for dataset in [parent, &child] {
+                assert!(
+                    cache
+                        .contents(dataset)
+                        .written_since(1)
+                        .eq(dataset.contents().written_since(1))
+                );
+                assert!(
+                    cache
+                        .contents(dataset)
+                        .items()
+                        .eq(dataset.contents().items())
+                );
+            }
+            datasets.push(child);
+        }
+    }
+}
