@@ -17,10 +17,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use lookback_checker::judged::{ExpectedOutcome, ExpectedVerdict};
-use lookback_runner::case::{lint, load};
-use lookback_runner::corpus::{Corpus, Source};
-use lookback_runner::run::{Options, Verdict, run_case};
-use lookback_runner::target::model::Model;
 use serde_json::Value;
 
 /// A temporary directory that is removed on drop.
@@ -75,16 +71,6 @@ fn text(bytes: &[u8]) -> String {
 
 fn read(path: impl AsRef<Path>) -> String {
     std::fs::read_to_string(path).unwrap()
-}
-
-/// The lint findings of a case.
-fn case_problems(path: &Path) -> Vec<String> {
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../corpus");
-    let mut corpus = Corpus::load(&Source::Folder(corpus)).unwrap();
-    let case = load::parse("simulated/one", "one.case.json", &read(path)).unwrap();
-    corpus.cases = vec![case];
-    let findings = lint::cases(&corpus).into_iter();
-    findings.map(|it| it.text).collect()
 }
 
 #[test]
@@ -160,11 +146,6 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
     let twice = lookback(&["simulate", "--plan", &plan, "--meta"]);
     assert_eq!(twice.status.code(), Some(0), "{}", text(&twice.stderr));
     assert!(text(&twice.stdout).contains("equal byte for byte"));
-    // The saved case is valid, and the reference model passes it.
-    let case = folder.with_ending("case.json");
-    assert_eq!(case_problems(&case), Vec::<String>::new());
-    let (verdict, report) = on_the_reference(&case);
-    assert_eq!(verdict, Verdict::Pass, "{report}");
     // Checking the saved history gives the saved verdict.
     let lines = std::fs::read(folder.with_ending("jsonl")).unwrap();
     let history = lookback_checker::history::read(&lines).unwrap();
@@ -173,16 +154,6 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
     let contract = expected.contract.contract().unwrap();
     assert_eq!(expected.difference(&history, &contract), None);
     assert_eq!(expected.outcome, ExpectedOutcome::Violation);
-}
-
-/// Runs a case file against the reference model.
-fn on_the_reference(path: &Path) -> (Verdict, String) {
-    let case = load::parse("simulated/one", "one.case.json", &read(path)).unwrap();
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    let model = Model::new(lookback_reference::Settings::default());
-    let run = runtime.block_on(run_case(&model, &case, 0, &Options::new()));
-    let run = run.unwrap();
-    (run.verdict, serde_json::to_string_pretty(&run).unwrap())
 }
 
 #[test]

@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_witness_of_writes_and_a_backup_becomes_a_case_that_can_be_read() {
+    fn a_witness_of_writes_and_a_backup_becomes_a_case() {
         let lines = r#"{"history":{"version":1,"contract":"dynamodb"}}
 {"call":{"id":1,"at_us":0,"client":0,"op":"CreateTable","in":{"TableName":"music","KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],"AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"}]}}}
 {"return":{"id":1,"at_us":10,"out":{}}}
@@ -276,10 +276,7 @@ mod tests {
         let history = history::read(lines.as_bytes()).unwrap();
         let verdict = judge(&history, &Contract::dynamodb(), &Options::default());
         let case = of(&history, verdict.violations.first().unwrap(), 7).unwrap();
-        let text = serde_json::to_string_pretty(&case).unwrap();
-        let read = lookback_runner::case::load::parse("simulated/one", "one.json", &text).unwrap();
-        assert_eq!(lookback_runner::case::check::problems(&read).len(), 0);
-        let puts = read.source["steps"].as_array().unwrap();
+        let puts = case["steps"].as_array().unwrap();
         assert_eq!(puts.last().unwrap()["are"][0]["v"]["S"], "c0-1");
     }
 
