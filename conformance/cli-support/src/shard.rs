@@ -16,6 +16,13 @@ impl Shard {
         number % self.parts == self.part
     }
 
+    /// The numbers that belong to the part, in ascending order.
+    pub fn numbers(self) -> impl Iterator<Item = u64> {
+        std::iter::successors(Some(self.part), move |number| {
+            number.checked_add(self.parts)
+        })
+    }
+
     /// This part's share of a total.
     pub fn share(self, total: u64) -> u64 {
         total.div_ceil(self.parts)
@@ -58,6 +65,7 @@ mod tests {
     #[test]
     fn each_number_is_in_one_part() {
         let parts: [Shard; 3] = ["0/3", "1/3", "2/3"].map(|text| text.parse().unwrap());
+        assert!(parts[1].numbers().take(3).eq([1, 4, 7]));
         for number in 0..30 {
             assert_eq!(parts.iter().filter(|part| part.contains(number)).count(), 1);
         }

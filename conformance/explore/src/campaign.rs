@@ -158,7 +158,7 @@ pub async fn explore_shard(
     watch: &CampaignControl,
 ) -> CampaignResult {
     let mut found = CampaignResult::default();
-    let mut programs = futures::stream::iter((0_u64..).filter(|number| shard.contains(*number)))
+    let mut programs = futures::stream::iter(shard.numbers())
         .take_while(|_| std::future::ready(!watch.ended.load(Ordering::Relaxed)))
         .map(|number| {
             let (pair, plan) = (pair.clone(), plan.clone());

@@ -36,7 +36,12 @@ impl Expectations {
             ))
         };
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
-        lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))
+        let read: Self =
+            lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))?;
+        // Without its seed, a gate would run other programs every time.
+        read.seed
+            .map(|_| read)
+            .ok_or_else(|| invalid("`seed` has no value".to_owned()))
     }
 
     /// The gate that judges `tier` and the more important ones.

@@ -171,6 +171,47 @@ async fn expectations_excuse_only_their_own_causes() {
 }
 
 #[tokio::test]
+async fn an_excused_cause_does_not_hide_that_a_program_was_cut_short() {
+    let defect: Defect = |_, operation, request| {
+        if request.get("GlobalSecondaryIndexOverride") == Some(&json!([]))
+            && request.get("BillingModeOverride").is_none()
+        {
+            request
+                .as_object_mut()?
+                .remove("GlobalSecondaryIndexOverride");
+        }
+        (operation == "ImportTable").then(|| (400, json!({ "__type": "x#ThrottlingException" })))
+    };
+    let throttled: Defect = |_, operation, _| {
+        (operation == "ImportTable").then(|| (400, json!({ "__type": "x#ThrottlingException" })))
+    };
+    let with_findings = explore(service(defect), settings(600)).await.recovery;
+    let without = explore(service(throttled), settings(600)).await.recovery;
+    assert!(!with_findings.findings.is_empty());
+    assert_eq!(
+        with_findings.not_compared.len(),
+        without.not_compared.len(),
+        "{with_findings}"
+    );
+}
+
+#[test]
+fn expectations_without_a_seed_are_rejected() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(
+        &file,
+        r#"{"version": 1, "seed": null, "recovery": {}, "items": {}}"#,
+    )
+    .unwrap();
+    assert!(
+        Expectations::read(file.path())
+            .unwrap_err()
+            .0
+            .contains("`seed`")
+    );
+}
+
+#[tokio::test]
 async fn missing_operations_are_left_out_but_nothing_is_no_pass() {
     fn unknown(is_unknown: bool) -> Option<(u16, Value)> {
         is_unknown.then(|| (400, json!({ "__type": "x#UnknownOperationException" })))

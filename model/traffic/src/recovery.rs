@@ -7,7 +7,9 @@
 //! proptest-state-machine is not used because it cannot remove a step together with the steps that depend on it, and tries
 //! one candidate at a time. On a real clock, candidates have to share their waits.
 
+mod definition;
 mod generate;
+mod probe;
 pub mod races;
 mod script;
 mod shrink;

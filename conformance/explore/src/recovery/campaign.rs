@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use lookback_runner::run::Verdict;
+use lookback_runner::tier::Tier;
 use lookback_traffic::recovery::{Feature, Program};
 
 use super::execute::{Abort, Execution, model_failure};
@@ -116,11 +117,16 @@ impl Explorer {
             *summary.verified.entry(subject.to_owned()).or_default() += 1;
         }
         let findings = execution.findings();
-        if findings.is_empty() {
+        // After wrong items nothing more is judged. Any other finding does not excuse the steps that were never reached.
+        if findings.iter().all(|finding| finding.tier != Tier::Data) {
             summary
                 .not_compared
                 .extend(execution.ending().map(|(_, reason)| reason.to_owned()));
-        } else if let Some(reason) = model_failure(&execution.case).await {
+        }
+        if findings.is_empty() {
+            return;
+        }
+        if let Some(reason) = model_failure(&execution.case).await {
             summary.not_compared.push(format!("a program that the reference model fails too, which is a defect of Lookback: {reason}"));
         } else {
             findings

@@ -78,7 +78,7 @@ impl Explorer {
         let scripts: Vec<Script> = programs.iter().map(Program::script).collect();
         let cases = scripts.iter().enumerate().map(|(position, script)| {
             let id = format!("recovery/{position:06}");
-            load::parse(&id, &id, &script.case_file("A recovery program", ""))
+            load::parse(&id, &id, &script.case_file("A recovery program", "", ""))
                 .map_err(|error| Abort::InvalidCase(error.to_string()))
         });
         let cases = cases.collect::<Result<Vec<_>, _>>()?;

@@ -70,7 +70,10 @@ impl Explorer {
                     );
                 }
                 // A case that only observes asks for no judgement.
-                (None, Verdict::Pass | Verdict::Unspecified) => {}
+                (None, Verdict::Unspecified) if case.unspecified.is_some() => {
+                    summary.only_observed += 1
+                }
+                (None, Verdict::Pass) => {}
                 (None, _) => summary.not_compared.push(detail),
             }
         }

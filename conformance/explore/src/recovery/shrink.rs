@@ -70,9 +70,11 @@ impl Explorer {
             }
             tokio::task::yield_now().await;
         }
-        let case_file = program
-            .script()
-            .case_file(&finding.cause, &format!("Found by `{command}`: {detail}"));
+        let case_file = program.script().case_file(
+            &finding.cause,
+            &finding.clause,
+            &format!("Found by `{command}`: {detail}"),
+        );
         Some(Reproduction {
             program,
             case_file,

@@ -66,6 +66,9 @@ impl Finding {
 pub struct Summary {
     /// The saved cases that were run.
     pub replayed: u64,
+    /// Those of them that expect nothing, and so cannot fail.
+    #[serde(default)]
+    pub only_observed: u64,
     /// The programs that were run.
     pub programs: u64,
     /// Their steps.
@@ -121,6 +124,13 @@ impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.replayed > 0 {
             writeln!(out, "saved cases: {} replayed", self.replayed)?;
+        }
+        if self.only_observed > 0 {
+            writeln!(
+                out,
+                "  {} of them only observe, and cannot fail",
+                self.only_observed
+            )?;
         }
         if self.programs > 0 {
             let rate = self.steps as f64 / self.took_s;

@@ -42,9 +42,9 @@ impl Script {
         &self.origins
     }
 
-    /// The text of the case file, with one step on each line. A failure is reported under the clause of the last step.
-    pub fn case_file(&self, title: &str, why: &str) -> String {
-        let mut clauses = Vec::new();
+    /// The text of the case file, with one step on each line. A failure is reported under `clause`, unless that is empty.
+    pub fn case_file(&self, title: &str, clause: &str, why: &str) -> String {
+        let mut clauses = Vec::from_iter((!clause.is_empty()).then_some(clause));
         for origin in self.origins.iter().rev() {
             if !origin.clause.is_empty() && !clauses.contains(&origin.clause) {
                 clauses.push(origin.clause);
@@ -222,7 +222,14 @@ impl Writer<'_> {
             ),
             Reason::RecoveryDisabled => (
                 "table without recovery",
-                "PITR-RESTORE-005",
+                if call
+                    .get("call")
+                    .is_some_and(|it| it == "ExportTableToPointInTime")
+                {
+                    "EXPORT-FULL-002"
+                } else {
+                    "PITR-RESTORE-005"
+                },
                 json!("PointInTimeRecoveryUnavailableException"),
             ),
             Reason::OutsideWindow => ("time outside the window", "PITR-CFG-015", invalid),

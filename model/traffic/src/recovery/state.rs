@@ -1,10 +1,11 @@
 //! The state machine: which steps are possible, and what the contract says about their results.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use super::definition::Definition;
 use super::step::{Burst, Change, Format, Id, NewTable, Overrides, Scope, Step};
 use super::timeline::*;
-use crate::dataset::{Dataset, Index, Kind};
+use crate::dataset::Kind;
 
 /// What the contract says about a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,52 +24,6 @@ pub enum Reason {
     OutsideWindow,
     PeriodTooShort,
     PeriodTooLong,
-}
-
-/// What a copy inherits beside the items.
-#[derive(Clone, Debug)]
-pub struct Definition {
-    pub data: Dataset,
-    /// The names of the indexes, unless the contract leaves them open.
-    pub indexes: Option<BTreeSet<&'static str>>,
-    is_provisioned: bool,
-}
-
-impl Definition {
-    fn new(data: &Dataset, has_index: impl Fn(&Index) -> bool) -> Self {
-        let indexes = data.schema().indexes.into_iter().filter(has_index);
-        Self {
-            data: data.clone(),
-            indexes: Some(indexes.map(|index| index.name).collect()),
-            is_provisioned: false,
-        }
-    }
-
-    pub fn has(&self, index: &Index) -> bool {
-        self.indexes.iter().any(|names| names.contains(index.name))
-    }
-
-    fn copied(&self, are_indexes_known: bool) -> Self {
-        Self {
-            indexes: self.indexes.clone().filter(|_| are_indexes_known),
-            ..self.clone()
-        }
-    }
-
-    fn overridden(&self, overrides: Overrides) -> Self {
-        let kept = Self::new(&self.data, |index| {
-            self.has(index)
-                && match overrides {
-                    Overrides::None => true,
-                    Overrides::WithoutGlobalIndexes => index.is_local,
-                    Overrides::Provisioned => false,
-                }
-        });
-        Self {
-            is_provisioned: self.is_provisioned || overrides == Overrides::Provisioned,
-            ..kept.copied(self.indexes.is_some())
-        }
-    }
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -86,7 +86,7 @@ fn only_writes_inside_the_band_are_optional() {
                 overrides: Overrides::None,
             },
         ]);
-        program.script().case_file("", "").contains("or_since")
+        program.script().case_file("", "", "").contains("or_since")
     };
     assert!(!is_optional(61, 61) && is_optional(60, 61) && is_optional(61, 60));
 }

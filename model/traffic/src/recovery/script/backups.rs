@@ -13,6 +13,15 @@ const NOT_READY: [&str; 2] = [
 ];
 const INVALID_TIME: &str = "InvalidRestoreTimeException";
 
+/// The clause that decides which indexes a restored table has.
+fn index_clause(overrides: Overrides) -> &'static str {
+    if overrides == Overrides::None {
+        "RESTORE-017"
+    } else {
+        "RESTORE-018"
+    }
+}
+
 impl Writer<'_> {
     pub(super) fn set_recovery(&mut self, table: Id, period_days: Option<u8>) -> Option<()> {
         self.about("recovery settings", "PITR-CFG-015");
@@ -97,7 +106,7 @@ impl Writer<'_> {
         }
         let input = json!({ "BackupArn": bound("backup", backup), "TargetTableName": table_name(target.name) });
         self.start(json!({ "call": "RestoreTableFromBackup", "in": merged(input, overrides.members().into()) }), None, INVALID_TIME)?;
-        self.read_copy(target.id)
+        self.read_copy(target.id, index_clause(overrides))
     }
 
     pub(super) fn restore_to_time(
@@ -122,7 +131,7 @@ impl Writer<'_> {
             "UseLatestRestorableTime": mark.is_none().then_some(true),
         });
         self.start(json!({ "call": "RestoreTableToPointInTime", "in": merged(input, overrides.members().into()) }), mark, INVALID_TIME)?;
-        self.read_copy(target.id)
+        self.read_copy(target.id, index_clause(overrides))
     }
 
     pub(super) fn list_backups(&mut self, id: Id) -> Option<()> {

@@ -205,6 +205,6 @@ impl Writer<'_> {
             "always": status("IN_PROGRESS"),
             "within_s": JOB_S_MAX,
         }));
-        self.read_copy(table)
+        self.read_copy(table, self.origin.clause)
     }
 }

@@ -57,12 +57,13 @@ impl Writer<'_> {
     }
 
     /// Reads a restored or imported table at its first ACTIVE, in every way.
-    pub(super) fn read_copy(&mut self, table: Id) -> Option<()> {
+    pub(super) fn read_copy(&mut self, table: Id, index_clause: &'static str) -> Option<()> {
         self.await_active(table)?;
         self.compare(table, json!({ "indexes": "listed" }))?;
         let definition = &self.state.tables.get(&table)?.definition;
         if definition.indexes.is_some() {
             self.origin.returns_items = false;
+            self.origin.clause = index_clause;
             let body = json!({ "Table": self.indexes(table, None)? });
             self.push(json!({ "call": "DescribeTable", "in": { "TableName": self.name(table)? }, "expect": { "body": body } }));
         }

@@ -1,0 +1,52 @@
+//! The definition of a table, and how restores change it.
+
+use std::collections::BTreeSet;
+
+use super::Overrides;
+use crate::dataset::{Dataset, Index};
+
+/// What a copy inherits beside the items.
+#[derive(Clone, Debug)]
+pub struct Definition {
+    pub data: Dataset,
+    /// The names of the indexes, unless the contract leaves them open.
+    pub indexes: Option<BTreeSet<&'static str>>,
+    pub is_provisioned: bool,
+}
+
+impl Definition {
+    pub fn new(data: &Dataset, has_index: impl Fn(&Index) -> bool) -> Self {
+        let indexes = data.schema().indexes.into_iter().filter(has_index);
+        Self {
+            data: data.clone(),
+            indexes: Some(indexes.map(|index| index.name).collect()),
+            is_provisioned: false,
+        }
+    }
+
+    pub fn has(&self, index: &Index) -> bool {
+        self.indexes.iter().any(|names| names.contains(index.name))
+    }
+
+    pub fn copied(&self, are_indexes_known: bool) -> Self {
+        Self {
+            indexes: self.indexes.clone().filter(|_| are_indexes_known),
+            ..self.clone()
+        }
+    }
+
+    pub fn overridden(&self, overrides: Overrides) -> Self {
+        let kept = Self::new(&self.data, |index| {
+            self.has(index)
+                && match overrides {
+                    Overrides::None => true,
+                    Overrides::WithoutGlobalIndexes => index.is_local,
+                    Overrides::Provisioned => false,
+                }
+        });
+        Self {
+            is_provisioned: self.is_provisioned || overrides == Overrides::Provisioned,
+            ..kept.copied(self.indexes.is_some())
+        }
+    }
+}
