@@ -21,6 +21,9 @@ pub struct Expectations {
     pub seed: Option<u64>,
     recovery: BTreeMap<String, Tier>,
     items: BTreeMap<String, Tier>,
+    /// The features that the service lacked, if recovery programs were recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    left_out: Option<BTreeSet<String>>,
 }
 
 impl Expectations {
@@ -53,7 +56,9 @@ impl Expectations {
                 .keys()
                 .chain(self.items.keys())
                 .cloned()
+                .chain(self.left_out.iter().flatten().map(|name| not_offered(name)))
                 .collect(),
+            knows_features: self.left_out.is_some(),
         }
     }
 
@@ -74,6 +79,12 @@ impl Expectations {
                 .iter()
                 .map(|it| (it.cause.clone(), it.tier)),
         );
+        if run.recovery.programs > 0 || !run.recovery.left_out.is_empty() {
+            updated.left_out = Some(run.recovery.left_out.keys().cloned().collect());
+        }
+        for name in run.recovery.left_out.keys() {
+            updated.recovery.remove(&not_offered(name));
+        }
         if run.items.programs > 0 {
             updated.items = run
                 .items
@@ -101,9 +112,21 @@ impl Expectations {
 pub struct Gate {
     tier: Tier,
     expected: BTreeSet<String>,
+    knows_features: bool,
+}
+
+/// The cause that stands for a missing feature.
+fn not_offered(feature: &str) -> String {
+    format!("{feature}: not offered")
 }
 
 impl Gate {
+    /// The cause to report for a missing feature, if the service had it when the expectations were recorded.
+    pub(crate) fn withdrawn(&self, feature: &str) -> Option<String> {
+        Some(not_offered(feature))
+            .filter(|cause| self.knows_features && !self.expected.contains(cause))
+    }
+
     pub(crate) fn fails(&self, tier: Tier, cause: &str) -> bool {
         tier <= self.tier && !self.expected.contains(cause)
     }

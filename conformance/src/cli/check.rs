@@ -56,6 +56,13 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
             .flat_map(|file| &file.lacks),
     );
     let mut cases = selection.apply(&corpus.cases)?;
+    for id in selection
+        .ids
+        .iter()
+        .filter(|id| cases.iter().all(|case| case.id != **id))
+    {
+        eprintln!("warning: {id} is not run, because --filter, --level or --tier excludes it");
+    }
     for filter in selection.unused_filters(&cases) {
         eprintln!("warning: --filter {filter} selects no case");
     }

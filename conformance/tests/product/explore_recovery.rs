@@ -9,6 +9,7 @@ use lookback_conformance::explore::exploration::Exploration;
 use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
 use lookback_conformance::explore::report::{Report, RunInfo};
 use lookback_conformance::explore::sdk::SdkCheck;
+use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::server::backend::Backend;
 use lookback_conformance::target::model::Model;
 use lookback_conformance::tier::Tier;
@@ -209,6 +210,39 @@ fn expectations_without_a_seed_are_rejected() {
             .0
             .contains("`seed`")
     );
+}
+
+const CANNOT_RESTORE: Defect = |_, operation, _| {
+    (operation == "RestoreTableFromBackup")
+        .then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
+};
+
+#[tokio::test]
+async fn a_withdrawn_feature_fails_and_one_that_was_never_offered_passes() {
+    for (recorded_on, status) in [(CORRECT, 1), (CANNOT_RESTORE, 0)] {
+        let recorded = explore(service(recorded_on), settings(1)).await;
+        let mut gated = settings(150);
+        gated.gate = Expectations::default().updated(&recorded).gate(Tier::Data);
+        assert_eq!(
+            explore(service(CANNOT_RESTORE), gated).await.exit_status(),
+            status
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_missing_operation_is_not_the_rejection_that_a_case_expects() {
+    let text = include_str!("../../../corpus/cases/restore/refusal-leaves-no-table.json");
+    let case = load::parse("restore/rejected", "rejected.json", text).unwrap();
+    for (defect, verdict) in [
+        (CORRECT, Verdict::Pass),
+        (CANNOT_RESTORE, Verdict::Unsupported),
+    ] {
+        let run = run_case(&*service(defect)(), &case, 0, &Options::new())
+            .await
+            .unwrap();
+        assert_eq!(run.verdict, verdict);
+    }
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use lookback_runner::tier::Tier;
 use lookback_traffic::recovery::{Feature, Program};
 
 use super::execute::{Abort, Execution, model_failure};
-use super::{Explorer, Summary};
+use super::{Explorer, Finding, Summary};
 
 /// How many programs share their waits on a real clock.
 const BATCH_PROGRAMS: usize = 32;
@@ -102,6 +102,12 @@ impl Explorer {
             {
                 missing.insert(feature);
                 summary.left_out.insert(name.to_owned(), reason.to_owned());
+                if let Some(cause) = self.settings.gate.withdrawn(name) {
+                    summary.add(
+                        Finding::new(Tier::Data, cause, reason.to_owned()),
+                        &self.settings.gate,
+                    );
+                }
             }
         }
         Ok(missing)

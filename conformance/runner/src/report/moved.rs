@@ -106,6 +106,17 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
         .iter()
         .filter(|one| (one.from, one.to) == (Some(Verdict::Pass), Some(Verdict::Indeterminate)))
         .count();
+    // A new feature may start with failures, but wrong items are worse than no feature.
+    let newly_wrong = common(before, now)
+        .into_iter()
+        .filter(|(before, now)| {
+            matches!(
+                before.verdict,
+                Verdict::Unsupported | Verdict::Indeterminate
+            ) && now.verdict == Verdict::Fail
+                && now.failure.as_ref().map(Tier::of_failure) == Some(Tier::Data)
+        })
+        .count();
     let (_, common) = figures(before, now);
     Outcome::good(&format!(
         "nothing is worse in {}",
@@ -115,6 +126,14 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
         losses > 0,
         FAILED,
         &format!("{} got worse", counted(losses, "case")),
+    )
+    .and_if(
+        newly_wrong > 0,
+        FAILED,
+        &format!(
+            "wrong data in {} without a verdict before",
+            counted(newly_wrong, "case")
+        ),
     )
     .and_if(
         unjudged > 0,

@@ -91,6 +91,10 @@ impl Session<'_> {
                 self.check_supported(request, &answer)?;
                 return Ok(answer);
             }
+            // A step that takes any rejection must not take the absence of its operation for one.
+            if expectation.error.is_none() && step.raw.is_none() {
+                self.check_supported(request, &answer)?;
+            }
             let differences =
                 without_progress(&step.call, judge::differences(&expectation, &answer));
             if differences.is_empty() {

@@ -129,6 +129,12 @@ async fn a_loss_does_not_hide_behind_a_known_failure() {
     }
     assert_eq!(moved::outcome(&plain(&before), &plain(&again)).status, 0);
     assert_eq!(moved::outcome(&plain(&before), &plain(&lost)).status, 1);
+    let mut not_offered = plain(&before);
+    for case in &mut not_offered.cases {
+        (case.verdict, case.failure) = (crate::run::Verdict::Unsupported, None);
+    }
+    assert_eq!(moved::outcome(&not_offered, &plain(&again)).status, 0);
+    assert_eq!(moved::outcome(&not_offered, &plain(&lost)).status, 1);
     // A file of an earlier release accepts any failure of a listed case.
     known.differences.clear();
     assert_eq!(report(&lost, Some(&known), Tier::Wording).exit_status(), 0);
