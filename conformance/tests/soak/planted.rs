@@ -3,7 +3,7 @@
 use lookback_checker::verdict::Rule;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_traffic::AdminOperationKind::{Backup, RecoveryOn, RestoreToSecond};
-use lookback_traffic::{Family, Mix, TableShape};
+use lookback_traffic::{Family, Mix, Popularity, TableShape};
 
 use crate::defective::Defect;
 use crate::{findings, plan, record, serve, verdict, with_defect};
@@ -12,7 +12,7 @@ use crate::{findings, plan, record, serve, verdict, with_defect};
 async fn planted_defects_are_found() {
     for (defect, operation, seconds, rule) in [
         // During the first minute, a backup may legally show the empty table.
-        (Defect::ItemLost, Backup, 85.0, Rule::ItemOrder),
+        (Defect::ItemLost, Backup, 130.0, Rule::ItemOrder),
         (Defect::ValueInvented, Backup, 15.0, Rule::ItemOrder),
         (Defect::TooEarly, RestoreToSecond, 40.0, Rule::ItemOrder),
         (Defect::WriteLost, Backup, 30.0, Rule::ItemOrder),
@@ -23,13 +23,16 @@ async fn planted_defects_are_found() {
         (plan.clients, plan.seconds) = (2, seconds);
         let profile = &mut plan.profile;
         profile.tables = vec![TableShape::hash_only(6)];
+        profile.popularity = Popularity::Uniform;
         // Without deletions, a missing item has no legal explanation.
         profile.mix = Mix([(Family::Put, 3), (Family::Set, 1), (Family::GetStrong, 3)].into());
         profile.pace.burst_per_mille = 0;
         profile.deeds = vec![(RecoveryOn, 1), (operation, 20)];
         if defect == Defect::ItemLost {
-            // One late backup and few writes: judging many wrong backups is slow.
-            profile.deed_pause_us = (75_000_000, 80_000_000);
+            profile.deed_pause_us = (120_000_000, 125_000_000);
+        }
+        if matches!(defect, Defect::ItemLost | Defect::TooEarly) {
+            // Few writes keep the longer runs cheap.
             profile.pace.pause_us = (500_000, 2_000_000);
         }
         let verdict = verdict(&record(&plan, &running).await);
