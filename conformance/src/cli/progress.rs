@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_log_gets_lines_while_no_case_ends() {
+    async fn progress_is_logged_even_when_no_case_finishes() {
         let progress = Progress::new(3, &Options::new());
         progress.bar.display.inc(1);
         let (send, mut lines) = tokio::sync::mpsc::unbounded_channel();

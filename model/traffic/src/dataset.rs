@@ -26,7 +26,7 @@ pub use operations::{Effect, Expected, Write};
 pub use schema::{Index, Key, Scalar, Schema};
 pub use values::hard_attributes;
 
-/// What is hard about a dataset.
+/// The class of edge cases that a dataset covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -170,7 +170,7 @@ impl Dataset {
         simpler
     }
 
-    /// What is hard about it.
+    /// The class of edge cases that it covers.
     pub fn kind(&self) -> Kind {
         self.kind
     }

@@ -45,7 +45,7 @@ impl Explorer {
         let defaults = Options::new();
         let options = Options {
             prefix: format!(
-                "{}-b{}",
+                "{}-{}",
                 defaults.prefix,
                 self.batch_count.fetch_add(1, Ordering::Relaxed)
             ),

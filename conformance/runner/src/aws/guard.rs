@@ -91,6 +91,7 @@ pub async fn clean_up(
     signals: &mut Signals,
     on_progress: impl FnMut(&str),
 ) -> Option<Result<CleanupReport, String>> {
+    // `keeper` is the state file of `--resume`.
     let held = options
         .keeper
         .as_ref()

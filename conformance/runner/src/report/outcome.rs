@@ -1,4 +1,6 @@
 //! The one outcome of a run, which the exit status, the terminal and every report share.
+//!
+//! *Hard data* means the generated edge-case items: unusual keys, extreme values and large sizes.
 
 use lookback_command::{EXIT_ERROR, INTERRUPTED};
 use schemars::JsonSchema;

@@ -100,6 +100,7 @@ pub(super) async fn run(
         leftovers.append(&mut run.leftovers);
         took_s += run.took_s;
         // A case that took days is started again by the next run.
+        // `keeper` is the state file of `--resume`.
         let store = options.keeper.as_ref();
         let was_continued = store.is_some_and(|store| store.was_continued(&case.id));
         match next.into_inner() {

@@ -47,6 +47,7 @@ pub(super) async fn run_attempt(
     attempt: Attempt<'_>,
 ) -> Result<CaseRun, TargetLost> {
     let started = Instant::now();
+    // `keeper` is the state file of `--resume`.
     let store = options.keeper.as_deref();
     if let Some(why) = unmet_requirement(target, case, options) {
         let run = case_result(case, Verdict::Unsupported, Some(why), None, started);

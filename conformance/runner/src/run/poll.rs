@@ -122,6 +122,7 @@ impl Poll {
             left_s.min(session.options.poll_s_max())
         };
         // A case cannot be suspended during its preparation.
+        // `keeper` is the state file of `--resume`.
         let can_pause = session.options.keeper.is_some()
             && !session.path.is_empty()
             && within_s >= SUSPENDABLE_S_MIN;

@@ -124,9 +124,9 @@ impl Session<'_> {
             let status = answer
                 .at("/ContinuousBackupsDescription/ContinuousBackupsStatus")
                 .and_then(Value::as_str);
-            let coming =
+            let is_being_enabled =
                 status == Some("DISABLED") || answer.error() == Some("TableNotFoundException");
-            if !coming {
+            if !is_being_enabled {
                 if answer.not_implemented().is_some() {
                     self.options
                         .shared

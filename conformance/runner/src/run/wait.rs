@@ -26,6 +26,7 @@ impl Session<'_> {
             return self.sleep(seconds).await;
         }
         if seconds > self.options.wait_s_max {
+            // `keeper` is the state file of `--resume`.
             return Err(match self.options.keeper {
                 Some(_) => Stop::Pause(Pause::Wait { left_s: seconds }),
                 None => Stop::Unsupported("needs a movable clock".to_owned()),

@@ -21,7 +21,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
-fn a_sound_export_ends_with_0() {
+fn a_valid_export_exits_with_0() {
     let bucket = tempdir().unwrap();
     let export = full(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
     let (status, out, err) = verify(&[text(&export), "--key", "pk"]);
@@ -35,7 +35,7 @@ fn a_sound_export_ends_with_0() {
 }
 
 #[test]
-fn a_damaged_one_ends_with_1_and_says_where() {
+fn a_damaged_export_exits_with_1_and_is_located() {
     let bucket = tempdir().unwrap();
     let export = full(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
     let data = &objects(&export.join("data"))[0];
@@ -53,7 +53,7 @@ fn a_damaged_one_ends_with_1_and_says_where() {
 }
 
 #[test]
-fn differences_end_with_1_and_are_reported() {
+fn differences_are_reported_and_exit_with_1() {
     let bucket = tempdir().unwrap();
     let at = bucket.path();
     let (a, b, mut c) = (table(5), table(6), table(6));
@@ -91,7 +91,7 @@ fn the_report_as_json() {
 }
 
 #[test]
-fn what_cannot_be_verified_ends_with_2_and_says_what_to_do() {
+fn an_unverifiable_export_exits_with_2_and_advice() {
     for (args, expected) in [
         (vec!["nowhere"], "give the folder of an export"),
         (

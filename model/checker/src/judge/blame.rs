@@ -1,4 +1,6 @@
 //! Finds the cause and a witness for each item whose operations have no valid order.
+//!
+//! The *band* of a backup, restore or export is the interval in which it may read its items.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +34,7 @@ pub(super) fn blame(context: &CheckContext<'_>, impossible: &[u32], findings: &m
         problem.load(context, item);
         for (cause, candidates) in causes(context, &mut solver, &problem, item) {
             let known = reported.entry(cause).or_default();
-            if known.len() >= context.options.witnesses_max {
+            if known.len() >= context.options.witnesses_max.max(1) {
                 let last = known
                     .last()
                     .and_then(|last| findings.violations.get_mut(*last));

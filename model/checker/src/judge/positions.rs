@@ -41,14 +41,14 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
                 continue;
             }
             wrong += 1;
-            if wrong <= context.options.witnesses_max as u64 {
+            if wrong <= context.options.witnesses_max.max(1) as u64 {
                 let facts = vec![fact(context.trace, context.bands, item, shown)];
                 findings
                     .violations
                     .push(violation(context, artefact_info, item, position, facts));
             }
         }
-        if let Some(more) = wrong.checked_sub(context.options.witnesses_max as u64)
+        if let Some(more) = wrong.checked_sub(context.options.witnesses_max.max(1) as u64)
             && let Some(last) = findings.violations.last_mut()
             && more > 0
         {

@@ -138,7 +138,7 @@ impl Choices {
     }
 
     /// The duration of an export. The live service took 125 to 155 s for empty tables and 706 to 740 s for three items,
-    /// and clients should allow 30 minutes (EXPORT-FULL-018, record 4.23). It always covers the backup band.
+    /// and clients should allow 30 minutes (EXPORT-FULL-018, record 4.23). It always outlasts the interval in which items are read.
     pub(crate) fn export_us(&self, subject: u64, empty: bool) -> i64 {
         let typical_s = if empty { 140 } else { 720 };
         let legal = (BAND_US, 1_800 * SECOND_US);

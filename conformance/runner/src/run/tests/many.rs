@@ -29,12 +29,12 @@ async fn a_server_error_fails_only_if_it_repeats() {
 }
 
 /// A target on which a wait ends only when a second case also waits.
-struct Together {
+struct Rendezvous {
     fake: Fake,
     both: tokio::sync::Barrier,
 }
 
-impl Target for Together {
+impl Target for Rendezvous {
     fn describe(&self) -> &Description {
         self.fake.describe()
     }
@@ -60,7 +60,7 @@ async fn long_waits_overlap_even_with_one_job() {
     let mut fake = Fake::new([Ok((200, json!({})))]);
     fake.description.movable_clock = false;
     let both = tokio::sync::Barrier::new(2);
-    let target: Arc<dyn Target> = Arc::new(Together { fake, both });
+    let target: Arc<dyn Target> = Arc::new(Rendezvous { fake, both });
     let waits = |id: &str| Case {
         id: id.to_owned(),
         ..case(

@@ -28,7 +28,7 @@ pub struct Parts {
 
 #[derive(Debug, Default)]
 struct OpenUploads {
-    begun: u64,
+    last_id: u64,
     uploads: BTreeMap<String, MultipartUpload>,
 }
 
@@ -52,8 +52,8 @@ impl Parts {
     /// Starts an upload and returns its id.
     pub fn begin(&self, bucket: &str, key: &str, attributes: Attributes) -> String {
         self.open(|open| {
-            open.begun += 1;
-            let id = format!("upload-{}", open.begun);
+            open.last_id += 1;
+            let id = format!("upload-{}", open.last_id);
             let upload = MultipartUpload {
                 bucket: bucket.to_owned(),
                 key: key.to_owned(),
