@@ -189,7 +189,7 @@ impl Default for Options {
     }
 }
 
-/// The current time in milliseconds, in base 36: short, and sorted by start time.
+/// The current time in milliseconds, in base 36, and a suffix: short, and sorted by start time.
 fn run_id() -> String {
     let mut rest = SystemTime::now()
         .duration_since(UNIX_EPOCH)
@@ -200,7 +200,7 @@ fn run_id() -> String {
         digits.push(char::from_digit((rest % 36) as u32, 36).unwrap_or('0'));
         rest /= 36;
     }
-    digits.iter().rev().collect()
+    String::from_iter(digits.iter().rev()) + crate::aws::names::ID_SUFFIX
 }
 
 #[cfg(test)]

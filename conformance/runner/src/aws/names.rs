@@ -16,6 +16,9 @@ pub const PREFIX: &str = "lb-";
 /// The first character of the id of a `--resume` run.
 const RESUMABLE: char = 'r';
 
+/// Ends every new run id, so that none is a word: "monitors" is also a time in 2026.
+pub(crate) const ID_SUFFIX: &str = "0q";
+
 /// The start of 2026, before which there were no runs, in milliseconds since the Unix epoch.
 const FIRST_MS: u64 = 1_767_225_600_000;
 /// The tolerated clock skew between machines.
@@ -43,7 +46,12 @@ pub fn started_ms(name: &str, now_ms: u64) -> Option<u64> {
     let in_base_36 = id
         .bytes()
         .all(|byte| byte.is_ascii_digit() || byte.is_ascii_lowercase());
-    let started = u64::from_str_radix(id, 36)
+    // The ids of released versions have eight characters and no suffix.
+    let time = id
+        .strip_suffix(ID_SUFFIX)
+        .filter(|_| id.len() > 8)
+        .unwrap_or(id);
+    let started = u64::from_str_radix(time, 36)
         .ok()
         .filter(|_| in_base_36 && is_numbered)?;
     (FIRST_MS..=now_ms.saturating_add(CLOCK_SKEW_MS_MAX))
@@ -95,6 +103,7 @@ impl ResourceFilter {
         match started_ms(name, self.now_ms).filter(|_| name.starts_with(&self.prefix)) {
             None => Disposition::Foreign,
             Some(_) if self.is_held(name) => Disposition::Held,
+            Some(_) if self.may_be_a_word(name) => Disposition::Foreign,
             Some(started) => {
                 let age = Duration::from_millis(self.now_ms.saturating_sub(started));
                 if age >= self.older_than {
@@ -108,6 +117,16 @@ impl ResourceFilter {
 }
 
 impl ResourceFilter {
+    /// Whether a person could have chosen the run id, as in `lb-monitor2-1`, and the run is not selected explicitly.
+    fn may_be_a_word(&self, name: &str) -> bool {
+        let id = name.split('-').nth(1).unwrap_or_default();
+        let run = format!("{PREFIX}{id}");
+        let is_digit = |letter: char| letter.is_ascii_digit();
+        !id.trim_end_matches(is_digit).contains(is_digit)
+            && !self.prefix.starts_with(&run)
+            && !self.resumable.contains(&run)
+    }
+
     fn is_held(&self, name: &str) -> bool {
         let waits = self.held.iter().any(|case| belongs_to_case(name, case));
         let asked_for = self.prefix.starts_with(&format!("{PREFIX}{RESUMABLE}"));
@@ -143,7 +162,10 @@ mod tests {
             id.push(char::from_digit((rest_of_id % 36) as u32, 36).unwrap());
             rest_of_id /= 36;
         }
-        format!("lb-{}-{rest}", id.iter().rev().collect::<String>())
+        format!(
+            "lb-{}{ID_SUFFIX}-{rest}",
+            id.iter().rev().collect::<String>()
+        )
     }
 
     #[test]
@@ -189,6 +211,32 @@ mod tests {
         }
         assert_eq!(started_ms(&name(5, "music"), NOW_MS), None);
         assert_eq!(started_ms(&name(5, "7th"), NOW_MS), None);
+    }
+
+    #[test]
+    fn an_id_that_may_be_a_word_is_deleted_only_on_request() {
+        let classify = |run, name| {
+            ResourceFilter {
+                now_ms: 1_900_000_000_000,
+                ..ResourceFilter::of_run(run)
+            }
+            .classify(name)
+        };
+        for name in [
+            "lb-monitors-2024",
+            "lb-mobility-1-logs",
+            "lb-mobile01-2",
+            "lb-networks-1",
+        ] {
+            assert_eq!(classify("lb", name), Disposition::Foreign, "{name}");
+        }
+        assert_eq!(
+            classify("lb-monitors", "lb-monitors-2024"),
+            Disposition::Wanted
+        );
+        for name in ["lb-monitors0q-1", "lb-mlz5s0ao-1", "lb-mlzxsa0q-1"] {
+            assert_eq!(classify("lb", name), Disposition::Wanted, "{name}");
+        }
     }
 
     #[test]
