@@ -280,6 +280,13 @@ fn verdict(data: &Data, options: &Options) -> Check {
         format!("the copy ({})", counted(data.items, "item")),
         &data.compared_with,
     );
+    if data.items == 0 && data.difference_counts.is_empty() && !scope.is_empty() {
+        return Check::new(
+            "data",
+            Status::Unproved,
+            format!("the copy is empty, and no key lies{scope}; run the drill without --shard"),
+        );
+    }
     if data.difference_counts.is_empty() {
         return Check::new(
             "data",

@@ -118,7 +118,7 @@ impl Plan {
             (None, None) => {
                 let region = &service.target.describe().identities.region;
                 return Err(CommandError(format!(
-                    "there is no table {table} in {region}; check --table, --region and the account, or give --backup ARN"
+                    "there is no table {table} in {region}; check --table, --region and the account (--profile-name or --access-key), or give --backup ARN"
                 )));
             }
         };

@@ -166,6 +166,8 @@ pub struct Report {
     pub instant: ManifestTime,
     /// The name of the copy.
     pub copy: String,
+    /// The part of the keys that was compared, as K/N, unless all were.
+    pub shard: Option<String>,
     /// What was checked.
     pub checks: Vec<Check>,
     /// What was measured.
@@ -192,6 +194,8 @@ impl Report {
             backup: plan.backup_arn().map(str::to_owned),
             instant: ManifestTime(plan.instant_us),
             copy: plan.name().to_owned(),
+            shard: (plan.options.shard != Default::default())
+                .then(|| plan.options.shard.to_string()),
             checks: Vec::new(),
             times: Times {
                 latest_restorable_age_s: plan.latest_age_s(),

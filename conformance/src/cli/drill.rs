@@ -141,10 +141,19 @@ async fn execute(
     };
     let mut report = drill.run(interrupt).await;
     if !keeps {
+        let second_signal = async {
+            if !is_interrupted {
+                signals.next().await;
+                is_interrupted = true;
+                bar.suspend(|| {
+                    print_diagnostic("interrupted: cleaning up; a second Ctrl-C stops at once")
+                });
+            }
+            signals.next().await;
+        };
         tokio::select! {
             () = drill.clean_up(&mut report) => {}
-            () = signals.next() => {
-                is_interrupted = true;
+            () = second_signal => {
                 report.checks.push(Check::new("clean-up", Status::Error, "interrupted"));
             }
         }

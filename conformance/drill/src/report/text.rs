@@ -104,6 +104,10 @@ impl Report {
             .as_ref()
             .map_or(0, |data| data.undecided + data.drifted);
         let summary = match verdict {
+            Status::Passed if let Some(shard) = &self.shard => format!(
+                "shard {shard} of {}; the table restores only if every shard passes",
+                self.table
+            ),
             Status::Passed if open > 0 => format!(
                 "{} restores, with {} unproved and tolerated",
                 self.table,

@@ -323,3 +323,13 @@ async fn a_large_table_with_little_capacity_is_restored_on_demand() {
             .any(|(_, body)| body["BillingModeOverride"] == "PAY_PER_REQUEST")
     );
 }
+
+#[tokio::test]
+async fn a_shard_speaks_only_for_its_own_keys() {
+    let shop = Shop::open(Choices::exact(), 3_600.0).await;
+    let mut options = shop.options(shop.this_instant().await);
+    options.shard = "7/1000".parse().unwrap();
+    shop.pass(400.0).await;
+    let text = shop.drill(options).await.text();
+    assert!(text.contains("passed: shard 7/1000"), "{text}");
+}
