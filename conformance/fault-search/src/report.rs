@@ -69,6 +69,7 @@ impl Display for Verdict {
                     "hint",
                     [
                         "each run gets an empty server and no AWS profiles: the command must create its own tables",
+                        "all tests of one command share that server: rehearse one test at a time",
                     ],
                 )
             }

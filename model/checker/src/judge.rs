@@ -35,7 +35,7 @@ pub struct Options {
     pub threads: usize,
     /// The step limit of one search. An item is reported as unknown if none of four such searches decides it.
     pub steps_max: u64,
-    /// How many violations with the same cause get a witness; the others are only counted.
+    /// How many violations with the same cause get a witness, at least one; the others are only counted.
     pub witnesses_max: usize,
 }
 

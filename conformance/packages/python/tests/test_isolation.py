@@ -20,6 +20,12 @@ def with_key(key):
     return boto3.client("dynamodb", aws_access_key_id=key, aws_secret_access_key="x")
 
 
+@pytest.mark.lookback
+def test_the_marker_alone_starts_a_server(shell):
+    shop.create_table()
+    assert tables(boto3.client("dynamodb", endpoint_url=shell.endpoint_url)) == []
+
+
 def test_an_explicit_endpoint_is_kept(request, shell):
     early = boto3.client("dynamodb", endpoint_url=shell.endpoint_url)
     request.getfixturevalue("lookback")

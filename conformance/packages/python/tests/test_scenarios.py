@@ -123,3 +123,9 @@ def test_inside_moto_with_an_assumed_role(lookback):
         assert key.startswith("ASIA"), "moto issued it"
         db = SESSION.client("dynamodb", aws_access_key_id=key, aws_secret_access_key="x")
         assert db.list_tables()["TableNames"] == ["orders"]
+
+
+def test_a_write_just_after_the_enabling_is_not_restorable_yet(lookback):
+    shop.deploy()
+    shop.write("good")
+    assert shop.restore() == []

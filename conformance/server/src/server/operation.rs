@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use lookback_faults::{Extent, Fault};
-use lookback_protocol::time::{HOUR_US, SECOND_US};
+use lookback_protocol::time::{HOUR_US, MILLISECOND_US, SECOND_US};
 use lookback_reference::{Answer, Caller};
 use tokio::sync::OwnedMutexGuard;
 
@@ -171,6 +171,10 @@ impl Model {
                     due_us.or(throttled.then_some(now_us.saturating_add(THROTTLE_ADVANCE_US)));
                 if let Some(to_us) = to_us.filter(|_| rejected.is_some() || request.is_poll()) {
                     let _ = self.clock.set(to_us);
+                }
+                // At first the latest restorable time is the instant of the enabling, which later writes must not share.
+                if rejected.is_none() && request.name() == "UpdateContinuousBackups" {
+                    let _ = self.clock.set(now_us.saturating_add(MILLISECOND_US));
                 }
                 retry_after = due_us.filter(|_| waits).map(|_| Duration::ZERO);
             } else {

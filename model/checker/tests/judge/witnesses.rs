@@ -2,6 +2,8 @@
 //!
 //! An *artefact* is the recorded content of a backup, restore or export.
 
+use lookback_checker::Contract;
+use lookback_checker::judge::{Options, judge};
 use serde_json::{Value, json};
 
 use crate::script::{Script, item, key};
@@ -31,6 +33,13 @@ fn violations_of_one_artefact_are_counted_beyond_the_first_few() {
     let verdict = script.judge("dynamodb");
     assert_eq!(verdict.violations.len(), 3);
     assert_eq!(verdict.violations[2].also, 17);
+
+    let none = Options {
+        witnesses_max: 0,
+        ..Options::default()
+    };
+    let verdict = judge(&script.history(), &Contract::dynamodb(), &none);
+    assert_eq!(verdict.violations[0].also, 19);
 }
 
 #[test]

@@ -28,6 +28,13 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
         route.yields_to_moto = "lookback_session" not in getattr(item, "fixturenames", ())
 
 
+@pytest.fixture(autouse=True)
+def _lookback_marker(request: pytest.FixtureRequest) -> None:
+    """Start the server for a test that has the marker but names no fixture. Its calls would otherwise reach AWS."""
+    if request.node.get_closest_marker("lookback") and not {"lookback", "lookback_session"} & {*request.fixturenames}:
+        request.getfixturevalue("lookback")
+
+
 @pytest.fixture(scope="session")
 def lookback_options() -> dict[str, Any]:
     """Return the default options of `lookback` and `lookback_session`. Override this fixture in conftest.py."""
