@@ -100,8 +100,8 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
         (
             "an-index-lacks-an-item",
             "numbers",
-            Read(|_, request, answer| {
-                if request["IndexName"] == "by-group" {
+            Read(|operation, request, answer| {
+                if matches!(operation, "Query" | "Scan") && request["IndexName"] == "by-group" {
                     answer["Items"].as_array_mut().unwrap().pop();
                 }
             }),
