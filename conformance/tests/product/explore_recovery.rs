@@ -172,28 +172,26 @@ async fn expectations_excuse_only_their_own_causes() {
 }
 
 #[tokio::test]
-async fn an_excused_cause_does_not_hide_that_a_program_was_cut_short() {
-    let defect: Defect = |_, operation, request| {
-        if request.get("GlobalSecondaryIndexOverride") == Some(&json!([]))
-            && request.get("BillingModeOverride").is_none()
-        {
-            request
-                .as_object_mut()?
-                .remove("GlobalSecondaryIndexOverride");
+async fn a_finding_does_not_hide_that_its_program_was_cut_short() {
+    let drops_indexes_and_lacks_compression: Defect = |_, operation, request| {
+        if operation.starts_with("Restore") {
+            request["GlobalSecondaryIndexOverride"] = json!([]);
         }
-        (operation == "ImportTable").then(|| (400, json!({ "__type": "x#ThrottlingException" })))
+        request
+            .get("InputCompressionType")
+            .map(|_| (501, json!({})))
     };
-    let throttled: Defect = |_, operation, _| {
-        (operation == "ImportTable").then(|| (400, json!({ "__type": "x#ThrottlingException" })))
-    };
-    let with_findings = explore(service(defect), settings(600)).await.recovery;
-    let without = explore(service(throttled), settings(600)).await.recovery;
-    assert!(!with_findings.findings.is_empty());
-    assert_eq!(
-        with_findings.not_compared.len(),
-        without.not_compared.len(),
-        "{with_findings}"
-    );
+    for seed in 0..40 {
+        let mut one_program = settings(1);
+        one_program.seed = seed;
+        let run = explore(service(drops_indexes_and_lacks_compression), one_program)
+            .await
+            .recovery;
+        if !run.findings.is_empty() && !run.not_compared.is_empty() {
+            return;
+        }
+    }
+    panic!("no program is reported with both its finding and its unsupported import");
 }
 
 #[test]
