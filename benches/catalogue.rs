@@ -19,7 +19,7 @@ use tokio::runtime::Runtime;
 
 fn catalogue(criterion: &mut Criterion) {
     let source = Source::find(None).expect("there is a corpus");
-    let corpus = Corpus::load(&source).expect("the corpus is good");
+    let corpus = Corpus::load(&source).expect("the corpus is valid");
     let cases: Vec<&Case> = corpus.cases.iter().collect();
     let runtime = Runtime::new().expect("tokio starts");
     let mut group = criterion.benchmark_group("catalogue");
@@ -39,15 +39,16 @@ async fn in_process(cases: &[&Case]) {
 }
 
 async fn over_http(cases: &[&Case]) {
-    let started = reference::start(Settings::default(), Identities::default()).await;
-    let started = started.expect("the server starts");
-    let target: Arc<dyn Target> = Arc::new(started.endpoint);
+    let server = reference::start(Settings::default(), Identities::default()).await;
+    let server = server.expect("the server starts");
+    let target: Arc<dyn Target> = Arc::new(server.endpoint);
     assert_all_pass(|| Arc::clone(&target), cases).await;
-    started.running.shutdown().await;
+    server.running.shutdown().await;
 }
 
 /// Runs the cases sequentially, because they move the server's clock.
 async fn assert_all_pass(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) {
+    // One job, and no callback for results.
     let runs = run_many(target, cases, 1, &Options::new(), |_| {}).await;
     let runs = runs.expect("the target answers");
     let failed = |run: &&CaseRun| run.verdict == Verdict::Fail;

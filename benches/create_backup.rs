@@ -12,7 +12,7 @@ use lookback_benches::request::create_backup;
 use lookback_benches::{CpuTime, Model, backup_arn};
 use lookback_protocol::wire::Response;
 
-/// The sizes of the table.
+/// The table sizes to measure, in items.
 const ITEMS: [u32; 2] = [1_000, 1_000_000];
 
 /// Backups per batch: enough to make the cost of reading the clock negligible.

@@ -1,5 +1,5 @@
-//! Histories of 10 thousand to 1 million calls: reading them into memory, reading them entry by entry (*stream*), writing
-//! them, counting them.
+//! Parses, streams, serialises and computes statistics of histories (logs of calls and responses, one JSON entry per line)
+//! with 10 thousand to 1 million calls.
 //!
 //! Half the calls are PutItem and half GetItem; every thousandth is a backup of a hundred items. A line has about a hundred
 //! bytes, because short lines are the slow case. Dropping the parsed history is not measured.
@@ -58,11 +58,11 @@ fn history_parse(criterion: &mut Criterion<CpuTime>) {
 fn stream(lines: &[u8]) -> u64 {
     let mut entries = 0;
     let mut reader = Reader::new();
-    let fed = reader.feed(lines, |entry| {
+    let parsed = reader.feed(lines, |entry| {
         black_box(entry);
         entries += 1;
     });
-    fed.expect("the history is sound");
+    parsed.expect("the history is sound");
     entries
 }
 

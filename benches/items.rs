@@ -1,4 +1,4 @@
-//! PutItem and GetItem of an item of 1 KB, at random keys of a table that stays at its size.
+//! PutItem and GetItem of an item of 1 KB, at random keys of a table whose size stays constant.
 //!
 //! *typed* is [`Service::apply`](lookback_reference::Service::apply); *json* is
 //! [`Service::answer`](lookback_reference::Service::answer), from the request's bytes to the answer's bytes.
@@ -17,7 +17,7 @@ use lookback_benches::request::{RandomItemNumbers, get_item, put_item};
 use lookback_benches::{CpuTime, Model};
 use lookback_protocol::wire::Request;
 
-/// The sizes of the table.
+/// The table sizes to measure, in items.
 const ITEMS: [u32; 2] = [10_000, 1_000_000];
 
 /// Small batches, so that allocations and frees alternate as they do in a server.
@@ -32,13 +32,13 @@ fn items(criterion: &mut Criterion<CpuTime>) {
     for items in ITEMS {
         let model = RefCell::new(Model::with_items(items).expect("the table is filled"));
         for (name, request) in OPERATIONS {
-            typed(criterion, &model, items, name, request);
-            json(criterion, &model, items, name, request);
+            bench_typed(criterion, &model, items, name, request);
+            bench_json(criterion, &model, items, name, request);
         }
     }
 }
 
-fn typed(
+fn bench_typed(
     criterion: &mut Criterion<CpuTime>,
     model: &RefCell<Model>,
     items: u32,
@@ -61,7 +61,7 @@ fn typed(
     group.finish();
 }
 
-fn json(
+fn bench_json(
     criterion: &mut Criterion<CpuTime>,
     model: &RefCell<Model>,
     items: u32,

@@ -14,10 +14,10 @@ use lookback_benches::{CpuTime, Model, TABLE, backup_arn};
 use lookback_protocol::wire::backup::ListBackupsInput;
 use lookback_protocol::wire::{Request, Response, Timestamp};
 
-/// How many backups there are.
+/// The numbers of backups of the main table to measure with.
 const BACKUPS: [usize; 2] = [100, 100_000];
 
-/// How many of them are of the other table.
+/// The number of additional backups of [`OTHER_TABLE`].
 const OTHER_TABLE_BACKUPS: usize = 100;
 
 /// The table that has few backups.
@@ -29,9 +29,10 @@ const INTERVAL_US: i64 = 20_000;
 /// Small batches, so that allocations and frees alternate as they do in a server.
 const BATCH: BatchSize = BatchSize::NumIterations(16);
 
-/// A model, and the backups of the larger table in the order of creation.
+/// A model with many backups.
 struct Fixture {
     model: Model,
+    /// The ARN and creation time (in microseconds) of each backup of [`TABLE`], oldest first.
     created_backups: Vec<(String, i64)>,
 }
 
@@ -43,8 +44,9 @@ impl Fixture {
             created.expect("there is another table");
             model.wait();
         }
-        let protected = model.apply(set_recovery_of("Gone", Some(1)));
-        protected.expect("recovery is on");
+        // Deleting a table with point-in-time recovery creates the SYSTEM backup.
+        let recovery_enabled = model.apply(set_recovery_of("Gone", Some(1)));
+        recovery_enabled.expect("recovery is on");
         let deleted = model.apply(delete_table("Gone"));
         deleted.expect("the table is deleted");
         let mut created_backups = Vec::with_capacity(backups);
@@ -80,7 +82,7 @@ impl Fixture {
         (arn.clone(), Timestamp(*created_us))
     }
 
-    /// The pages that are read, each with a name.
+    /// The requests to measure, each with its benchmark name.
     fn pages(&self) -> Vec<(&'static str, ListBackupsInput)> {
         let all = ListBackupsInput::default;
         let start = |percent| Some(self.at_percentile(percent).0);
@@ -168,12 +170,12 @@ fn pages(criterion: &mut Criterion<CpuTime>) {
         let pages = fixture.pages();
         let model = RefCell::new(fixture.model);
         for (name, input) in pages {
-            let read = model.borrow_mut().apply(Request::from(input.clone()));
-            let Response::ListBackups(read) = read.expect("a page") else {
+            let response = model.borrow_mut().apply(Request::from(input.clone()));
+            let Response::ListBackups(response) = response.expect("a page") else {
                 panic!("ListBackups answers a list");
             };
-            let on_page = read.backup_summaries.map_or(0, |page| page.len());
-            let label = format!("{name} ({on_page})");
+            let page_size = response.backup_summaries.map_or(0, |page| page.len());
+            let label = format!("{name} ({page_size})");
             group.bench_function(BenchmarkId::new(label, backups), |bencher| {
                 bencher.iter_batched(
                     || Request::from(input.clone()),

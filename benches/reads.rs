@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use lookback_benches::reading::{
-    ReadMode, collection_table, put_in_collection, query_page, scan_page,
+    ReadMode, create_collection_table, put_in_collection, query_page, scan_page,
 };
 use lookback_benches::{CpuTime, Model};
 use lookback_protocol::wire::{Request, Response};
 
-/// The sizes of the table.
+/// The table sizes to measure, in items.
 const ITEMS: [u32; 2] = [10_000, 1_000_000];
 
 const READ_MODES: [(&str, ReadMode); 3] = [
@@ -27,24 +27,24 @@ const READ_MODES: [(&str, ReadMode); 3] = [
 fn reads(criterion: &mut Criterion<CpuTime>) {
     for items in ITEMS {
         let mut model = Model::with_empty_table().expect("an empty table");
-        model.apply(collection_table()).expect("a table");
+        model.apply(create_collection_table()).expect("a table");
         model.wait();
         for number in 0..items {
             model.apply(put_in_collection(number)).expect("an item");
         }
         let model = RefCell::new(model);
         for (name, mode) in READ_MODES {
-            pages(criterion, &model, items, &format!("Scan/{name}"), || {
+            bench_first_page(criterion, &model, items, &format!("Scan/{name}"), || {
                 scan_page(mode)
             });
-            pages(criterion, &model, items, &format!("Query/{name}"), || {
+            bench_first_page(criterion, &model, items, &format!("Query/{name}"), || {
                 query_page(mode)
             });
         }
     }
 }
 
-fn pages(
+fn bench_first_page(
     criterion: &mut Criterion<CpuTime>,
     model: &RefCell<Model>,
     items: u32,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use criterion::{BatchSize, BenchmarkId, Criterion, SamplingMode, criterion_group, criterion_main};
 use lookback_benches::{CpuTime, Model};
 
-/// The size of the backup.
+/// The number of items in the backup.
 const ITEMS: u32 = 1_000_000;
 
 /// The name of the restored table.

@@ -1,5 +1,5 @@
-//! A Criterion measurement of a thread's CPU time, which excludes time lost to other processes. Goals are per core, and
-//! everything measured this way runs on one thread.
+//! A Criterion measurement of a thread's CPU time, which excludes time lost to other processes. The benchmarks'
+//! performance goals are per core, and everything measured this way runs on one thread.
 
 use criterion::measurement::{Measurement, ValueFormatter, WallTime};
 use rustix::time::{ClockId, clock_gettime};
@@ -20,8 +20,8 @@ impl Measurement for CpuTime {
         thread_ns().saturating_sub(started_ns)
     }
 
-    fn add(&self, one: &u64, other: &u64) -> u64 {
-        one + other
+    fn add(&self, left: &u64, right: &u64) -> u64 {
+        left + right
     }
 
     fn zero(&self) -> u64 {
@@ -41,8 +41,8 @@ impl Measurement for CpuTime {
 /// Runs `work`, and returns its result and this thread's CPU time in nanoseconds.
 pub fn cpu_ns<T>(work: impl FnOnce() -> T) -> (T, u64) {
     let started_ns = thread_ns();
-    let done = work();
-    (done, thread_ns().saturating_sub(started_ns))
+    let result = work();
+    (result, thread_ns().saturating_sub(started_ns))
 }
 
 /// CPU time of all threads of this process so far, in nanoseconds.
@@ -57,8 +57,8 @@ fn thread_ns() -> u64 {
 fn clock_ns(clock: ClockId) -> u64 {
     let time = clock_gettime(clock);
     // CPU time is not negative.
-    let (seconds, rest) = (time.tv_sec.unsigned_abs(), time.tv_nsec.unsigned_abs());
-    seconds * 1_000_000_000 + rest
+    let (seconds, nanoseconds) = (time.tv_sec.unsigned_abs(), time.tv_nsec.unsigned_abs());
+    seconds * 1_000_000_000 + nanoseconds
 }
 
 #[cfg(test)]

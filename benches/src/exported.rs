@@ -5,7 +5,7 @@ use oorandom::Rand32;
 
 use crate::item::key;
 
-/// How many different words there are.
+/// The size of the vocabulary from which the text is generated.
 const WORDS: u32 = 2_000;
 /// The length of `Notes` that brings the item to 400 bytes.
 const NOTES_BYTES: usize = 331;

@@ -21,12 +21,12 @@ impl Figures {
         }
     }
 
-    /// Adds one figure, or a table of them.
+    /// Adds a measurement: a number, or a JSON array of rows.
     pub fn add(&mut self, name: &str, figure: impl Into<Value>) {
         self.figures.insert(name.to_owned(), figure.into());
     }
 
-    /// Prints the line, and writes the figures to `figures/<binary_name>.json` in cargo's target directory.
+    /// Prints a summary, and writes the results to `figures/<binary_name>.json` in cargo's target directory.
     ///
     /// # Errors
     /// The file cannot be written.

@@ -14,16 +14,16 @@ use recorder::Recorder;
 pub enum Kind {
     /// Writes of unique values alternate with reads: the checker's fast path.
     Plain,
-    /// Counters, deletions, conditions, transactions, scans and lost responses, which need the checker's search and
-    /// multi-item rules.
+    /// Counters, deletions, conditions, transactions, scans and lost responses, which make the checker search for a
+    /// linearization and apply its multi-item rules.
     Mixed,
 }
 
 impl Kind {
-    /// All of them.
+    /// Every kind.
     pub const ALL: [Self; 2] = [Self::Plain, Self::Mixed];
 
-    /// Its name.
+    /// The name used on the command line and in output.
     pub fn name(self) -> &'static str {
         match self {
             Self::Plain => "plain",
@@ -31,7 +31,7 @@ impl Kind {
         }
     }
 
-    /// The kind of this name.
+    /// The inverse of [`Kind::name`].
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == name)
     }
@@ -51,7 +51,7 @@ pub struct HistorySpec {
 }
 
 impl HistorySpec {
-    /// The header.
+    /// The header (first line) of every generated history.
     pub fn header() -> Header {
         Header {
             version: 1,
@@ -74,10 +74,10 @@ impl HistorySpec {
         Ok(())
     }
 
-    /// Whether a backup follows the call of this number.
+    /// Whether a backup follows the call with this index.
     fn has_backup_after(&self, index: u64) -> bool {
-        let every = self.calls / (self.backups + 1);
-        every > 0 && index % every == every - 1 && index / every < self.backups
+        let interval = self.calls / (self.backups + 1);
+        interval > 0 && index % interval == interval - 1 && index / interval < self.backups
     }
 }
 

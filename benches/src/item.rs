@@ -1,12 +1,12 @@
-//! The items that are written and read: one of seven attributes of three types, 1,024 bytes as DynamoDB counts
-//! (ITEM-006), and a small one of 100 bytes, of which millions of versions fit into memory.
+//! The items that benchmarks write and read. The standard item has seven attributes of three types and 1,024 bytes by
+//! DynamoDB's size rules (ITEM-006). The small item has 100 bytes, so that millions of versions fit into memory.
 
 use lookback_protocol::wire::{WireItem, WireValue};
 
-/// The bytes of every item, as DynamoDB counts them.
+/// The size of every standard [`item`], by DynamoDB's size rules.
 pub const ITEM_SIZE_BYTES: usize = 1_024;
 
-/// The name of the hash attribute.
+/// The name of the partition key attribute.
 pub const HASH_ATTRIBUTE: &str = "AlbumId";
 
 /// The TTL attribute of small items.
@@ -18,7 +18,7 @@ pub const TITLE_ATTRIBUTE: &str = "Title";
 /// The length of `Notes` that brings the item to [`ITEM_SIZE_BYTES`].
 const NOTES_BYTES: usize = 915;
 
-/// The item with this number.
+/// The standard 1 KB item with this number.
 pub fn item(number: u32) -> WireItem {
     let text = |text: &str| WireValue::S(text.to_owned());
     let attributes = [
@@ -33,14 +33,14 @@ pub fn item(number: u32) -> WireItem {
         ("Year", WireValue::N("1959".to_owned())),
     ];
     let mut item = key(number);
-    item.extend(named(attributes));
+    item.extend(to_wire_item(attributes));
     item
 }
 
 /// A small item: its key has this number, its values differ from version to version.
 pub fn small_item(number: u32, version: u32) -> WireItem {
     let mut item = key(number);
-    item.extend(named([
+    item.extend(to_wire_item([
         (
             TITLE_ATTRIBUTE,
             WireValue::S(format!("{version:010} {}", "-".repeat(45))),
@@ -56,10 +56,10 @@ pub fn small_item(number: u32, version: u32) -> WireItem {
 
 /// The key of the item with this number.
 pub fn key(number: u32) -> WireItem {
-    named([(HASH_ATTRIBUTE, WireValue::S(format!("album-{number:010}")))])
+    to_wire_item([(HASH_ATTRIBUTE, WireValue::S(format!("album-{number:010}")))])
 }
 
-fn named<const N: usize>(attributes: [(&str, WireValue); N]) -> WireItem {
+fn to_wire_item<const N: usize>(attributes: [(&str, WireValue); N]) -> WireItem {
     attributes
         .into_iter()
         .map(|(name, value)| (name.to_owned(), value))

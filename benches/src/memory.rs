@@ -24,6 +24,7 @@ pub fn peak_resident_bytes() -> Result<u64, Box<dyn Error>> {
 /// # Errors
 /// There is no /proc/self/clear_refs.
 pub fn reset_peak() -> Result<(), Box<dyn Error>> {
+    // Writing 5 resets the peak resident set size; see proc(5).
     Ok(fs::write("/proc/self/clear_refs", "5")?)
 }
 

@@ -40,7 +40,7 @@ impl Model {
         Ok(model)
     }
 
-    /// A service with an empty table that has point-in-time recovery with this period.
+    /// A service with an empty table that has point-in-time recovery with a window of this many days.
     ///
     /// # Errors
     /// The model rejected a request.
@@ -88,7 +88,7 @@ impl Model {
         self.now_us += us;
     }
 
-    /// The instant of the last call, in microseconds since the Unix epoch.
+    /// The model's current time, in microseconds since the Unix epoch.
     pub fn now_us(&self) -> i64 {
         self.now_us
     }
@@ -134,8 +134,8 @@ impl Model {
         Ok(response)
     }
 
-    /// Deletes a table of up to this many items, and calls until its memory is free again: the model frees a
-    /// little with every call.
+    /// Deletes a table of up to this many items, then makes cheap calls until its memory is freed: the model
+    /// frees a little with every call.
     ///
     /// # Errors
     /// The model rejected a request.
@@ -175,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_is_filled_with_the_items_that_get_item_asks_for() {
+    fn with_items_stores_exactly_the_items_numbered_below_the_count() {
         let mut model = Model::with_items(3).unwrap();
         let found = |model: &mut Model, number| match model.apply(get_item(number)).unwrap() {
             Response::GetItem(output) => output.item.is_some(),

@@ -23,7 +23,7 @@ pub enum ReadMode {
     All,
     /// None: a filter of two clauses that no item meets.
     Filtered,
-    /// Their number.
+    /// None, only their count (`Select=COUNT`).
     Counted,
 }
 
@@ -45,7 +45,7 @@ impl ReadMode {
 }
 
 /// CreateTable of a table whose items form one item collection: they share their partition key value.
-pub fn collection_table() -> Request {
+pub fn create_collection_table() -> Request {
     let keys = [(PARTITION_ATTRIBUTE, "HASH"), (HASH_ATTRIBUTE, "RANGE")];
     let definition = |(name, _): (&str, _)| AttributeDefinition {
         attribute_name: name.to_owned(),
@@ -68,7 +68,7 @@ fn partition_key_value() -> WireValue {
     WireValue::S("A".to_owned())
 }
 
-/// PutItem into that table.
+/// PutItem into the table of [`create_collection_table`].
 pub fn put_in_collection(number: u32) -> Request {
     let mut item = item(number);
     item.insert(PARTITION_ATTRIBUTE.to_owned(), partition_key_value());
@@ -79,7 +79,7 @@ pub fn put_in_collection(number: u32) -> Request {
     })
 }
 
-/// The first page of a Scan of that table.
+/// The first page of a Scan of the table of [`create_collection_table`].
 pub fn scan_page(mode: ReadMode) -> Request {
     let values = mode.values();
     Request::from(ScanInput {
@@ -91,7 +91,7 @@ pub fn scan_page(mode: ReadMode) -> Request {
     })
 }
 
-/// The first page of a Query of its collection.
+/// The first page of a Query of all items in the table of [`create_collection_table`].
 pub fn query_page(mode: ReadMode) -> Request {
     let mut values = mode.values();
     values.insert(":shelf".to_owned(), partition_key_value());
@@ -107,7 +107,7 @@ pub fn query_page(mode: ReadMode) -> Request {
 
 /// TransactWriteItems: puts of these items, each under a condition.
 pub fn transact_write(numbers: Range<u32>) -> Request {
-    let member = |number| TransactWriteItem {
+    let put_action = |number| TransactWriteItem {
         put: Some(Put {
             item: item(number),
             table_name: TABLE.to_owned(),
@@ -117,7 +117,7 @@ pub fn transact_write(numbers: Range<u32>) -> Request {
         ..TransactWriteItem::default()
     };
     Request::from(TransactWriteItemsInput {
-        transact_items: numbers.map(member).collect(),
+        transact_items: numbers.map(put_action).collect(),
         ..TransactWriteItemsInput::default()
     })
 }

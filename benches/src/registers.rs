@@ -75,7 +75,8 @@ impl FromStr for RegisterCall {
 /// Generates a linearizable history of one key, sorted by start time. About half the calls write, each a unique value.
 pub fn calls_of_key(key: u32, calls: u32, clients: u32) -> Vec<RegisterCall> {
     let mut rng = Rand64::new(u128::from(key));
-    let mut between = |from: i64, to: i64| from + rng.rand_range(0..(to - from) as u64) as i64;
+    let mut random_between =
+        |from: i64, to: i64| from + rng.rand_range(0..(to - from) as u64) as i64;
     let mut now_us = vec![0_i64; clients as usize];
     let mut by_effect_time: Vec<(i64, RegisterCall)> = Vec::with_capacity(calls as usize);
     for index in 0..calls {
@@ -83,18 +84,18 @@ pub fn calls_of_key(key: u32, calls: u32, clients: u32) -> Vec<RegisterCall> {
         let Some(now_us) = now_us.get_mut(client as usize) else {
             continue;
         };
-        let call_us = *now_us + between(1, 100);
-        let return_us = call_us + between(10, 100);
+        let call_us = *now_us + random_between(1, 100);
+        let return_us = call_us + random_between(10, 100);
         *now_us = return_us;
         let call = RegisterCall {
             key,
             client,
-            writes: between(0, 2) == 0,
+            writes: random_between(0, 2) == 0,
             value: index + 1,
             call_us,
             return_us,
         };
-        by_effect_time.push((between(call_us + 1, return_us), call));
+        by_effect_time.push((random_between(call_us + 1, return_us), call));
     }
     by_effect_time.sort_by_key(|(effect_us, _)| *effect_us);
     let mut value = 0;
@@ -110,7 +111,7 @@ pub fn calls_of_key(key: u32, calls: u32, clients: u32) -> Vec<RegisterCall> {
     calls
 }
 
-/// Makes the last read return the first value written.
+/// Introduces a stale read: makes the last read return the first value written.
 pub fn make_stale(calls: &mut [RegisterCall]) {
     let first = calls.iter().find(|call| call.writes).map(|call| call.value);
     let last = calls.iter_mut().rfind(|call| !call.writes);
@@ -126,6 +127,7 @@ mod tests {
 
     fn order(calls: &[RegisterCall]) -> Order {
         let ops: Vec<Op> = calls.iter().map(RegisterCall::op).collect();
+        // At most 1,000 search steps; `false`: items do not expire.
         Solver::new(1_000).order(ABSENT, &ops, &mut NoChanges, false)
     }
 
@@ -156,7 +158,7 @@ mod tests {
             assert!(
                 client_calls
                     .windows(2)
-                    .all(|two| two[0].return_us <= two[1].call_us)
+                    .all(|pair| pair[0].return_us <= pair[1].call_us)
             );
         }
     }

@@ -1,4 +1,4 @@
-//! The requests that are measured, and an order in which they touch the items.
+//! The requests that are measured, and a pseudo-random sequence of item numbers for them.
 
 use lookback_protocol::wire::backup::{CreateBackupInput, DeleteBackupInput};
 use lookback_protocol::wire::continuous_backups::{
@@ -88,7 +88,7 @@ pub fn list_tables() -> Request {
     Request::from(ListTablesInput::default())
 }
 
-/// CreateBackup of the table.
+/// CreateBackup of [`TABLE`].
 pub fn create_backup() -> Request {
     create_backup_of(TABLE)
 }
@@ -117,12 +117,12 @@ pub fn restore(backup_arn: &str, target: &str) -> Request {
     })
 }
 
-/// UpdateContinuousBackups of the table: point-in-time recovery on with this period, or off.
+/// UpdateContinuousBackups of [`TABLE`]: enables point-in-time recovery with this period; `None` disables it.
 pub fn set_recovery(period_days: Option<i32>) -> Request {
     set_recovery_of(TABLE, period_days)
 }
 
-/// UpdateContinuousBackups of a table: point-in-time recovery on with this period, or off.
+/// UpdateContinuousBackups of a table: enables point-in-time recovery with this period; `None` disables it.
 pub fn set_recovery_of(table: &str, period_days: Option<i32>) -> Request {
     Request::from(UpdateContinuousBackupsInput {
         table_name: table.to_owned(),
@@ -167,7 +167,7 @@ pub fn add_index() -> Request {
     })
 }
 
-/// UpdateTable: deletes that index.
+/// UpdateTable: deletes the index that [`add_index`] creates.
 pub fn remove_index() -> Request {
     Request::from(UpdateTableInput {
         table_name: TABLE.to_owned(),
@@ -244,8 +244,8 @@ mod tests {
     #[test]
     fn random_item_numbers_stay_below_the_bound_and_cover_most_of_the_range() {
         let mut item_numbers = RandomItemNumbers::below(100);
-        let seen: BTreeSet<u32> = (0..1_000).map(|_| item_numbers.next_number()).collect();
-        assert!(seen.iter().all(|number| *number < 100));
-        assert!(seen.len() > 95, "{}", seen.len());
+        let numbers: BTreeSet<u32> = (0..1_000).map(|_| item_numbers.next_number()).collect();
+        assert!(numbers.iter().all(|number| *number < 100));
+        assert!(numbers.len() > 95, "{}", numbers.len());
     }
 }

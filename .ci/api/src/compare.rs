@@ -1,7 +1,7 @@
-//! Decides which lines of a release still hold.
+//! Finds breaking changes by comparing the API listing of a release (one declaration per line) with the current listing.
 //!
-//! A line holds if one of today's lines has the same text around its workspace paths, and each released path resolves
-//! today to the same definition as its counterpart. So an item may be renamed or moved as long as its old path leads to it.
+//! A released line is still valid if a current line differs from it only in the paths of workspace items, and each pair of
+//! paths resolves to the same definition. So an item may be renamed or moved as long as its old path still leads to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +10,9 @@ use crate::names::{Definitions, Names};
 /// Replaces a path in [`Line::template`].
 const PLACEHOLDER: char = '$';
 
-/// A line, split into the paths of workspace items and the text around them.
+/// A line of an API listing, split into the paths of workspace items and the text around them.
 struct Line<'a> {
+    /// The line with each path replaced by [`PLACEHOLDER`].
     template: String,
     paths: Vec<&'a str>,
 }
@@ -49,18 +50,20 @@ impl<'a> Line<'a> {
     }
 }
 
+/// Resolves the paths in released and current lines to definitions in the current workspace.
 struct Resolver<'a> {
     names: &'a Names<'a>,
-    /// The full paths of the released types, by the abridged form that signatures use.
+    /// The full paths of the released types, keyed by their [`abridged`] path: released signatures omit modules.
     released_types: BTreeMap<String, BTreeSet<&'a str>>,
 }
 
 impl Resolver<'_> {
     /// What each path of a released line refers to today.
-    fn released(&self, line: &Line) -> Vec<Definitions> {
+    fn resolve_released(&self, line: &Line) -> Vec<Definitions> {
         let preceding = line.template.split(PLACEHOLDER);
         let resolve = |(index, (path, before)): (usize, (&&str, &str))| {
             let types = self.released_types.get(&abridged(path));
+            // A released line has a full path only for the item that it declares, or for the type after `for` in an impl.
             let is_full_path =
                 if line.template.starts_with("pub ") || line.template.starts_with('#') {
                     index == 0
@@ -84,14 +87,14 @@ impl Resolver<'_> {
             .collect()
     }
 
-    /// What a path in one of today's lines refers to. Rustdoc names a type of another crate by its definition.
-    fn current(&self, path: &str) -> Definitions {
+    /// What a path in a current line refers to. For a type of another crate, rustdoc gives the path of its definition.
+    fn resolve_current(&self, path: &str) -> Definitions {
         let mut definitions = self.names.resolve(path);
         let is_nameable = !definitions.is_empty() || self.names.is_nameable(path);
         if definitions.is_empty() {
             definitions = self.names.with_alias_targets(path);
         }
-        // A type without a public path, then or now, can only be recognised by its name.
+        // A type that has no public path, in the release or now, can only be recognised by its name.
         if !is_nameable || !self.released_types.contains_key(&abridged(path)) {
             definitions.insert(abridged(path));
         }
@@ -99,7 +102,7 @@ impl Resolver<'_> {
     }
 }
 
-/// The lines of `released` that `current` breaks. In `current`, the paths of workspace items are not abridged.
+/// The lines of `released` that are no longer valid. In `current`, the paths of workspace items are not abridged.
 pub fn broken_lines<'a>(
     released: &'a str,
     current: &BTreeSet<String>,
@@ -120,13 +123,13 @@ pub fn broken_lines<'a>(
             .insert(path);
     }
 
-    // Today's lines by their template and their first definition.
+    // The resolved paths of each current line, keyed by its template and by each definition of its first path.
     let mut index = BTreeMap::<_, Vec<Vec<Definitions>>>::new();
     for line in current.iter().map(|text| Line::parse(text, names)) {
         let paths: Vec<_> = line
             .paths
             .iter()
-            .map(|path| resolver.current(path))
+            .map(|path| resolver.resolve_current(path))
             .collect();
         for first in paths.first().into_iter().flatten() {
             index
@@ -136,7 +139,7 @@ pub fn broken_lines<'a>(
         }
     }
 
-    let holds = |text: &str| {
+    let is_still_valid = |text: &str| {
         // The listing does not record the target of a re-export from another crate.
         if let Some(path) = text.strip_prefix("pub use ") {
             return current.contains(text)
@@ -146,7 +149,7 @@ pub fn broken_lines<'a>(
                     .any(|target| crate_of(target) != crate_of(path));
         }
         let line = Line::parse(text, names);
-        let paths = resolver.released(&line);
+        let paths = resolver.resolve_released(&line);
         let Some(first) = paths.first() else {
             return current.contains(text);
         };
@@ -154,21 +157,26 @@ pub fn broken_lines<'a>(
             .iter()
             .filter_map(|first| index.get(&(line.template.clone(), first.clone())))
             .flatten();
-        candidates.any(|today| {
-            today
+        candidates.any(|candidate| {
+            candidate
                 .iter()
                 .zip(&paths)
-                .all(|(now, then)| !now.is_disjoint(then))
+                .all(|(current_definitions, released_definitions)| {
+                    !current_definitions.is_disjoint(released_definitions)
+                })
         })
     };
-    released.lines().filter(|text| !holds(text)).collect()
+    released
+        .lines()
+        .filter(|text| !is_still_valid(text))
+        .collect()
 }
 
 fn crate_of(path: &str) -> &str {
     path.split("::").next().unwrap_or(path)
 }
 
-/// The crate and the last segment, in a form that is not the path of any definition.
+/// Shortens a path to `krate::..::Name`. The `..` keeps the result distinct from every real path.
 fn abridged(path: &str) -> String {
     format!(
         "{}::..::{}",

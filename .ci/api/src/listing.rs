@@ -1,7 +1,7 @@
-//! Lists the public API of a crate, one promise per line.
+//! Lists the public API of a crate, one declaration per line.
 //!
-//! A change is compatible if every line of the release still holds. Some additions break users too, so an exhaustive
-//! enum, a struct that is built by a literal and a trait each get one more line that names all their members.
+//! A change is compatible if every line of the release's listing is still valid. Some additions break users too, so an
+//! exhaustive enum, a struct that is built by a literal and a trait each get one more line that names all their members.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -10,8 +10,8 @@ use public_api::PublicItem;
 use public_api::tokens::Token;
 use rustdoc_types::{Attribute, Crate, Id, Item, ItemEnum, StructKind, VariantKind};
 
-/// Traits that the compiler derives from private fields and that are not promised. `Send` and `Sync` are.
-const INCIDENTAL: [&str; 6] = [
+/// Traits that the compiler derives from private fields and that are not part of the stable API. `Send` and `Sync` are.
+const IGNORED_AUTO_TRAITS: [&str; 6] = [
     "Freeze",
     "RefUnwindSafe",
     "StructuralPartialEq",
@@ -20,8 +20,8 @@ const INCIDENTAL: [&str; 6] = [
     "UnwindSafe",
 ];
 
-/// The lines of `krate`, which was read from `path`. Types of the crates in `unabridged` keep their full paths.
-pub fn promises(
+/// The API listing of `krate`, whose rustdoc JSON is at `path`. Types of the crates in `unabridged` keep their full paths.
+pub fn api_lines(
     path: &str,
     krate: &Crate,
     unabridged: &BTreeSet<&str>,
@@ -34,19 +34,22 @@ pub fn promises(
     for public in api.items() {
         let item = &krate.index[&public.id()];
         let parent = public.parent_id().and_then(|id| krate.index.get(&id));
-        let is_promised = match &item.inner {
-            ItemEnum::Impl(_) => implemented(item).is_some_and(|name| !INCIDENTAL.contains(&name)),
-            // The line of the implementation covers the methods of its trait.
-            ItemEnum::Function(_) => parent.and_then(implemented).is_none(),
+        let is_listed = match &item.inner {
+            ItemEnum::Impl(_) => {
+                implemented_trait(item).is_some_and(|name| !IGNORED_AUTO_TRAITS.contains(&name))
+            }
+            // The methods of a trait implementation are implied by the `impl` line.
+            ItemEnum::Function(_) => parent.and_then(implemented_trait).is_none(),
             _ => true,
         };
-        if is_promised {
+        if is_listed {
             let line = signature(public, item, unabridged);
             lines.extend(
                 members(krate, item)
                     .iter()
                     .map(|members| format!("{line} {{ {members} }}")),
             );
+            // A `const fn` is also listed as a plain `fn`, so that adding `const` is compatible.
             lines.insert(line.replace("const fn ", "fn "));
             lines.insert(line);
         }
@@ -55,7 +58,7 @@ pub fn promises(
 }
 
 /// The name of the trait, if the item implements one.
-fn implemented(item: &Item) -> Option<&str> {
+fn implemented_trait(item: &Item) -> Option<&str> {
     match &item.inner {
         ItemEnum::Impl(block) if !block.is_negative => {
             block.trait_.as_ref()?.path.rsplit("::").next()
@@ -64,22 +67,23 @@ fn implemented(item: &Item) -> Option<&str> {
     }
 }
 
-/// The item under its full path. The types that it uses are shown as `crate::Name`: they may move between private modules.
+/// The item's declaration, with its full path. The types that it uses are shortened to `crate::Name`, because they may move
+/// between private modules.
 fn signature(public: &PublicItem, item: &Item, unabridged: &BTreeSet<&str>) -> String {
     let tokens: Vec<&Token> = public.tokens().collect();
-    let mut is_own_path = !matches!(item.inner, ItemEnum::Impl(_));
+    let mut keeps_full_path = !matches!(item.inner, ItemEnum::Impl(_));
     let mut line = String::new();
     for path in tokens.chunk_by(|left, right| left.text() == "::" || right.text() == "::") {
         match path {
             [Token::Identifier(first), _, .., last]
-                if !is_own_path && !unabridged.contains(first.as_str()) =>
+                if !keeps_full_path && !unabridged.contains(first.as_str()) =>
             {
                 line.extend([first, "::", last.text()])
             }
             _ => line.extend(path.iter().map(|token| token.text())),
         }
-        is_own_path =
-            (is_own_path && path.len() == 1) || matches!(path, [word] if word.text() == "for");
+        keeps_full_path =
+            (keeps_full_path && path.len() == 1) || matches!(path, [word] if word.text() == "for");
     }
     line
 }
@@ -116,8 +120,8 @@ fn members(krate: &Crate, item: &Item) -> Vec<String> {
                 let has_default = it
                     .impls
                     .iter()
-                    .any(|id| implemented(&krate.index[id]) == Some("Default"));
-                // `check` drops the list of fields from a release in which the struct has a default.
+                    .any(|id| implemented_trait(&krate.index[id]) == Some("Default"));
+                // A struct with a default may gain fields, so `.ci/api/check` omits its field list when it records a release.
                 let mut ways = vec![names(fields)];
                 ways.extend(has_default.then(|| "..Default".to_owned()));
                 ways
@@ -129,6 +133,7 @@ fn members(krate: &Crate, item: &Item) -> Vec<String> {
     }
 }
 
+/// Whether users have to name the member: false only for trait items that have a default.
 fn is_required(member: &Item) -> bool {
     match &member.inner {
         ItemEnum::Function(function) => !function.has_body,

@@ -24,7 +24,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     let list = |unabridged| -> Result<BTreeSet<String>, Box<dyn Error>> {
         let mut lines = BTreeSet::new();
         for (file, krate) in files.iter().zip(&crates) {
-            lines.extend(listing::promises(file, krate, unabridged)?);
+            lines.extend(listing::api_lines(file, krate, unabridged)?);
         }
         Ok(lines)
     };

@@ -9,16 +9,19 @@ use rustdoc_types::{
     StructKind, Type, TypeAlias,
 };
 
-/// What a path refers to. An alias refers both to itself and to its target; a function may share its name with a module.
+/// The paths of the definitions that a path refers to. There can be several: an alias refers both to itself and to its
+/// target, and a function may share its name with a module.
 pub type Definitions = BTreeSet<String>;
 
-/// The public names of today's workspace.
+/// The public names of the current workspace.
 #[derive(Default)]
 pub struct Names<'a> {
+    /// The names of the workspace's crates.
     pub crates: BTreeSet<&'a str>,
-    /// Modules, structs and type aliases by their definition.
+    /// Modules, structs and type aliases, keyed by the path of their definition.
     items: BTreeMap<String, (&'a Crate, &'a Item)>,
-    public: BTreeMap<String, Definitions>,
+    definitions_by_public_path: BTreeMap<String, Definitions>,
+    /// The definitions that some public path leads to.
     nameable: Definitions,
 }
 
@@ -39,15 +42,20 @@ impl<'a> Names<'a> {
             }
         }
         for name in names.crates.clone() {
-            names.publish(name, name, &[]);
+            names.add_public_path(name, name, &[]);
         }
-        names.nameable = names.public.values().flatten().cloned().collect();
+        names.nameable = names
+            .definitions_by_public_path
+            .values()
+            .flatten()
+            .cloned()
+            .collect();
         names
     }
 
     /// What users get by writing `path`, which may end in a field, variant or method. Empty if they cannot write it.
     pub fn resolve(&self, path: &str) -> Definitions {
-        if let Some(definitions) = self.public.get(path) {
+        if let Some(definitions) = self.definitions_by_public_path.get(path) {
             return definitions.clone();
         }
         let Some((parent, member)) = path.rsplit_once("::") else {
@@ -73,10 +81,10 @@ impl<'a> Names<'a> {
         .collect()
     }
 
-    /// Records a public path and all paths below it. `ancestors` ends cycles of re-exports.
-    fn publish(&mut self, path: &str, definition: &str, ancestors: &[&str]) {
+    /// Records a public path and all paths below it. `ancestors` holds the enclosing modules, to detect re-export cycles.
+    fn add_public_path(&mut self, path: &str, definition: &str, ancestors: &[&str]) {
         let definitions = self.with_alias_targets(definition);
-        self.public
+        self.definitions_by_public_path
             .entry(path.to_owned())
             .or_default()
             .extend(definitions);
@@ -84,7 +92,7 @@ impl<'a> Names<'a> {
             && !ancestors.contains(&definition)
         {
             for (name, child) in self.exports(krate, ids, &[]) {
-                self.publish(
+                self.add_public_path(
                     &format!("{path}::{name}"),
                     &child,
                     &[ancestors, &[definition]].concat(),
@@ -98,7 +106,8 @@ impl<'a> Names<'a> {
         as_module(krate, item)
     }
 
-    /// The name and definition of each public item of a module. `open_globs` ends cycles of `pub use ...::*`.
+    /// The name and definition of each public item of a module. `open_globs` holds the `pub use ...::*` items that are
+    /// being expanded, to detect cycles.
     fn exports(
         &self,
         krate: &'a Crate,
@@ -130,8 +139,8 @@ impl<'a> Names<'a> {
         [explicit, globbed].concat()
     }
 
-    /// The target of an alias that can replace it everywhere. An alias provides neither a constructor nor importable
-    /// variants, so it cannot replace an enum, a unit struct, or a tuple struct whose fields are all public.
+    /// The target of an alias, if the alias can stand in for it everywhere. An alias provides neither a constructor nor
+    /// importable variants, so it cannot replace an enum, a unit struct, or a tuple struct whose fields are all public.
     fn alias_target(&self, alias: &str) -> Option<String> {
         let (krate, item) = self.items.get(alias)?;
         let ItemEnum::TypeAlias(TypeAlias {
@@ -167,6 +176,7 @@ impl<'a> Names<'a> {
     }
 }
 
+/// The path at which the item is defined.
 fn definition(krate: &Crate, id: Id) -> Option<String> {
     Some(krate.paths.get(&id)?.path.join("::"))
 }

@@ -1,8 +1,9 @@
-//! Compares the register checker with a general linearizability checker (Wing and Gong's search with Lowe's memoization, as in
-//! Porcupine) on the same histories.
+//! Compares Lookback's register checker with a general linearizability checker (Wing and Gong's search with Lowe's
+//! memoization, as in Porcupine) on the same histories.
 //!
-//! Run `cargo run --release -p lookback-benches --features compare --bin compare`. Times are CPU time. Each row runs in its own
-//! process with a timeout, because the general checker can take exponential time. Both must agree on every history.
+//! Run `cargo run --release -p lookback-benches --features compare --bin compare`. Times are CPU time. Each output row is
+//! measured in a child process with a timeout, because the general checker can take exponential time. The two checkers must
+//! agree on every history.
 
 use std::env;
 use std::error::Error;
@@ -21,7 +22,7 @@ use todc_utils::specifications::Specification;
 const CLIENTS: [u32; 4] = [2, 4, 8, 16];
 const CALLS_PER_KEY: [u32; 5] = [10, 30, 100, 300, 1_000];
 
-/// Calls of all keys together.
+/// The total number of calls in one measurement, over all keys.
 const CALLS: u32 = 3_000;
 
 /// Timeout for one row.
@@ -96,6 +97,7 @@ fn ends_in_time(mut child: Child) -> Result<bool, Box<dyn Error>> {
     }
 }
 
+/// Times both checkers and prints the rest of a row. With `stale`, the last read of each key returns an outdated value.
 fn measure(stale: bool, clients: u32, calls_per_key: u32) -> Result<(), Box<dyn Error>> {
     let keys = CALLS / calls_per_key;
     let histories: Vec<Vec<RegisterCall>> = (0..keys)
@@ -112,23 +114,25 @@ fn measure(stale: bool, clients: u32, calls_per_key: u32) -> Result<(), Box<dyn 
         .iter()
         .map(|calls| calls.iter().map(RegisterCall::op));
     let ops: Vec<Vec<Op>> = ops.map(Iterator::collect).collect();
+    // No step limit.
     let mut solver = Solver::new(u64::MAX);
     let started = CpuTime.start();
+    // `false`: items do not expire.
     let lookback_results: Vec<bool> = ops
         .iter()
         .map(|ops| solver.order(ABSENT, ops, &mut NoChanges, false) == Order::Possible)
         .collect();
     let lookback_ns = CpuTime.end(started);
 
-    let general: Vec<_> = histories.iter().map(|calls| actions(calls)).collect();
+    let general_histories: Vec<_> = histories.iter().map(|calls| actions(calls)).collect();
     let started = CpuTime.start();
-    let general: Vec<bool> = general
+    let general_results: Vec<bool> = general_histories
         .into_iter()
         .map(WGLChecker::<Register>::is_linearizable)
         .collect();
     let general_ns = CpuTime.end(started);
 
-    if lookback_results != general {
+    if lookback_results != general_results {
         return Err("the two checkers disagree".into());
     }
     let per_call = |total: u64| total as f64 / f64::from(keys * calls_per_key);
@@ -141,7 +145,7 @@ fn measure(stale: bool, clients: u32, calls_per_key: u32) -> Result<(), Box<dyn 
     Ok(())
 }
 
-/// Calls and responses in time order. Operations that touch at an instant count as concurrent.
+/// Calls and responses in time order. At equal times calls sort first, so that the operations count as concurrent.
 fn actions(calls: &[RegisterCall]) -> History<Operation> {
     let mut events = Vec::with_capacity(2 * calls.len());
     for call in calls {
@@ -154,7 +158,7 @@ fn actions(calls: &[RegisterCall]) -> History<Operation> {
         events.push((call.call_us, 0, client, Action::Call(operation)));
         events.push((call.return_us, 1, client, Action::Response(operation)));
     }
-    events.sort_by_key(|(at_us, side, client, _)| (*at_us, *side, *client));
+    events.sort_by_key(|(at_us, call_or_response, client, _)| (*at_us, *call_or_response, *client));
     let actions = events
         .into_iter()
         .map(|(_, _, client, action)| (client, action));

@@ -1,5 +1,5 @@
 //! Thirty-five days in which a table is written once a minute and restored once a day: 50,400 writes, 35 restores.
-//! Prints the CPU time of all of it, for one key, for a key for each minute of a day, and for a new key each time.
+//! Prints the total CPU time for three workloads: a single key, one key per minute of the day, and a new key for each write.
 //!
 //! Yesterday's restored table is deleted before today's restore: that is measured too.
 
@@ -10,10 +10,10 @@ use lookback_benches::{Figures, Model, cpu_ns, milliseconds};
 use lookback_protocol::time::SECOND_US;
 
 const DAYS: u32 = 35;
-const MINUTES_OF_A_DAY: u32 = 1_440;
+const MINUTES_PER_DAY: u32 = 1_440;
 
 /// How many keys are written in turn.
-const KEYS: [u32; 3] = [1, MINUTES_OF_A_DAY, DAYS * MINUTES_OF_A_DAY];
+const KEYS: [u32; 3] = [1, MINUTES_PER_DAY, DAYS * MINUTES_PER_DAY];
 
 const RESTORED_TABLE: &str = "AlbumsRestored";
 
@@ -21,8 +21,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut figures = Figures::of("daily_restores");
     let mut summaries = Vec::new();
     for keys in KEYS {
-        let (done, ns) = cpu_ns(|| five_weeks(keys));
-        done?;
+        let (result, ns) = cpu_ns(|| run_35_days(keys));
+        result?;
         figures.add(&format!("keys_{keys}_ms"), milliseconds(ns));
         summaries.push(format!("{} ms with {keys} keys", milliseconds(ns)));
     }
@@ -32,19 +32,19 @@ fn main() -> Result<(), Box<dyn Error>> {
     ))
 }
 
-fn five_weeks(keys: u32) -> Result<(), Box<dyn Error>> {
+fn run_35_days(keys: u32) -> Result<(), Box<dyn Error>> {
     let mut model = Model::with_recovery(35)?;
     for day in 0..DAYS {
-        for minute in 0..MINUTES_OF_A_DAY {
+        for minute in 0..MINUTES_PER_DAY {
             model.advance(60 * SECOND_US);
-            let number = day * MINUTES_OF_A_DAY + minute;
+            let number = day * MINUTES_PER_DAY + minute;
             model.apply(put_small(number % keys, number))?;
         }
         if day > 0 {
             model.apply(delete_table(RESTORED_TABLE))?;
             model.advance(10 * SECOND_US);
         }
-        let noon_us = model.now_us() - i64::from(MINUTES_OF_A_DAY / 2) * 60 * SECOND_US;
+        let noon_us = model.now_us() - i64::from(MINUTES_PER_DAY / 2) * 60 * SECOND_US;
         model.restore_to(noon_us, RESTORED_TABLE)?;
     }
     Ok(())

@@ -1,10 +1,10 @@
-//! Exports 1,000,000 items of 400 bytes to a folder, against compressing the same bytes; then imports them again.
+//! Exports 1,000,000 items of 400 bytes to a folder and compares the time with gzip of the same bytes; then imports them.
 //!
 //! `export_import [ITEMS [FOLDER]]`: with a folder, the last export stays there, for `benches/verify_export/run.sh`.
 //!
 //! Export and compression alternate, three times each, with the same number of threads; medians are reported. CPU time covers the
-//! whole process, and is less sensitive to other load than wall time. Peak memory is the first export's increase over the table
-//! itself, without the page cache. Linux only.
+//! whole process, and is less sensitive to other load than wall time. Peak memory is the growth during the first export, so it
+//! excludes the table itself and the page cache. Linux only.
 
 use std::error::Error;
 use std::fs;
@@ -35,12 +35,14 @@ use tokio::runtime::Handle;
 const BUCKET: &str = "exports";
 const ITEMS: u32 = 1_000_000;
 const REPETITIONS: usize = 3;
+/// The initial time: 2025-01-01, in microseconds since the Unix epoch.
 const BEGIN_US: i64 = 1_735_689_600 * SECOND_US;
 /// The chunk size in which exports write to the compressor.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// The model and its clock.
+/// The reference model (an in-memory DynamoDB) and its clock, shared between threads.
 struct SharedModel {
+    /// The model, and the current time in microseconds since the Unix epoch.
     inner: Mutex<(Service, i64)>,
     caller: Caller,
 }
@@ -105,7 +107,7 @@ impl SharedModel {
         Ok(())
     }
 
-    /// Requests an export and advances the clock until it is due.
+    /// Requests an export and advances the clock until it is ready to be written.
     fn start_export_and_wait(
         &self,
         store: &Store,
@@ -133,16 +135,16 @@ struct Timing {
 
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Timing) {
     let (started, cpu_ns) = (Instant::now(), process_cpu_ns());
-    let done = work();
+    let result = work();
     let timing = Timing {
         wall_ns: started.elapsed().as_nanos() as u64,
         cpu_ns: process_cpu_ns().saturating_sub(cpu_ns),
     };
-    (done, timing)
+    (result, timing)
 }
 
-/// The lines of each data file.
-fn lines(due: &DueExport) -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
+/// The content of each data file of the export, before compression.
+fn uncompressed_data_files(due: &DueExport) -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let plan = ExportPlan::new(&due.description, &due.key)?;
     let mut files = vec![Vec::new(); DATA_FILES];
     for (file, range) in files.iter_mut().zip(plan.parts(due)) {
@@ -169,8 +171,8 @@ fn compress(files: &[Vec<u8>], threads: usize) -> io::Result<usize> {
         };
         let threads: Vec<_> = (0..threads).map(|_| scope.spawn(worker)).collect();
         threads.into_iter().try_for_each(|thread| {
-            let broken = |_| Err(io::Error::other("a thread ended early"));
-            thread.join().unwrap_or_else(broken)
+            let panic_error = |_| Err(io::Error::other("a thread ended early"));
+            thread.join().unwrap_or_else(panic_error)
         })
     })?;
     Ok(bytes.into_inner())
@@ -229,7 +231,7 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
         if repetition == 0 {
             peak_bytes = peak_resident_bytes()?.saturating_sub(before_bytes);
         }
-        let files = lines(&due)?;
+        let files = uncompressed_data_files(&due)?;
         let (compressed, timing) = timed(|| compress(&files, threads));
         stored_bytes = compressed?;
         uncompressed_bytes = files.iter().map(Vec::len).sum();
@@ -239,18 +241,18 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
         let arn = due.description.export_arn.clone().unwrap_or_default();
         model.enter(|service, _| service.export_written(&arn, Ok(())));
     }
-    let imported = import_again(&model, &store, &first_data_file, items, runtime)?;
+    let import_timing = import_again(&model, &store, &first_data_file, items, runtime)?;
 
     let median_of =
         |timings: &[Timing], field: fn(&Timing) -> u64| median(timings.iter().map(field).collect());
     let ratio = |field: fn(&Timing) -> u64| {
         median_of(&compressions, field) as f64 / median_of(&exports, field) as f64
     };
-    let (cpu, wall) = (
+    let (cpu_ratio, wall_ratio) = (
         ratio(|timing| timing.cpu_ns),
         ratio(|timing| timing.wall_ns),
     );
-    let rate = |ns: u64| f64::from(items) * 1e9 / ns as f64;
+    let items_per_second = |ns: u64| f64::from(items) * 1e9 / ns as f64;
     let mut figures = Figures::of("export_import");
     figures.add("items", items);
     figures.add("threads", threads);
@@ -275,21 +277,27 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
         "gzip_cpu_ms",
         median_of(&compressions, |timing| timing.cpu_ns) / 1_000_000,
     );
-    figures.add("export_to_gzip_by_cpu", cpu);
-    figures.add("export_to_gzip_by_wall", wall);
+    figures.add("export_to_gzip_by_cpu", cpu_ratio);
+    figures.add("export_to_gzip_by_wall", wall_ratio);
     figures.add("export_peak_bytes", peak_bytes);
-    figures.add("import_items_per_s", rate(imported.wall_ns));
-    figures.add("import_items_per_cpu_s", rate(imported.cpu_ns));
+    figures.add(
+        "import_items_per_s",
+        items_per_second(import_timing.wall_ns),
+    );
+    figures.add(
+        "import_items_per_cpu_s",
+        items_per_second(import_timing.cpu_ns),
+    );
     figures.report(&format!(
         "{items} items, {} MB, gzip shrinks them {:.1} times: export {:.2} of gzip by processor time, {:.2} by the clock, \
          {} MB beside the table; import {:.0} items/s by processor time, {:.0} by the clock",
         uncompressed_bytes / 1_000_000,
         uncompressed_bytes as f64 / stored_bytes as f64,
-        cpu,
-        wall,
+        cpu_ratio,
+        wall_ratio,
         peak_bytes / 1_000_000,
-        rate(imported.cpu_ns),
-        rate(imported.wall_ns),
+        items_per_second(import_timing.cpu_ns),
+        items_per_second(import_timing.wall_ns),
     ))
 }
 

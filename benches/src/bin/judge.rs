@@ -1,8 +1,8 @@
-//! Prints the time and memory needed to index and check histories of growing length.
+//! Prints the time and memory needed to index (group by item) and check histories (logs of calls) of growing length.
 //!
-//! Run `cargo run --release -p lookback-benches --bin judge [plain|mixed] [CALLS...]`. The default is both kinds, with 10,000 to
-//! 1,000,000 calls over 1,000 items and four backups. Times are CPU time, except for the wall time on all cores. Each row runs in
-//! its own process, so that it cannot reuse another's memory.
+//! Run `cargo run --release -p lookback-benches --bin judge [plain|mixed] [CALLS...]`. The default is both workloads, with
+//! 10,000 to 1,000,000 calls over 1,000 items and four backups. Times are CPU time, except for the wall time on all cores. Each
+//! output row is measured in a child process, so that it cannot reuse memory that an earlier row freed.
 
 use std::env;
 use std::error::Error;
@@ -72,18 +72,18 @@ fn measure(kind: Kind, calls: u64) -> Result<(), Box<dyn Error>> {
     let (trace, build_ns) = build_trace(spec, &contract)?;
     let started = CpuTime.start();
     let verdict = judge_trace(&trace, &contract, &Options::default());
-    let judged_ns = CpuTime.end(started);
+    let check_ns = CpuTime.end(started);
     if !verdict.is_pass() {
         return Err(format!("a valid history was judged {:?}", verdict.outcome()).into());
     }
-    let kept_bytes = resident_bytes()?.saturating_sub(before_bytes);
+    let retained_bytes = resident_bytes()?.saturating_sub(before_bytes);
     let options = Options {
         threads: std::thread::available_parallelism()?.get(),
         ..Options::default()
     };
     let started = Instant::now();
     let parallel_verdict = judge_trace(&trace, &contract, &options);
-    let parallel = started.elapsed();
+    let parallel_wall_time = started.elapsed();
     if parallel_verdict != verdict {
         return Err("the verdict depends on the threads".into());
     }
@@ -94,10 +94,10 @@ fn measure(kind: Kind, calls: u64) -> Result<(), Box<dyn Error>> {
         kind.name(),
         build_ns as f64 / 1e9,
         per_call(build_ns),
-        judged_ns as f64 / 1e9,
-        per_call(judged_ns),
-        parallel.as_secs_f64(),
-        per_call(kept_bytes),
+        check_ns as f64 / 1e9,
+        per_call(check_ns),
+        parallel_wall_time.as_secs_f64(),
+        per_call(retained_bytes),
         per_call(peak_bytes),
     );
     std::io::stdout().flush()?;

@@ -1,7 +1,7 @@
 //! The reference model frees deleted data a little with each call; this measures the worst pause that results.
 //!
 //! Deletes or disables a table, backup, recovery window, index or TTL with 1,000,000 items, then makes calls until nothing
-//! more is freed. Prints the most frees and the longest CPU time of one call.
+//! more is freed. Prints the largest number of deallocations ("frees") and the longest CPU time of any one call.
 //!
 //! The allocator counts frees exactly. Times vary with other load, because a preempted call resumes with cold caches.
 
@@ -83,8 +83,11 @@ fn main() -> Result<(), Box<dyn Error>> {
 struct Row {
     /// Calls until nothing more was freed.
     calls: u32,
+    /// Deallocations in all calls together.
     frees: usize,
+    /// The most deallocations in one call.
     frees_max: usize,
+    /// The CPU time of the slowest call.
     call_max_us: f64,
 }
 
@@ -107,9 +110,9 @@ fn measure(mut model: Model, trigger: Request) -> Result<Row, Box<dyn Error>> {
     while idle_calls < IDLE_CALLS {
         let request = request.take().unwrap_or_else(list_tables);
         let before = ALLOCATOR.stats().deallocations;
-        let (done, ns) = cpu_ns(|| model.apply(request).map(drop));
+        let (result, ns) = cpu_ns(|| model.apply(request).map(drop));
         let freed = ALLOCATOR.stats().deallocations - before;
-        done?;
+        result?;
         calls += 1;
         frees += freed;
         frees_max = frees_max.max(freed);
@@ -154,6 +157,7 @@ fn delete_backup_of_deleted_table() -> Setup {
     let (mut model, trigger) = backed_up_table_and_delete_backup_request()?;
     model.apply(delete_table(TABLE))?;
     model.wait();
+    // Let the model free the table first, so that only the backup is measured.
     for _ in 0..ITEMS {
         model.apply(list_tables())?;
     }

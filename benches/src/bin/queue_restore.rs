@@ -17,12 +17,13 @@ const RESTORED_TABLE: &str = "AlbumsRestored";
 /// How a table was used before it is restored.
 struct Scenario {
     name: &'static str,
-    /// Keys that are put; all but the last few are deleted again.
+    /// The number of keys that are put; all but the last [`LIVE_KEYS`] are deleted again.
     keys: u32,
-    /// How many are alive at a time.
+    /// The number of keys in the table at which each put starts to be followed by a deletion.
     live_keys: u32,
     /// Interval between puts.
     interval_us: i64,
+    /// The length of the recovery window.
     period_days: i32,
 }
 
@@ -56,6 +57,7 @@ const SCENARIOS: [Scenario; 6] = [
     QUEUE,
 ];
 
+/// The largest scenario, which also supplies the defaults of the others.
 const QUEUE: Scenario = Scenario {
     name: "10,000,000 keys",
     keys: 10_000_000,
@@ -83,8 +85,10 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 /// The CPU times of one scenario.
 struct Row {
+    /// The median over all restore times.
     restore_us: f64,
     restore_worst_us: f64,
+    /// The restore to the earliest of the restore times.
     restore_first_us: f64,
     scan_us: f64,
 }
@@ -119,6 +123,7 @@ fn measure(scenario: &Scenario) -> Result<Row, Box<dyn Error>> {
         model.advance(scenario.interval_us);
         model.apply(delete_item(dequeued))?;
     }
+    // Restore to times between the first write, or shortly after the start of the recovery window, and now.
     let day_us = lookback_protocol::time::DAY_US;
     let margin_us = day_us / 20;
     begin_us = begin_us.max(model.now_us() - i64::from(scenario.period_days) * day_us + margin_us);
@@ -132,13 +137,18 @@ fn measure(scenario: &Scenario) -> Result<Row, Box<dyn Error>> {
         model.remove_table(RESTORED_TABLE, scenario.live_keys)?;
         model.apply(get_item(0))?;
     }
-    let (read, scan_ns) = cpu_ns(|| model.apply(scan()));
-    let Response::Scan(read) = read? else {
+    let (response, scan_ns) = cpu_ns(|| model.apply(scan()));
+    let Response::Scan(response) = response? else {
         return Err("Scan answers a scan".into());
     };
-    assert_eq!(read.count, i32::try_from(LIVE_KEYS).ok(), "what is alive");
+    assert_eq!(
+        response.count,
+        i32::try_from(LIVE_KEYS).ok(),
+        "what is alive"
+    );
     let worst_ns = restores_ns.iter().copied().max().unwrap_or(0);
     let first_ns = restores_ns.first().copied().unwrap_or(0);
+    // Freeing millions of versions would only take time.
     std::mem::forget(model);
     Ok(Row {
         restore_us: microseconds(median(restores_ns)),

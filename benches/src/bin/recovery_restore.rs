@@ -1,4 +1,4 @@
-//! A point-in-time restore of 100,000 small items out of 10,000,000 versions, against the same restore of a table
+//! A point-in-time restore of 100,000 small items out of 10,000,000 versions, compared with the same restore of a table
 //! whose items have one version each. Prints both medians in CPU time, and their ratio.
 //!
 //! The versions are spread over 29 days of a 35-day window, in random key order to defeat CPU caches. Deleting and freeing the

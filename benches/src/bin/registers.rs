@@ -1,7 +1,7 @@
 //! Writes and checks register histories, for the comparison with other checkers in `benches/porcupine/run.sh`.
 //!
 //! `registers write CALLS KEYS CLIENTS FILE` writes a history, one call on a line: key, client, 1 for a write or 0 for a
-//! read, value, and when it began and ended in microseconds. `registers judge FILE` judges such a file as calls of
+//! read, value, and when it began and ended in microseconds. `registers judge FILE` checks such a file as calls of
 //! PutItem and GetItem, and prints times and peak memory. Linux only.
 
 use std::env;
@@ -24,7 +24,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         ["write", calls, keys, clients, file] => {
             write(calls.parse()?, keys.parse()?, clients.parse()?, file)
         }
-        ["judge", file] => judge(file),
+        ["judge", file] => check(file),
         _ => Err("registers write CALLS KEYS CLIENTS FILE, or registers judge FILE".into()),
     }
 }
@@ -42,12 +42,12 @@ fn write(calls: u32, keys: u32, clients: u32, file: &str) -> Result<(), Box<dyn 
     Ok(file.flush()?)
 }
 
-fn judge(file: &str) -> Result<(), Box<dyn Error>> {
+fn check(file: &str) -> Result<(), Box<dyn Error>> {
     let contract = Contract::dynamodb();
     let builder = read(file, &contract)?;
     let started = Instant::now();
     let trace = builder.finish();
-    let sorted = started.elapsed();
+    let sort_time = started.elapsed();
     let threads = std::thread::available_parallelism()?.get();
     let mut seconds = Vec::new();
     for threads in [1, threads] {
@@ -64,7 +64,7 @@ fn judge(file: &str) -> Result<(), Box<dyn Error>> {
     }
     println!(
         "lookback   sorted by key in {:.3} s, judged in {} (one core, all cores), peak memory {} kB",
-        sorted.as_secs_f64(),
+        sort_time.as_secs_f64(),
         seconds.join(", "),
         peak_resident_bytes()? / 1_024
     );
@@ -84,13 +84,17 @@ fn read(file: &str, contract: &Contract) -> Result<Builder, Box<dyn Error>> {
     for (id, line) in (0..).zip(BufReader::new(File::open(file)?).lines()) {
         let call: RegisterCall = line?.parse()?;
         last_us = last_us.max(call.return_us);
-        push(&mut builder, id, &call)?;
+        push_call_and_return(&mut builder, id, &call)?;
     }
     builder.push(&Entry::End(End { at_us: last_us }));
     Ok(builder)
 }
 
-fn push(builder: &mut Builder, id: u64, call: &RegisterCall) -> Result<(), serde_json::Error> {
+fn push_call_and_return(
+    builder: &mut Builder,
+    id: u64,
+    call: &RegisterCall,
+) -> Result<(), serde_json::Error> {
     let RegisterCall { key, value, .. } = call;
     let item = format!(r#"{{"pk":{{"N":"{key}"}},"v":{{"N":"{value}"}}}}"#);
     let (op, input, output) = if call.writes {

@@ -7,7 +7,7 @@ use std::error::Error;
 
 use lookback_benches::{Model, resident_bytes};
 
-/// The size of the backup.
+/// The number of items in the backup.
 const ITEMS: u32 = 1_000_000;
 
 fn main() -> Result<(), Box<dyn Error>> {

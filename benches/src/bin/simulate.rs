@@ -1,6 +1,6 @@
-//! Measures the simulation: a 35-day recovery window with clients, backups and faults; many short runs; and request throughput
-//! through routers and Raft. Prints the process's CPU time, the checker's part of it, wall time and peak memory (Linux). Events
-//! are messages and lines of the event log.
+//! Benchmarks the deterministic cluster simulation in three ways: runs of 35 simulated days with clients, backups and faults;
+//! many short runs; and request throughput through routers and Raft. Prints the process's CPU time, the history checker's share
+//! of it, wall time and peak memory (Linux). The event count is the number of messages plus the lines of the event log.
 //!
 //! `simulate [SEEDS]` sets the number of short runs; the default is 200.
 
@@ -18,13 +18,15 @@ use lookback_traffic::{Family, Mix, TableShape};
 
 /// The number of 35-day runs, each with its own seed.
 const LONG_RUNS: u64 = 3;
-/// The clients of the run without pauses.
+/// The number of clients in the throughput run.
 const CLIENTS: u32 = 100;
-/// The threads of the short runs.
+/// The number of threads that share the short runs.
 const JOBS: u64 = 2;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let seeds = std::env::args().nth(1).map_or(Ok(200), |it| it.parse())?;
+    let seeds = std::env::args()
+        .nth(1)
+        .map_or(Ok(200), |text| text.parse())?;
     let mut figures = Figures::of("simulate");
     let mut peak_mb = 0;
 
@@ -44,16 +46,16 @@ fn main() -> Result<(), Box<dyn Error>> {
     figures.add("quick_ms", milliseconds(short.cpu_ns));
     figures.add("quick_wall_ms", milliseconds(short.wall_ns));
 
-    let requests = measure_run(saturated(1), 1)?;
-    requests.print(&format!("{CLIENTS} clients without pauses"));
-    let simulated = requests.without_checker();
-    let per_second = simulated.per_second(requests.calls);
+    let throughput_run = measure_run(throughput_profile(1), 1)?;
+    throughput_run.print(&format!("{CLIENTS} clients without pauses"));
+    let simulation_only = throughput_run.without_checker();
+    let per_second = simulation_only.per_second(throughput_run.calls);
     figures.add("requests_per_second", per_second);
     figures.add(
         "judged_requests_per_second",
-        requests.per_second(requests.calls),
+        throughput_run.per_second(throughput_run.calls),
     );
-    peak_mb = peak_mb.max(requests.peak_mb);
+    peak_mb = peak_mb.max(throughput_run.peak_mb);
 
     figures.add("peak_mb", peak_mb);
     figures.report(&format!(
@@ -65,7 +67,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 }
 
 /// Many clients that read and write single items without pauses or faults.
-fn saturated(seed: u64) -> Profile {
+fn throughput_profile(seed: u64) -> Profile {
     let mut profile = Profile::quick(seed);
     let load = &mut profile.load;
     load.tables = vec![TableShape::hash_only(1_000)];
@@ -94,7 +96,7 @@ fn saturated(seed: u64) -> Profile {
 
 /// The totals and costs of one or more runs.
 #[derive(Default)]
-struct Measured {
+struct Measurements {
     calls: u64,
     events: u64,
     virtual_us: i64,
@@ -105,7 +107,7 @@ struct Measured {
     peak_mb: u64,
 }
 
-impl Measured {
+impl Measurements {
     fn add(&mut self, report: &Report) {
         self.calls += report.stats.calls;
         self.events += report.stats.messages + report.logged.lines;
@@ -127,12 +129,12 @@ impl Measured {
 
     fn print(&self, label: &str) {
         let virtual_s = self.virtual_us / SECOND_US;
-        let judge = match self.checker_ns {
+        let checker_note = match self.checker_ns {
             0 => String::new(),
             ns => format!(" ({} of the judge)", milliseconds(ns)),
         };
         println!(
-            "{label}: {} ms of CPU{judge}, {} ms of wall time; {} calls, {}/s; {} events, {}/s; {virtual_s} virtual s, {} times real time; at most {} MB",
+            "{label}: {} ms of CPU{checker_note}, {} ms of wall time; {} calls, {}/s; {} events, {}/s; {virtual_s} virtual s, {} times real time; at most {} MB",
             milliseconds(self.cpu_ns),
             milliseconds(self.wall_ns),
             self.calls,
@@ -147,9 +149,9 @@ impl Measured {
 
 /// Runs `work` and records its time and memory.
 fn timed(
-    work: impl FnOnce(&mut Measured) -> Result<(), String>,
-) -> Result<Measured, Box<dyn Error>> {
-    let mut measured = Measured::default();
+    work: impl FnOnce(&mut Measurements) -> Result<(), String>,
+) -> Result<Measurements, Box<dyn Error>> {
+    let mut measured = Measurements::default();
     reset_peak()?;
     let (cpu_ns, wall) = (process_cpu_ns(), Instant::now());
     work(&mut measured)?;
@@ -160,34 +162,36 @@ fn timed(
 }
 
 /// Measures one run. The checker's part is found by checking the history a second time.
-fn measure_run(profile: Profile, seed: u64) -> Result<Measured, Box<dyn Error>> {
+fn measure_run(profile: Profile, seed: u64) -> Result<Measurements, Box<dyn Error>> {
     let mut history = History::default();
     let contract = contract(&profile);
     let mut measured = timed(|measured| {
-        let report = run_clean(seed, profile)?;
+        let report = run_expecting_no_findings(seed, profile)?;
         measured.add(&report);
         history = report.history;
         Ok(())
     })?;
-    let judged = cpu_ns(|| judge(&history, &contract, &Options::default()));
-    measured.checker_ns = judged.1;
+    let (_verdict, checker_ns) = cpu_ns(|| judge(&history, &contract, &Options::default()));
+    measured.checker_ns = checker_ns;
     Ok(measured)
 }
 
-fn short_runs(seeds: u64) -> Result<Measured, Box<dyn Error>> {
+fn short_runs(seeds: u64) -> Result<Measurements, Box<dyn Error>> {
     timed(|measured| {
-        let job = |first: u64| {
-            let mut totals = Measured::default();
-            for seed in (1..=seeds).filter(|seed| seed % JOBS == first) {
-                totals.add(&run_clean(seed, Profile::quick(seed))?);
+        let job = |job_index: u64| {
+            let mut totals = Measurements::default();
+            for seed in (1..=seeds).filter(|seed| seed % JOBS == job_index) {
+                totals.add(&run_expecting_no_findings(seed, Profile::quick(seed))?);
             }
             Ok(totals)
         };
-        let jobs: Vec<Result<Measured, String>> = std::thread::scope(|scope| {
-            let jobs: Vec<_> = (0..JOBS).map(|it| scope.spawn(move || job(it))).collect();
+        let jobs: Vec<Result<Measurements, String>> = std::thread::scope(|scope| {
+            let jobs: Vec<_> = (0..JOBS)
+                .map(|index| scope.spawn(move || job(index)))
+                .collect();
             let joined = jobs.into_iter().map(std::thread::ScopedJoinHandle::join);
             joined
-                .map(|it| it.unwrap_or_else(|_| Err("a panic".to_owned())))
+                .map(|result| result.unwrap_or_else(|_| Err("a panic".to_owned())))
                 .collect()
         });
         for job in jobs {
@@ -200,8 +204,8 @@ fn short_runs(seeds: u64) -> Result<Measured, Box<dyn Error>> {
     })
 }
 
-/// Runs a seed, and fails if it has a finding.
-fn run_clean(seed: u64, profile: Profile) -> Result<Report, String> {
+/// Runs the simulation with one seed. Fails if it finds a violation or an operation does not finish.
+fn run_expecting_no_findings(seed: u64, profile: Profile) -> Result<Report, String> {
     let report = run(&Plan::new(seed, profile))?;
     if report.is_good() {
         Ok(report)

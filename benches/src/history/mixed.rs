@@ -1,4 +1,5 @@
-//! Operations whose values do not identify a write: counters, deletions, conditions, transactions, scans and lost responses.
+//! Generates a history that is hard to check, because a value that is read does not always identify the write that stored it.
+//! It has counters, deletions, conditions, transactions, scans and lost responses.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -23,7 +24,7 @@ struct Row {
 }
 
 /// The generator, with the table's current state.
-struct Mixed<'a, F> {
+struct Generator<'a, F> {
     state: BTreeMap<u64, Row>,
     recorder: &'a mut Recorder<F>,
 }
@@ -33,7 +34,7 @@ pub(super) fn record<F: FnMut(Entry)>(
     rng: &mut Rand64,
     recorder: &mut Recorder<F>,
 ) -> Result<(), serde_json::Error> {
-    let mut mixed = Mixed {
+    let mut generator = Generator {
         state: BTreeMap::new(),
         recorder,
     };
@@ -41,28 +42,28 @@ pub(super) fn record<F: FnMut(Entry)>(
         let key = rng.rand_range(0..spec.keys);
         let percent = rng.rand_range(0..100);
         if index % SCAN_EVERY == SCAN_EVERY - 1 {
-            mixed.scan()?;
+            generator.scan()?;
         } else if index % LOST_EVERY == LOST_EVERY - 1 {
-            mixed.put_lost(key, index, percent < 50)?;
+            generator.put_with_lost_response(key, index, percent < 50)?;
         } else {
             match percent {
-                0..40 => mixed.get(key)?,
-                40..60 => mixed.increment(key, percent < 50)?,
-                60..75 => mixed.put(key, index)?,
-                75..85 => mixed.put_if_absent(key, index)?,
-                85..95 => mixed.delete(key)?,
-                _ => mixed.put_two(key, (key + 1) % spec.keys, index)?,
+                0..40 => generator.get(key)?,
+                40..60 => generator.increment(key, percent < 50)?,
+                60..75 => generator.put(key, index)?,
+                75..85 => generator.put_if_absent(key, index)?,
+                85..95 => generator.delete(key)?,
+                _ => generator.transact_put_two(key, (key + 1) % spec.keys, index)?,
             }
         }
         if spec.has_backup_after(index) {
-            let items = mixed.items();
-            mixed.recorder.backup(items)?;
+            let items = generator.items();
+            generator.recorder.backup(items)?;
         }
     }
     Ok(())
 }
 
-impl<F: FnMut(Entry)> Mixed<'_, F> {
+impl<F: FnMut(Entry)> Generator<'_, F> {
     fn get(&mut self, key: u64) -> Result<(), serde_json::Error> {
         let input = format!(r#"{{{},"ConsistentRead":true}}"#, table_and_key(key));
         let output = match self.state.get(&key) {
@@ -79,13 +80,13 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
         });
         let counter = row.counter.unwrap_or(0) + 1;
         row.counter = Some(counter);
-        let returned = if returns_value {
+        let return_values_field = if returns_value {
             r#","ReturnValues":"UPDATED_NEW""#
         } else {
             ""
         };
         let input = format!(
-            r#"{{{},"UpdateExpression":"ADD n :one","ExpressionAttributeValues":{{":one":{{"N":"1"}}}}{returned}}}"#,
+            r#"{{{},"UpdateExpression":"ADD n :one","ExpressionAttributeValues":{{":one":{{"N":"1"}}}}{return_values_field}}}"#,
             table_and_key(key)
         );
         let output = if returns_value {
@@ -104,7 +105,7 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
             .call("PutItem", input, Answer::Output(empty_response()))
     }
 
-    fn put_lost(
+    fn put_with_lost_response(
         &mut self,
         key: u64,
         value: u64,
@@ -132,20 +133,20 @@ impl<F: FnMut(Entry)> Mixed<'_, F> {
         self.recorder.call("PutItem", input, answer)
     }
 
-    fn put_two(
+    fn transact_put_two(
         &mut self,
         first_key: u64,
         second_key: u64,
         value: u64,
     ) -> Result<(), serde_json::Error> {
-        let member = |key, row| {
+        let put_action = |key, row| {
             format!(
                 r#"{{"Put":{{"TableName":"t","Item":{}}}}}"#,
                 item(key, &row)
             )
         };
-        let members = [first_key, second_key].map(|key| member(key, self.replace(key, value)));
-        let input = format!(r#"{{"TransactItems":[{}]}}"#, members.join(","));
+        let actions = [first_key, second_key].map(|key| put_action(key, self.replace(key, value)));
+        let input = format!(r#"{{"TransactItems":[{}]}}"#, actions.join(","));
         self.recorder.call(
             "TransactWriteItems",
             input,
@@ -194,7 +195,7 @@ fn empty_response() -> String {
     "{}".to_owned()
 }
 
-/// The members of a request that name an item.
+/// The `TableName` and `Key` fields of a JSON request.
 fn table_and_key(key: u64) -> String {
     format!(r#""TableName":"t","Key":{{"pk":{{"S":"key-{key:06}"}}}}"#)
 }

@@ -11,17 +11,18 @@ const STEP_US: i64 = 50;
 
 /// How a call ends.
 pub(super) enum Answer {
-    /// With this body.
+    /// Success, with this JSON body.
     Output(String),
-    /// With this error.
+    /// Failure, with this error name.
     Rejected(&'static str),
-    /// Without a response.
+    /// No response arrives.
     Lost,
 }
 
 /// Assigns calls to clients round-robin. A call returns when its client's next one starts.
 pub(super) struct Recorder<F> {
     emit: F,
+    /// The number of calls so far, which is also the next id and determines the current time.
     calls: u64,
     /// Each client's pending response.
     answers: Vec<Option<Return>>,

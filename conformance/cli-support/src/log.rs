@@ -11,7 +11,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::LookupSpan;
 
 /// Prints Lookback's events of at least this severity. Events of dependencies are omitted: the AWS SDK emits many, and
-/// commands report its errors themselves. Only the first call has an effect.
+/// commands report the SDK's errors themselves. Only the first call has an effect.
 pub fn log(level: Level) {
     let _ = tracing::subscriber::set_global_default(subscriber(level, std::io::stderr));
 }

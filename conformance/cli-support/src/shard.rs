@@ -6,42 +6,42 @@ use std::str::FromStr;
 /// Shard K of N: every Nth unit of work, from number K on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
-    part: u64,
-    parts: u64,
+    index: u64,
+    count: u64,
 }
 
 impl Shard {
     /// This shard's index K, from 0.
     pub fn index(self) -> u64 {
-        self.part
+        self.index
     }
 
     /// The total number of shards, N.
     pub fn count(self) -> u64 {
-        self.parts
+        self.count
     }
 
     /// Whether the unit with this number belongs to this shard.
     pub fn contains(self, number: u64) -> bool {
-        number % self.parts == self.part
+        number % self.count == self.index
     }
 
     /// The numbers that belong to this shard, in ascending order.
     pub fn numbers(self) -> impl Iterator<Item = u64> {
-        std::iter::successors(Some(self.part), move |number| {
-            number.checked_add(self.parts)
+        std::iter::successors(Some(self.index), move |number| {
+            number.checked_add(self.count)
         })
     }
 
-    /// This shard's share of a total.
+    /// A total divided by the number of shards, rounded up.
     pub fn share(self, total: u64) -> u64 {
-        total.div_ceil(self.parts)
+        total.div_ceil(self.count)
     }
 }
 
 impl Default for Shard {
     fn default() -> Self {
-        Self { part: 0, parts: 1 }
+        Self { index: 0, count: 1 }
     }
 }
 
@@ -50,21 +50,21 @@ impl FromStr for Shard {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let number = |text: &str| text.parse::<u64>().ok();
-        let shard = text.split_once('/').and_then(|(part, parts)| {
+        let shard = text.split_once('/').and_then(|(index, count)| {
             Some(Self {
-                part: number(part)?,
-                parts: number(parts)?,
+                index: number(index)?,
+                count: number(count)?,
             })
         });
         shard
-            .filter(|it| it.part < it.parts)
+            .filter(|shard| shard.index < shard.count)
             .ok_or("give K/N with K from 0 to N-1, as in 0/4")
     }
 }
 
 impl fmt::Display for Shard {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}/{}", self.part, self.parts)
+        write!(out, "{}/{}", self.index, self.count)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Commands that a user can paste.
+//! Builds command lines that a user can paste into a shell.
 
 use std::env;
 use std::path::{Path, PathBuf};

@@ -56,6 +56,7 @@ pub async fn describe_account(
     }
 }
 
+/// The text of the first XML element with this name.
 fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     let (_, rest) = text.split_once(&format!("<{name}>"))?;
     rest.split_once(&format!("</{name}>"))

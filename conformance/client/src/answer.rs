@@ -5,14 +5,14 @@ use serde_json::Value;
 use crate::target::RawAnswer;
 
 /// The longest response body that a report shows, in characters.
-const SHOWN_CHARS: usize = 1500;
+const REPORTED_BODY_CHARS_MAX: usize = 1500;
 
 /// A response, with its body parsed if it is JSON.
 #[derive(Clone, Debug)]
 pub struct Answer {
     /// The unparsed response.
     pub raw: RawAnswer,
-    /// The body.
+    /// The parsed body; `None` if it is not JSON.
     pub json: Option<Value>,
 }
 
@@ -30,13 +30,13 @@ impl Answer {
         self.raw.status == 200
     }
 
-    /// The name after `#` in `__type` (WIRE-006).
+    /// The error name: the text after `#` in `__type` (WIRE-006).
     pub fn error(&self) -> Option<&str> {
         let kind = self.json.as_ref()?.get("__type")?.as_str()?;
         Some(kind.rsplit('#').next().unwrap_or(kind))
     }
 
-    /// The message of an error, in either spelling (WIRE-007).
+    /// The message of an error, from `message` or `Message` (WIRE-007).
     pub fn message(&self) -> Option<&str> {
         let json = self.json.as_ref()?;
         json.get("message")
@@ -116,10 +116,14 @@ impl Answer {
         }
     }
 
-    /// Status and body, as a report shows them.
+    /// Formats the status and the body, truncated if it is long, for a report.
     pub fn shown(&self) -> String {
         let body = String::from_utf8_lossy(&self.raw.body);
-        format!("HTTP {} {}", self.raw.status, shortened(&body, SHOWN_CHARS))
+        format!(
+            "HTTP {} {}",
+            self.raw.status,
+            shortened(&body, REPORTED_BODY_CHARS_MAX)
+        )
     }
 }
 

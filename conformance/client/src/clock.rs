@@ -6,17 +6,17 @@ use serde_json::{Value, json};
 use crate::Unreachable;
 use crate::http::HttpClient;
 
-/// The path of the protocol below an endpoint.
+/// The clock's URL path, relative to the service's endpoint.
 pub const PATH: &str = "/_lookback/clock";
 
-/// The request header that asks for the current status. Without it, the reference server may hold a poll until the pending
-/// operation ends, which suits SDK waiters. Sent only to targets with a movable clock.
+/// The request header that asks for an immediate response. Without it, Lookback's reference server may delay its response to a
+/// status poll until the pending operation ends, which suits SDK waiters. Sent only to targets with a movable clock.
 pub const AT_ONCE: &str = "x-lookback-at-once";
 
 /// The allowed rounding error of a clock, in seconds.
 const TOLERANCE_S: f64 = 0.01;
 
-/// A clock that can be moved.
+/// A client for an emulator's clock, which tests advance instead of waiting.
 #[derive(Debug)]
 pub struct MovableClock {
     url: String,
@@ -55,9 +55,9 @@ impl MovableClock {
     /// The clock goes backwards or does not move; the text says which.
     pub async fn self_test(&self) -> Result<(), Unreachable> {
         let before = self.now().await?;
-        let moved = self.advance(1.0).await?;
+        let advanced_to = self.advance(1.0).await?;
         let after = self.now().await?;
-        let fault = if moved < before || after < moved - TOLERANCE_S {
+        let fault = if advanced_to < before || after < advanced_to - TOLERANCE_S {
             "goes backwards"
         } else if after < before + 1.0 - TOLERANCE_S {
             "does not move"
@@ -65,7 +65,7 @@ impl MovableClock {
             return Ok(());
         };
         Err(Unreachable::Clock(format!(
-            "the clock at {} {fault}: it was {before}, answered {moved} to advance_s 1, and then was {after}; see \
+            "the clock at {} {fault}: it was {before}, answered {advanced_to} to advance_s 1, and then was {after}; see \
              `The clock` in docs/server.md",
             self.url
         )))

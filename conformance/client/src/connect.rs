@@ -20,9 +20,9 @@ const CONNECT_ATTEMPTS: u64 = 3;
 pub struct ConnectOptions {
     /// The accounts and regions to send requests as.
     pub identities: Identities,
-    /// The URL of the service's movable clock. By default, the endpoint is probed for one.
+    /// The URL of the service's [`MovableClock`](crate::clock::MovableClock). By default, the endpoint is probed for one.
     pub clock_url: Option<String>,
-    /// The service's S3. The default is the endpoint itself.
+    /// The URL of the service's S3. The default is the DynamoDB endpoint.
     pub s3_endpoint: Option<String>,
     /// Whether to probe for a second account and region. A service that verifies keys may have only one of each.
     pub probe_identities: bool,
@@ -106,7 +106,8 @@ pub async fn connect_aws(
     connect_paced(Arc::new(endpoint)).await
 }
 
-/// Like [`connect_aws`], for an [`Endpoint::aws`] that the caller has configured or wrapped.
+/// Adds client-side rate limits to a target and checks that it accepts ListTables. Use it instead of [`connect_aws`] for an
+/// [`Endpoint::aws`] that needs further configuration or wrapping.
 ///
 /// # Errors
 /// It does not answer, or rejects ListTables.

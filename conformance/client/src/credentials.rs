@@ -37,11 +37,11 @@ impl NoCredentials {
 /// How long before their expiry credentials are refreshed.
 const REFRESH_MARGIN: Duration = Duration::from_secs(300);
 /// How long credentials are cached at most: those of a profile have no expiry, but may be replaced.
-const AGE_MAX: Duration = Duration::from_secs(900);
+const CACHE_AGE_MAX: Duration = Duration::from_secs(900);
 
 /// The pause before a failed refresh is tried again, while the cached credentials are still valid.
 const REFRESH_RETRY: Duration = Duration::from_secs(10);
-/// The start of the error of a request that could not be signed.
+/// The prefix of the error message when a request cannot be signed for lack of credentials.
 pub(crate) const NO_CREDENTIALS: &str = "no credentials";
 
 impl From<NoCredentials> for crate::Unreachable {
@@ -87,13 +87,15 @@ impl CredentialCache {
             return Ok(credentials.clone());
         }
         let found = found.map_err(|error| NoCredentials::from_message(&chain(&error)))?;
-        let max_age_at = now + AGE_MAX;
+        let cache_deadline = now + CACHE_AGE_MAX;
         let before_expiry = found
             .expiry()
             .and_then(|expiry| expiry.checked_sub(REFRESH_MARGIN));
         *cached = Some((
             found.clone(),
-            before_expiry.map_or(max_age_at, |before_expiry| before_expiry.min(max_age_at)),
+            before_expiry.map_or(cache_deadline, |before_expiry| {
+                before_expiry.min(cache_deadline)
+            }),
         ));
         Ok(found)
     }

@@ -1,4 +1,5 @@
-//! A target behind a URL. Requests are signed with SigV4 and sent once, or again after expired credentials were renewed.
+//! A service under test, reached over HTTP. Requests are signed with SigV4. They are not retried, except once after
+//! expired credentials were renewed.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -49,7 +50,7 @@ impl Endpoint {
         if let Some(clock) = &clock {
             clock.self_test().await?;
         }
-        let lacks = if clock.is_some() {
+        let missing_capabilities = if clock.is_some() {
             [].into()
         } else {
             [Need::MovableClock].into()
@@ -59,7 +60,7 @@ impl Endpoint {
             url: Some(url.clone()),
             movable_clock: clock.is_some(),
             http: true,
-            lacks,
+            lacks: missing_capabilities,
             identities,
         };
         let buckets = S3Client::new(&url, &description.identities).ok();
@@ -164,7 +165,7 @@ impl Endpoint {
             mut headers,
         } = SignedRequest::new(request, &url, signer)?;
         if self.clock.is_some() {
-            // This client waits by advancing the clock, so the server must not hold its polls.
+            // This client waits by advancing the clock, so the server must answer status polls immediately.
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));
         }
         let (started, body) = (Instant::now(), Some(request.body.clone()));
@@ -210,10 +211,10 @@ impl Target for Endpoint {
             match &self.clock {
                 Some(clock) => clock.now().await,
                 None => {
-                    let since = SystemTime::now()
+                    let since_epoch = SystemTime::now()
                         .duration_since(UNIX_EPOCH)
                         .unwrap_or_default();
-                    Ok(since.as_millis() as f64 / 1000.0)
+                    Ok(since_epoch.as_millis() as f64 / 1000.0)
                 }
             }
         })

@@ -39,13 +39,13 @@ impl Environment {
         self.endpoint_of("AWS_ENDPOINT_URL_S3")
     }
 
-    fn endpoint_of(&self, service: &str) -> Option<String> {
+    fn endpoint_of(&self, service_variable: &str) -> Option<String> {
         let ignored = ["AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"];
         let ignored = self.setting(&ignored, "ignore_configured_endpoint_urls");
         if ignored.is_some_and(|text| text.eq_ignore_ascii_case("true")) {
             return None;
         }
-        self.setting(&[service, "AWS_ENDPOINT_URL"], "endpoint_url")
+        self.setting(&[service_variable, "AWS_ENDPOINT_URL"], "endpoint_url")
     }
 
     /// The region.
@@ -79,6 +79,7 @@ impl Environment {
         from_variables().or_else(from_profile)
     }
 
+    /// The first of the environment variables that is not empty, or else the profile's property.
     fn setting(&self, variables: &[&str], property: &str) -> Option<String> {
         let values = variables.iter().filter_map(|name| env::var(name).ok());
         let values = values.into_iter().find(|text| !text.is_empty());

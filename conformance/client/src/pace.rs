@@ -1,6 +1,6 @@
 //! Client-side rate limits that keep a run from being throttled (RATE-001 to RATE-006, RATE-015).
 //!
-//! Like the service, it keeps a token bucket for each operation and caller. The burst is half a second's worth of calls.
+//! Like DynamoDB, [`Pacer`] keeps a token bucket for each operation and caller. The burst is half a second's worth of calls.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -20,14 +20,14 @@ pub fn per_second(operation: &str) -> Option<u32> {
         | "UpdateContinuousBackups"
         | "ListTagsOfResource" => Some(10),
         "ListBackups" | "TagResource" | "UntagResource" => Some(5),
-        // Documented as 10, seen to throttle after 4 back to back (RATE-015).
+        // Documented as 10, but AWS was observed to throttle after 4 consecutive calls (RATE-015).
         "DescribeTimeToLive" => Some(3),
         _ => None,
     }
 }
 
 /// The shared rate of table operations, applied after the first throttle. AWS limits them together but documents no figure.
-const TABLES_PER_SECOND: u32 = 10;
+const TABLE_OPERATIONS_PER_SECOND: u32 = 10;
 
 /// The name of an operation's token bucket.
 fn bucket(operation: &str) -> &str {
@@ -50,16 +50,20 @@ impl Pacer {
     pub fn reserve(&self, caller: Caller, operation: &str, now: Instant) -> Duration {
         let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
         let key = (caller, bucket(operation).to_owned());
-        let rate_after_throttle = || full_at.contains_key(&key).then_some(TABLES_PER_SECOND);
+        let rate_after_throttle = || {
+            full_at
+                .contains_key(&key)
+                .then_some(TABLE_OPERATIONS_PER_SECOND)
+        };
         let Some(rate) = per_second(operation).or_else(rate_after_throttle) else {
             return Duration::ZERO;
         };
         let interval = Duration::from_secs(1) / rate;
         // Half a second's worth, at least one call.
         let burst_allowance = interval * (rate / 2).max(1).saturating_sub(1);
-        let full = full_at.entry(key).or_insert(now);
-        let due = (*full).max(now);
-        *full = due + interval;
+        let bucket_full_at = full_at.entry(key).or_insert(now);
+        let due = (*bucket_full_at).max(now);
+        *bucket_full_at = due + interval;
         due.saturating_duration_since(now)
             .saturating_sub(burst_allowance)
     }
@@ -69,8 +73,8 @@ impl Pacer {
         let bucket = bucket(operation);
         if bucket == "tables" || per_second(operation).is_some() {
             let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
-            let full = full_at.entry((caller, bucket.to_owned())).or_insert(until);
-            *full = (*full).max(until);
+            let bucket_full_at = full_at.entry((caller, bucket.to_owned())).or_insert(until);
+            *bucket_full_at = (*bucket_full_at).max(until);
         }
     }
 }
@@ -94,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn time_fills_the_bucket_again() {
+    fn the_bucket_refills_over_time() {
         let (pacer, now) = (Pacer::default(), Instant::now());
         waits_ms(&pacer, "ListBackups", 5, now);
         let later = now + Duration::from_secs(60);

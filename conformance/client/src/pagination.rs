@@ -23,8 +23,8 @@ pub enum EndlessListing {
 /// The cursors (continuation tokens) that one listing has returned so far.
 #[derive(Debug, Default)]
 pub struct Cursors {
-    /// Hashes, because the service chooses the length of a cursor.
-    seen: BTreeSet<u64>,
+    /// Only hashes are stored, because a service could return arbitrarily long cursors.
+    cursor_hashes: BTreeSet<u64>,
     hasher: RandomState,
 }
 
@@ -34,10 +34,13 @@ impl Cursors {
     /// # Errors
     /// An earlier page had the same cursor.
     pub fn advance(&mut self, cursor: &impl ToString) -> Result<(), EndlessListing> {
-        if self.seen.insert(self.hasher.hash_one(cursor.to_string())) {
+        if self
+            .cursor_hashes
+            .insert(self.hasher.hash_one(cursor.to_string()))
+        {
             return Ok(());
         }
-        Err(EndlessListing::RepeatedCursor(self.seen.len() + 1))
+        Err(EndlessListing::RepeatedCursor(self.cursor_hashes.len() + 1))
     }
 
     /// Records the cursor of the next page, after a total of `entries` were listed.
@@ -50,7 +53,7 @@ impl Cursors {
         entries: usize,
     ) -> Result<(), EndlessListing> {
         self.advance(cursor)?;
-        if self.seen.len() >= LISTING_PAGES_MAX {
+        if self.cursor_hashes.len() >= LISTING_PAGES_MAX {
             Err(EndlessListing::TooManyPages)
         } else if entries > LISTING_ENTRIES_MAX {
             Err(EndlessListing::TooManyEntries)
@@ -64,6 +67,7 @@ impl Cursors {
 mod tests {
     use super::*;
 
+    /// The first error of a listing whose cursors repeat every `cycle` pages.
     fn first_error(cycle: usize, page_size: usize) -> Option<EndlessListing> {
         let mut cursors = Cursors::default();
         (1..=LISTING_PAGES_MAX).find_map(|page| {

@@ -8,7 +8,7 @@ pub struct Partition {
     pub name: &'static str,
     /// The domain of its endpoints, such as `amazonaws.com.cn`.
     pub domain: &'static str,
-    /// The candidates for the second region of a run.
+    /// The regions that [`other_region`] chooses from, for cross-region tests.
     regions: &'static [&'static str],
 }
 

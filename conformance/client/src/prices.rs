@@ -57,7 +57,7 @@ pub fn gigabytes(bytes: u64) -> f64 {
     bytes as f64 / f64::from(1_u32 << 30)
 }
 
-/// Names the price table; print it beside every estimate.
+/// Describes the region and date of these prices; print it beside every estimate.
 #[must_use]
 pub fn source() -> String {
     format!("list prices of {REGION} on {DATE}")
@@ -92,12 +92,12 @@ mod tests {
 
     #[test]
     fn amounts_are_rounded_up_to_a_cent() {
-        let shown = [0.0, 0.000_01, 0.07, 12.341].map(|amount| Dollars(amount).to_string());
-        assert_eq!(shown, ["$0.00", "$0.01", "$0.07", "$12.35"]);
+        let formatted = [0.0, 0.000_01, 0.07, 12.341].map(|amount| Dollars(amount).to_string());
+        assert_eq!(formatted, ["$0.00", "$0.01", "$0.07", "$12.35"]);
     }
 
     #[test]
-    fn only_finite_amounts_from_zero_are_parsed() {
+    fn only_finite_non_negative_amounts_are_parsed() {
         assert_eq!("$0.50".parse(), Ok(Dollars(0.5)));
         for text in ["", "-1", "NaN", "inf", "1,5"] {
             assert!(text.parse::<Dollars>().is_err(), "{text}");

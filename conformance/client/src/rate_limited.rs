@@ -1,7 +1,7 @@
 //! Wraps a target with rate limits, retries of throttled calls, and tracking of in-flight calls.
 //!
-//! Each call runs in its own task, so it completes even if its caller is cancelled. A clean-up waits for these calls, because a
-//! table that one of them creates could otherwise appear after the last listing.
+//! Each call runs in its own task, so it completes even if its caller is cancelled. Cleanup waits for these calls, because a
+//! table that one of them creates could otherwise appear after cleanup has listed the tables to delete.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -30,7 +30,7 @@ pub struct RateLimitedTarget {
     inner: Arc<dyn Target>,
     pacer: Pacer,
     in_flight: Arc<AtomicUsize>,
-    /// Why the credentials no longer work. No call is sent after that.
+    /// The error message, once the credentials have stopped working. No call is sent after that.
     expired: SetOnce<String>,
 }
 
@@ -66,7 +66,7 @@ impl RateLimitedTarget {
         self.expired.get().map(String::as_str)
     }
 
-    /// Completes when there is an [`expiry`](Self::expiry). The run should then end.
+    /// Waits until the credentials stop working, and returns the [error message](Self::expiry). The run should then end.
     pub async fn until_expired(&self) -> &str {
         self.expired.wait().await
     }
@@ -81,10 +81,11 @@ impl RateLimitedTarget {
                 other => return other,
             },
         };
-        // Valid credentials are also rejected in a region that the account has not enabled.
+        // Only a rejection in the run's own account and region proves expiry: a region that the account has not enabled
+        // rejects valid credentials too.
         if request.caller == Caller::Own {
             drop(self.expired.set(why.clone()));
-            // Lets the run end before the caller draws a conclusion from this error.
+            // Lets the task that awaits `until_expired` end the run before the caller treats this error as a test result.
             tokio::task::yield_now().await;
         }
         Err(Unreachable::Broken(why))
@@ -111,7 +112,7 @@ impl RateLimitedTarget {
     }
 
     async fn call_with_retries(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
-        let mut tries = 0;
+        let mut retries = 0;
         loop {
             let wait = self
                 .pacer
@@ -123,11 +124,11 @@ impl RateLimitedTarget {
             {
                 return Err(Unreachable::Broken(why));
             }
-            if tries >= RETRIES_MAX || !is_rate_exceeded(&raw) {
+            if retries >= RETRIES_MAX || !is_rate_exceeded(&raw) {
                 return Ok(raw);
             }
-            let pause = Duration::from_millis((FIRST_PAUSE_MS << tries).min(PAUSE_MS_MAX));
-            tries += 1;
+            let pause = Duration::from_millis((FIRST_PAUSE_MS << retries).min(PAUSE_MS_MAX));
+            retries += 1;
             let until = Instant::now() + pause;
             self.pacer
                 .delay_until(request.caller, &request.operation, until);
@@ -137,7 +138,7 @@ impl RateLimitedTarget {
 }
 
 /// Describes a rejection by an IAM policy or for an expired token. These are problems of the user's setup and must not fail a
-/// case. Other access errors may be the behaviour under test.
+/// test case. Other access errors may be the behaviour under test.
 fn authorization_problem(raw: &RawAnswer) -> Option<String> {
     if raw.status == 200 {
         return None;
@@ -178,7 +179,8 @@ fn is_policy_denial(message: &str) -> bool {
     .any(|phrase| message.contains(phrase))
 }
 
-/// Whether the keys have expired or were revoked. A request that overrides them may provoke that answer on purpose.
+/// Whether the response says that the credentials have expired or were revoked. False for a request that sets its own
+/// authentication headers, because it may provoke that response on purpose.
 fn rejects_credentials(request: &Request, raw: &RawAnswer) -> bool {
     let is_credential = |name: &str| {
         ["authorization", "x-amz-security-token"]

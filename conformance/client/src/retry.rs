@@ -65,7 +65,7 @@ impl Backoff {
             None
         };
         let Some(pause) = pause else { return Ok(false) };
-        // A rate limit may run on the service's clock, which may stand still, or on the real one.
+        // An emulator may measure its rate limit by its movable clock or by real time, so let the pause pass on both.
         if answer.is_throttle() && target.describe().movable_clock {
             target.wait(pause).await?;
         }

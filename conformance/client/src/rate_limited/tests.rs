@@ -17,7 +17,7 @@ struct SlowTarget {
     finished_calls: AtomicUsize,
 }
 
-fn slow(calls_to_throttle: usize, latency_ms: u64) -> Arc<SlowTarget> {
+fn slow_target(calls_to_throttle: usize, latency_ms: u64) -> Arc<SlowTarget> {
     Arc::new(SlowTarget {
         description: Description {
             name: "slow".to_owned(),
@@ -72,7 +72,7 @@ impl Target for SlowTarget {
 
 #[tokio::test]
 async fn a_throttled_call_is_tried_again_after_a_pause() {
-    let slow = slow(2, 0);
+    let slow = slow_target(2, 0);
     let target = RateLimitedTarget::new(slow.clone());
     let started = Instant::now();
     let answer = target
@@ -88,19 +88,19 @@ async fn a_throttled_call_is_tried_again_after_a_pause() {
 
 #[tokio::test]
 async fn a_call_completes_after_its_caller_is_cancelled() {
-    let slow = slow(0, 200);
+    let slow = slow_target(0, 200);
     let target = RateLimitedTarget::new(slow.clone());
     let request = Request::of("CreateTable", &json!({}));
-    let given_up = tokio::time::timeout(Duration::from_millis(50), target.call(&request)).await;
-    assert!(given_up.is_err());
+    let timed_out = tokio::time::timeout(Duration::from_millis(50), target.call(&request)).await;
+    assert!(timed_out.is_err());
     assert_eq!(slow.finished_calls.load(Ordering::SeqCst), 0);
     target.wait_until_idle(Duration::from_secs(60)).await;
     assert_eq!(slow.finished_calls.load(Ordering::SeqCst), 1);
 }
 
 #[tokio::test]
-async fn calls_are_held_to_the_rate() {
-    let slow = slow(0, 0);
+async fn calls_are_delayed_to_stay_within_the_rate_limit() {
+    let slow = slow_target(0, 0);
     let target = RateLimitedTarget::new(slow.clone());
     let request = Request::of("ListBackups", &json!({}));
     let started = Instant::now();
@@ -124,11 +124,11 @@ fn policy_denials_and_expired_tokens_are_authorization_problems() {
     let denied = "User: arn:aws:iam::111122223333:user/x is not authorized to perform: dynamodb:CreateTable on \
                   resource: arn:aws:dynamodb:eu-west-1:111122223333:table/ab because no identity-based policy \
                   allows the dynamodb:CreateTable action";
-    let by_the_organisation = "User: arn:aws:iam::111122223333:user/x is not authorized to perform: dynamodb:CreateBackup \
+    let denied_by_organisation = "User: arn:aws:iam::111122223333:user/x is not authorized to perform: dynamodb:CreateBackup \
                                because no service control policy allows the dynamodb:CreateBackup action";
     for (error, message) in [
         ("AccessDeniedException", denied),
-        ("AccessDeniedException", by_the_organisation),
+        ("AccessDeniedException", denied_by_organisation),
         (
             "ExpiredTokenException",
             "The security token included in the request is expired",
@@ -142,7 +142,7 @@ fn policy_denials_and_expired_tokens_are_authorization_problems() {
 }
 
 #[test]
-fn other_errors_are_passed_on() {
+fn other_errors_are_not_authorization_problems() {
     for (error, message) in [
         (
             "AccessDeniedException",
@@ -161,7 +161,7 @@ fn other_errors_are_passed_on() {
 
 #[test]
 fn account_throttles_differ_from_table_throttles() {
-    for (message, is_rate) in [
+    for (message, is_account_throttle) in [
         ("Rate exceeded", true),
         ("Rate of requests exceeds the allowed throughput.", true),
         (
@@ -174,6 +174,10 @@ fn account_throttles_differ_from_table_throttles() {
         ),
     ] {
         let throttle = error_response("ThrottlingException", message);
-        assert_eq!(is_rate_exceeded(&throttle), is_rate, "{message}");
+        assert_eq!(
+            is_rate_exceeded(&throttle),
+            is_account_throttle,
+            "{message}"
+        );
     }
 }

@@ -39,7 +39,7 @@ impl fmt::Debug for S3Client {
 }
 
 impl S3Client {
-    /// The S3 at this URL, as the run's own account.
+    /// A client for the S3 at this URL that signs with the primary credentials of `identities`.
     ///
     /// # Errors
     /// The URL is not a valid http or https URL.
@@ -127,8 +127,8 @@ impl S3Client {
             region: &self.region,
             credentials,
         };
-        let signed = body.as_deref().unwrap_or_default();
-        let headers = signer.headers(method, url.as_str(), &[], signed)?;
+        let payload = body.as_deref().unwrap_or_default();
+        let headers = signer.headers(method, url.as_str(), &[], payload)?;
         self.http
             .request_retried(method, url.as_str(), headers, body)
             .await

@@ -40,9 +40,9 @@ impl HttpService for Transport {
         let reads_an_object = request.method() == "GET" && request.uri().query().is_none();
         let (head, body) = self.send(request).await.map_err(http_error)?.into_parts();
         // Objects are streamed and may have any declared length. All other responses end up in memory.
-        let declared = head.headers.get("content-length");
-        let declared = declared.and_then(|length| length.to_str().ok()?.parse().ok());
-        let object_bytes = declared.filter(|_| reads_an_object && head.status.is_success());
+        let content_length = head.headers.get("content-length");
+        let content_length = content_length.and_then(|length| length.to_str().ok()?.parse().ok());
+        let object_bytes = content_length.filter(|_| reads_an_object && head.status.is_success());
         let chunks = self.chunks(body, object_bytes.unwrap_or(BODY_BYTES_MAX));
         // Fused, because `object_store` polls an empty body again after its end.
         let frames = chunks.map_ok(Frame::data).map_err(http_error).fuse();
@@ -65,13 +65,13 @@ mod tests {
     use super::*;
 
     /// Sends a GET to a server that writes these bytes and then stalls.
-    async fn get(written: &'static [u8], stall_max: Duration) -> Result<Vec<u8>, HttpError> {
+    async fn get(response_bytes: &'static [u8], stall_max: Duration) -> Result<Vec<u8>, HttpError> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let endpoint = tokio::spawn(async move {
             let (mut stream, _) = listener.accept().await.unwrap();
             stream.read_u8().await.unwrap();
-            stream.write_all(written).await.unwrap();
+            stream.write_all(response_bytes).await.unwrap();
             std::future::pending::<()>().await;
         });
         let http = Transport::new(stall_max);
@@ -87,12 +87,12 @@ mod tests {
 
     #[tokio::test]
     async fn an_endless_answer_is_rejected_for_its_size() {
-        let written = [
+        let response_bytes = [
             b"HTTP/1.1 200 OK\r\n\r\n".to_vec(),
             vec![0; BODY_BYTES_MAX + 1],
         ]
         .concat();
-        let error = get(written.leak(), Duration::from_secs(60))
+        let error = get(response_bytes.leak(), Duration::from_secs(60))
             .await
             .unwrap_err();
         assert_eq!(error.kind(), HttpErrorKind::Decode, "{error:?}");
@@ -100,11 +100,15 @@ mod tests {
 
     #[tokio::test]
     async fn a_stalled_endpoint_times_out() {
-        for written in ["", "HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nab"] {
-            let error = get(written.as_bytes(), Duration::from_millis(100))
+        for response_bytes in ["", "HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nab"] {
+            let error = get(response_bytes.as_bytes(), Duration::from_millis(100))
                 .await
                 .unwrap_err();
-            assert_eq!(error.kind(), HttpErrorKind::Timeout, "{written}: {error:?}");
+            assert_eq!(
+                error.kind(),
+                HttpErrorKind::Timeout,
+                "{response_bytes}: {error:?}"
+            );
         }
         let whole = b"HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nabcd";
         assert_eq!(get(whole, Duration::from_secs(60)).await.unwrap(), b"abcd");

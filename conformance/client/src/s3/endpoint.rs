@@ -1,8 +1,8 @@
 //! Streaming reads and writes of arbitrary keys at an S3 endpoint.
 //!
 //! An S3 key may have leading, trailing or doubled slashes; an `object_store` path may not. So everything before the last such
-//! slash is appended to the bucket's address, and only the rest is passed as a path. Listings get their leading slashes back;
-//! `object_store` rejects a listing that contains doubled ones.
+//! slash is appended to the bucket's address, and only the rest is passed as a path. In listings, `object_store` strips leading
+//! slashes, which this module restores, and rejects keys with doubled slashes.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -94,8 +94,8 @@ impl S3Endpoint {
             // Keys with a leading slash are in `all` already, but have lost the slash.
             for meta in list(&client, "/", None).await?.objects {
                 let (key, meta) = with_slash(meta);
-                let bare = meta.location.as_ref();
-                if let Some(index) = all.iter().position(|(key, _)| key == bare) {
+                let key_without_slash = meta.location.as_ref();
+                if let Some(index) = all.iter().position(|(key, _)| key == key_without_slash) {
                     all.swap_remove(index);
                 }
                 all.push((key, meta));
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_named_endpoint_wins_over_those_of_the_environment() {
+    fn an_explicit_endpoint_overrides_endpoints_from_the_environment() {
         let elsewhere = "http://127.0.0.1:1";
         let keys = [AmazonS3ConfigKey::Endpoint, AmazonS3ConfigKey::S3Endpoint];
         let environment = keys.iter().fold(AmazonS3Builder::new(), |builder, key| {
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_split_at_the_last_slash_that_no_path_can_hold() {
+    fn a_key_is_split_at_the_last_slash_that_a_path_cannot_represent() {
         for (key, expected) in [
             ("a", Some((None, "a"))),
             ("a/b.gz", Some((None, "a/b.gz"))),

@@ -25,7 +25,7 @@ pub enum KeyRoot {
 }
 
 impl KeyRoot {
-    /// The text between the start of a key and its path.
+    /// The prefix that turns a path into its S3 key.
     pub fn prefix(self) -> &'static str {
         match self {
             Self::Bucket => "",

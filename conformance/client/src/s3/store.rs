@@ -15,7 +15,7 @@ const RETRIES: usize = 4;
 /// No retry starts after this time, which allows one retry after a timeout.
 const RETRY_PERIOD: Duration = Duration::from_secs(45);
 
-/// Adds the shared transport, the retry policy and the endpoint (default: AWS) to credentials and a region.
+/// Adds the shared transport, the retry policy and the endpoint (default: AWS) to a builder that has credentials and a region.
 pub(super) fn configure(builder: AmazonS3Builder, endpoint: Option<&Url>) -> AmazonS3Builder {
     let retry = RetryConfig {
         max_retries: RETRIES,
@@ -72,6 +72,7 @@ pub(super) async fn list(
     Ok(all)
 }
 
+/// Wraps an error as a generic S3 error of `object_store`.
 pub(super) fn error(source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Error {
     Error::Generic {
         store: "S3",
