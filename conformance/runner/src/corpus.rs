@@ -30,7 +30,7 @@ pub struct Corpus {
     pub records: BTreeMap<String, Record>,
     /// Contradictions between records, by id.
     pub conflicts: BTreeMap<String, Conflict>,
-    /// The groups of requirements in which every observable one has a case, or a reason why not.
+    /// The requirement groups that are marked as fully covered: each observable requirement has a case or a stated exemption.
     pub complete: BTreeSet<String>,
 }
 
@@ -118,7 +118,7 @@ impl Corpus {
         Ok(corpus)
     }
 
-    /// How well the case's expectations are supported: best if it cites an observation that AWS has verified, else as well as its
+    /// The strength of the evidence for a case: the highest if it cites an observation that AWS has verified, else that of its
     /// first requirement.
     pub fn strength(&self, case: &Case) -> Strength {
         if self.is_verified_by_aws(case) {
@@ -129,7 +129,7 @@ impl Corpus {
             .map_or(Strength::Ambiguous, |clause| clause.strength)
     }
 
-    /// Whether a case rests on a record that AWS itself has verified.
+    /// Whether a case cites an observation of DynamoDB that AWS itself has verified.
     pub fn is_verified_by_aws(&self, case: &Case) -> bool {
         let mut records = case.records.iter().filter_map(|id| self.records.get(id));
         records.any(Record::is_verified_by_aws)

@@ -101,14 +101,15 @@ impl Expectations {
     }
 
     fn parse(display_path: &str, text: &str) -> Result<Self, CorpusError> {
+        // 1 is the newest format version.
         lookback_files::read(text, 1).map_err(|error| CorpusError::Malformed {
             path: display_path.to_owned(),
             reason: error.to_string(),
         })
     }
 
-    /// The listed ids that are not among `cases`, because they were renamed or removed. Users' own cases are exempt: their files
-    /// may just not be part of this run.
+    /// The case ids in this file that are not among `cases`, because they were renamed or removed. Users' own cases are exempt:
+    /// their files may just not be part of this run.
     pub fn unknown(&self, cases: &[Case]) -> Vec<&str> {
         let known: BTreeSet<&str> = cases.iter().map(|case| case.id.as_str()).collect();
         let ids = self.expectations.keys().map(String::as_str);
@@ -116,7 +117,7 @@ impl Expectations {
             .collect()
     }
 
-    /// The names of the targets that the corpus knows.
+    /// The names of the targets that have an expectation file in the corpus.
     ///
     /// # Errors
     /// The folder cannot be read.
@@ -140,7 +141,7 @@ impl Expectations {
     }
 
     /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its
-    /// verdict is unchanged.
+    /// verdict is unchanged. `prefix` starts the names of this run's resources, and is masked in generated reasons.
     pub fn update(&mut self, runs: &[CaseRun], cases: &[Case], prefix: &str, today: &str) {
         let previous_entries = self.expectations.clone();
         self.expectations
@@ -167,7 +168,7 @@ impl Expectations {
         }
     }
 
-    /// Lists a verdict as known, with the differences of its failure. A pass takes the case off the list.
+    /// Sets the expected verdict of a case, and the known differences of its failure. A pass removes the case from the file.
     pub fn list(&mut self, id: &str, expected: Expected, failure: Option<&Failure>) {
         match failure {
             Some(failure) => self
@@ -200,7 +201,7 @@ impl Expectations {
                 .is_none_or(has_only_known_differences)
     }
 
-    /// Whether a run had too little time for a step that is known to fail.
+    /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).
     fn timed_out_at_known_failure(&self, run: &CaseRun) -> bool {
         let reason = run.reason.as_deref().unwrap_or_default();
         run.is_cut_short()
@@ -212,7 +213,7 @@ impl Expectations {
 
     /// Records one result as expected.
     fn record_expected(&mut self, run: &CaseRun, prefix: &str) {
-        // Generated reasons start with a step and are refreshed; hand-written ones are kept.
+        // A generated reason starts with `steps/`, and is replaced if the differences have changed. A hand-written one is kept.
         let are_differences_unchanged = self.differences.contains_key(&run.id)
             && self.lists(&run.id, run.verdict, run.failure.as_ref());
         let is_kept = |known: &&Expected| {
@@ -224,14 +225,14 @@ impl Expectations {
         let known = self.expectations.get(&run.id).filter(is_kept).cloned();
         let expected = known.unwrap_or_else(|| Expected {
             verdict: run.verdict,
-            reason: reason(run, prefix),
+            reason: stable_reason(run, prefix),
         });
         self.list(&run.id, expected, run.failure.as_ref());
     }
 }
 
 /// A one-line reason that is the same in every run.
-fn reason(run: &CaseRun, prefix: &str) -> String {
+fn stable_reason(run: &CaseRun, prefix: &str) -> String {
     let text = match (&run.failure, &run.reason) {
         (Some(failure), _) => {
             let first = failure
@@ -247,7 +248,7 @@ fn reason(run: &CaseRun, prefix: &str) -> String {
     crate::pattern::difference::shortened(&without_run_prefix(&text, prefix), 300)
 }
 
-/// A text with the names of this run replaced: `lb-x1y2-17-music` becomes `${case}-music`.
+/// Replaces the run-specific prefix of resource names: `lb-x1y2-17-music` becomes `${case}-music`.
 fn without_run_prefix(text: &str, prefix: &str) -> String {
     let mut parts = text.split(prefix);
     let mut result = parts.next().unwrap_or_default().to_owned();

@@ -1,4 +1,4 @@
-//! A case as an AWS CLI script: to read, to change, and to run by hand against any endpoint.
+//! Renders a test case as an AWS CLI script that a user can read, change and run by hand against any endpoint.
 //!
 //! The script prints each answer, and has the expectations as comments. Requests that the AWS CLI cannot express, such as a wrong
 //! header or invalid JSON, are signed and sent by curl.
@@ -153,6 +153,7 @@ fn mentions_account_bindings(source: &Value) -> bool {
         .any(|name| crate::bind::mentions(source, name))
 }
 
+/// Sets the shell variables `partition` and `account`: from the ARN of `table`, or to defaults if the case has no table.
 fn write_account_bindings(script: &mut Script, table: Option<&String>) {
     match table {
         Some(table) => {

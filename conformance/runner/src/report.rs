@@ -40,7 +40,7 @@ pub use outcome::Outcome;
 pub use crate::compat::About;
 
 /// Separates the profile from the tier in [`Report::profile`].
-const TIER_MARK: &str = ", tier ";
+const TIER_SEPARATOR: &str = ", tier ";
 
 /// A whole run.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -156,7 +156,8 @@ impl Report {
         )
     }
 
-    /// Like [`Self::new`], but counts only differences as severe as the policy requires. Conformance levels always count all.
+    /// Like [`Self::new`], but ignores differences that are less severe than the policy requires. Conformance levels are computed
+    /// without that filter.
     pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, info: RunInfo) -> Self {
         let reports = |policy: &Policy| -> Vec<CaseReport> {
             runs.iter()
@@ -173,7 +174,7 @@ impl Report {
                 });
                 (
                     LevelReport::all(corpus, &all_tier_reports),
-                    format!("{}{TIER_MARK}{}", info.profile, tier.word()),
+                    format!("{}{TIER_SEPARATOR}{}", info.profile, tier.word()),
                 )
             }
         };
@@ -208,14 +209,14 @@ impl Report {
         }
     }
 
-    /// The status of its [`Outcome`]. 0: nothing unexpected, 1: unexpected verdicts, 3: not judged.
+    /// The process exit status for this run's [`Outcome`]. 0: nothing unexpected, 1: unexpected verdicts, 3: inconclusive.
     pub fn exit_status(&self) -> u8 {
         Outcome::of(self).status
     }
 
     /// The least severe kind of difference (data, behaviour or wording) that counted in this run.
     pub fn tier(&self) -> Tier {
-        let parts = self.profile.split_once(TIER_MARK);
+        let parts = self.profile.split_once(TIER_SEPARATOR);
         parts
             .and_then(|(_, tier)| tier.parse().ok())
             .unwrap_or_default()
@@ -228,7 +229,7 @@ impl CaseReport {
         self.failure.as_ref().map(Tier::of_failure)
     }
 
-    /// The first part of the id.
+    /// The feature area of the case, such as `restore`: the first part of its id.
     pub fn capability(&self) -> &str {
         self.id.split('/').next().unwrap_or_default()
     }
@@ -238,32 +239,32 @@ fn case_report(
     corpus: &Corpus,
     run: &CaseRun,
     policy: &Policy,
-    repeat: &str,
+    repeat_command: &str,
 ) -> Option<CaseReport> {
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
     let (rules, case_evidence) = (&policy.rules, policy.case_evidence.get(&run.id)?);
     let standing = policy.standing(run);
-    let known = rules.known(&run.id).zip(run.failure.as_ref());
+    let known = rules.known_differences(&run.id).zip(run.failure.as_ref());
     let changes = known.map(|(known, failure)| known.compare(failure, policy.tier).1.join("\n"));
     let changes = changes
         .filter(|it| !it.is_empty())
         .map(|it| format!("the known failure has changed\n{it}"));
     let run = policy.restricted_to_tiers(run);
-    let (strength, id) = case_evidence
+    let (strength, clause_id) = case_evidence
         .stronger_clause_for_failure(run.failure.as_ref())
         .unwrap_or((case_evidence.case_strength, case.clause()));
-    let clause = corpus.clauses.get(id);
+    let clause = corpus.clauses.get(clause_id);
     Some(CaseReport {
         title: case.title.clone(),
-        clause: id.to_owned(),
+        clause: clause_id.to_owned(),
         statement: clause
             .map(|clause| clause.statement.clone())
             .unwrap_or_default(),
         strength,
-        evidence: evidence::citation_lines(corpus, id, &case.records),
+        evidence: evidence::citation_lines(corpus, clause_id, &case.records),
         standing,
         expected: rules.reason(&run.id).map(str::to_owned),
-        repeat: format!("{repeat} --case {}", run.id),
+        repeat: format!("{repeat_command} --case {}", run.id),
         id: run.id,
         verdict: run.verdict,
         reason: run.reason.or(changes),

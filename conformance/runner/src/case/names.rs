@@ -8,7 +8,7 @@ use super::Case;
 use super::walk::Problem;
 use crate::bind::text::{Piece, pieces};
 
-/// The predefined names.
+/// The variables that every case can use without binding them.
 pub const ALWAYS: [&str; 7] = [
     "case",
     "account",
@@ -22,7 +22,7 @@ pub const ALWAYS: [&str; 7] = [
 /// Each table that is created before the first step also defines these variables, as in `${music.arn}`.
 pub const TABLE_MEMBERS: [&str; 3] = ["arn", "id", "created"];
 
-/// The members of a step in which no names are substituted. `do` is visited separately.
+/// The JSON members of a step in which `${name}` is not substituted. `do`, the body of a loop, is visited separately.
 const LITERAL_MEMBERS: [&str; 10] = [
     "as_input",
     "becomes",
@@ -60,18 +60,18 @@ pub fn unbound(case: &Case) -> Vec<Problem> {
     checker.problems
 }
 
-/// Visits a case in execution order.
+/// Visits a case in execution order, and reports each variable that is used before it is bound.
 struct BindingChecker {
     bound: BTreeSet<String>,
     problems: Vec<Problem>,
 }
 
 impl BindingChecker {
-    fn visit_steps(&mut self, at: &str, steps: Option<&Value>) {
+    fn visit_steps(&mut self, pointer: &str, steps: Option<&Value>) {
         let steps = steps.and_then(Value::as_array).into_iter().flatten();
         for (index, step) in steps.enumerate() {
-            let step_pointer = format!("{at}/{index}");
-            // Values of one `let` may build on each other.
+            let step_pointer = format!("{pointer}/{index}");
+            // Declared first, because the values of one `let` step may refer to each other.
             self.declare(step.get("let"));
             for (member, value) in step.as_object().into_iter().flatten() {
                 if !LITERAL_MEMBERS.contains(&member.as_str()) {
@@ -89,26 +89,26 @@ impl BindingChecker {
         self.bound.extend(names.map(|(name, _)| name.clone()));
     }
 
-    fn visit_value(&mut self, at: &str, value: &Value) {
+    fn visit_value(&mut self, pointer: &str, value: &Value) {
         match value {
-            Value::String(text) => self.visit_text(at, text),
+            Value::String(text) => self.visit_text(pointer, text),
             Value::Array(values) => {
                 for (index, value) in values.iter().enumerate() {
-                    self.visit_value(&format!("{at}/{index}"), value);
+                    self.visit_value(&format!("{pointer}/{index}"), value);
                 }
             }
             Value::Object(members) => {
                 for (name, value) in members {
-                    self.visit_text(at, name);
+                    self.visit_text(pointer, name);
                     let name = name.replace('~', "~0").replace('/', "~1");
-                    self.visit_value(&format!("{at}/{name}"), value);
+                    self.visit_value(&format!("{pointer}/{name}"), value);
                 }
             }
             _ => {}
         }
     }
 
-    fn visit_text(&mut self, at: &str, text: &str) {
+    fn visit_text(&mut self, pointer: &str, text: &str) {
         for piece in pieces(text) {
             let Piece::Name(name) = piece else { continue };
             let computed = name.starts_with("repeat:") || name.starts_with("base64:");
@@ -117,7 +117,7 @@ impl BindingChecker {
             }
             let bound: Vec<&str> = self.bound.iter().map(String::as_str).collect();
             self.problems.push(Problem::new(
-                at,
+                pointer,
                 format!("nothing binds ${{{name}}} before this step"),
                 format!(
                     "bind it in an earlier step, or use one of: {}",

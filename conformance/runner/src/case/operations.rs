@@ -4,7 +4,7 @@ pub use lookback_protocol::wire::{
     OPERATION_NAMES as OPERATIONS, is_known_operation_name as is_known,
 };
 
-/// The operation that was probably meant.
+/// The known operation whose name is most similar to `name`, as a suggestion for a typo.
 pub fn nearest(name: &str) -> &'static str {
     OPERATIONS
         .into_iter()

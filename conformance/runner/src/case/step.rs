@@ -207,20 +207,20 @@ pub struct EachStep {
 }
 
 impl EachStep {
-    /// How often the steps are run.
+    /// The number of iterations: the length of the shortest list of values.
     pub fn rounds(&self) -> usize {
         self.each.values().map(Vec::len).min().unwrap_or(0)
     }
 }
 
-/// The verbs, in the order in which an error lists them.
+/// The JSON members that determine the kind of a step, in the order in which an error message lists them.
 pub const VERBS: [&str; 11] = [
     "call", "wait_s", "table", "items", "pages", "put", "objects", "object", "export", "let",
     "each",
 ];
 
 impl Step {
-    /// The verb that this step has.
+    /// The JSON member that determines the kind of this step, such as `call`.
     pub fn verb(&self) -> &'static str {
         match self {
             Self::Call(_) => "call",
@@ -237,7 +237,7 @@ impl Step {
         }
     }
 
-    /// The step in a few words: the verb and what it is about.
+    /// A short description for reports, such as `CreateBackup` or `wait 5 s`.
     pub fn label(&self) -> String {
         match self {
             Self::Call(step) => step.call.clone(),

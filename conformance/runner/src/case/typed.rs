@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 use super::{Case, Step, generated};
 
-/// The attributes without a type in the tables and `items` steps of a case.
+/// The names of attributes that lack a type descriptor, such as `S`, in the initial tables and `items` steps of a case.
 pub(super) fn untyped(case: &Case) -> Vec<&str> {
     let mut found: Vec<&str> = case
         .tables
@@ -17,8 +17,8 @@ pub(super) fn untyped(case: &Case) -> Vec<&str> {
     found
 }
 
-fn collect_untyped<'c>(list: &'c [Step], found: &mut Vec<&'c str>) {
-    for step in list {
+fn collect_untyped<'c>(steps: &'c [Step], found: &mut Vec<&'c str>) {
+    for step in steps {
         match step {
             Step::Items(step) if generated::data_reference(step.are.as_ref()).is_none() => {
                 let lists = [&step.are, &step.contain, &step.lack];
@@ -40,7 +40,7 @@ fn untyped_attributes(item: &Map<String, Value>) -> impl Iterator<Item = &str> {
     untyped.map(|(name, _)| name.as_str())
 }
 
-/// Bindings and pattern operators are accepted, because their value is not known yet.
+/// Whether a value has a type descriptor. `${name}` variables and `$` operators are accepted: their value is not known yet.
 fn is_typed(value: &Value) -> bool {
     match value {
         Value::Object(members) => members.keys().all(|name| {

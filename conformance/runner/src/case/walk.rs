@@ -68,9 +68,10 @@ pub fn step_at(pointer: &str, value: Value) -> Result<Step, Problem> {
     }
 }
 
+/// Deserialises an `each` step (a loop). Its body is parsed separately, so that errors point into the nested steps.
 fn each_at(pointer: &str, mut value: Value) -> Result<EachStep, Problem> {
-    let inner = match value.get_mut("do").map(Value::take) {
-        Some(Value::Array(inner)) => inner,
+    let body = match value.get_mut("do").map(Value::take) {
+        Some(Value::Array(body)) => body,
         _ => {
             return Err(Problem::new(
                 pointer,
@@ -83,7 +84,7 @@ fn each_at(pointer: &str, mut value: Value) -> Result<EachStep, Problem> {
         members.insert("do".to_owned(), Value::Array(Vec::new()));
     }
     let mut each: EachStep = deserialize_at(pointer, value)?;
-    each.steps = steps_at(&format!("{pointer}/do"), inner)?;
+    each.steps = steps_at(&format!("{pointer}/do"), body)?;
     Ok(each)
 }
 
@@ -100,6 +101,7 @@ pub fn steps_at(pointer: &str, values: Vec<Value>) -> Result<Vec<Step>, Problem>
 pub fn deserialize_at<T: DeserializeOwned>(pointer: &str, value: Value) -> Result<T, Problem> {
     serde_json::from_value(value).map_err(|error| {
         let text = error.to_string();
+        // Serde gives no path to the unknown member. The pointer `a//b` means the first member `b` anywhere below `a`.
         let member = text
             .strip_prefix("unknown field `")
             .and_then(|rest| rest.split('`').next())

@@ -138,7 +138,8 @@ impl ExpectationFile {
         self.known.as_ref()
     }
 
-    /// Records the results if the file was opened for update, and returns a line for the user.
+    /// Records the results if the file was opened for update, and returns a line for the user. `versions` are the target's
+    /// software versions, and `prefix` starts the names of this run's resources.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -165,7 +166,7 @@ impl ExpectationFile {
         ))
     }
 
-    /// A warning about failures that are listed without their differences; empty if there are none.
+    /// A warning about cases that the file lists as failing without saying how they fail; empty if there are none.
     pub fn missing_differences_warning(&self, runs: &[CaseRun]) -> String {
         let Some(known) = &self.known else {
             return String::new();
@@ -221,8 +222,8 @@ mod tests {
     fn checking_for_writability_creates_no_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("new/lookback.json");
-        let expected = open_file(&path, true).unwrap();
-        assert_eq!(expected.known.unwrap().target, "lookback");
+        let file = open_file(&path, true).unwrap();
+        assert_eq!(file.known.unwrap().target, "lookback");
         assert!(!path.exists());
         let error = open_file(&path, false).unwrap_err();
         assert!(

@@ -1,7 +1,5 @@
 //! Divides a run between two embedded servers. Cases that share a movable (simulated) clock run one at a time, which would leave
 //! a core idle.
-//!
-//! A *lane* is one of the two sequences of cases that run in parallel, each on its own server.
 
 use std::sync::Arc;
 
@@ -17,30 +15,30 @@ const BULK_COST: usize = 100;
 /// The relative running time of a case with other generated data.
 const GENERATED_COST: usize = 35;
 
-/// Runs about half of the cases on `first`, an embedded server, and the others in parallel on a second thread, on further
+/// Runs about half of the cases on `first_server`, and the others in parallel on a second thread, on further embedded
 /// servers with these `settings`. The results are sorted by id.
 ///
 /// # Errors
 /// A server does not start, or stops answering.
 pub async fn run_in_two_lanes(
-    first: Arc<dyn Target>,
+    first_server: Arc<dyn Target>,
     settings: Settings,
     cases: &[&Case],
     options: &Options,
     mut on_result: impl FnMut(&CaseRun),
 ) -> Result<Vec<CaseRun>, TargetLost> {
     let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
-    // The receiver outlives both lanes.
+    // The receiver outlives both senders.
     let send_result = move |run: &CaseRun| drop(sender.send(run.clone()));
-    let [first_lane, second_lane] = divide(cases);
-    let second_lane: Vec<Case> = second_lane.into_iter().cloned().collect();
-    let second = tokio::task::spawn_blocking({
+    let [first_cases, second_cases] = divide(cases);
+    let second_cases: Vec<Case> = second_cases.into_iter().cloned().collect();
+    let second_thread = tokio::task::spawn_blocking({
         let (identities, options, send_result) = (
-            first.describe().identities.clone(),
+            first_server.describe().identities.clone(),
             options.clone(),
             send_result.clone(),
         );
-        move || run_second_lane(&settings, &identities, &second_lane, &options, send_result)
+        move || run_on_fresh_servers(&settings, &identities, &second_cases, &options, send_result)
     });
     let progress = async {
         while let Some(run) = finished.recv().await {
@@ -48,8 +46,14 @@ pub async fn run_in_two_lanes(
         }
     };
     let (runs, second_runs, ()) = tokio::join!(
-        run_many(|| first.clone(), &first_lane, 1, options, send_result),
-        second,
+        run_many(
+            || first_server.clone(),
+            &first_cases,
+            1,
+            options,
+            send_result
+        ),
+        second_thread,
         progress
     );
     let mut runs = runs?;
@@ -60,17 +64,17 @@ pub async fn run_in_two_lanes(
 
 /// Divides the cases into two lists of about equal running time.
 ///
-/// All cases with bulk data go to the second list. They then never overlap, and reuse one thread's freed memory.
+/// All cases with bulk data go to the second list, so that no two of them run at once and each reuses the memory of the last.
 fn divide<'a>(cases: &[&'a Case]) -> [Vec<&'a Case>; 2] {
     let (mut second, rest): (Vec<&Case>, Vec<&Case>) =
         cases.iter().partition(|case| case.has_bulk_data());
     let (mut first, mut first_cost, mut second_cost) = (Vec::new(), 0, second.len() * BULK_COST);
     for case in rest {
-        let (lane, cost) = match first_cost <= second_cost {
+        let (list, cost) = match first_cost <= second_cost {
             true => (&mut first, &mut first_cost),
             false => (&mut second, &mut second_cost),
         };
-        lane.push(case);
+        list.push(case);
         *cost += if case.has_generated_data() {
             GENERATED_COST
         } else {
@@ -80,9 +84,9 @@ fn divide<'a>(cases: &[&'a Case]) -> [Vec<&'a Case>; 2] {
     [first, second]
 }
 
-/// Runs cases one at a time on the current thread. Each bulk case gets a fresh server, because a server keeps the items of a
-/// deleted table in its SYSTEM backup.
-fn run_second_lane(
+/// Runs cases one at a time on the current thread. The server is replaced after each case with bulk data, to free memory: it
+/// keeps the items of a deleted table in a SYSTEM backup.
+fn run_on_fresh_servers(
     settings: &Settings,
     identities: &Identities,
     cases: &[Case],

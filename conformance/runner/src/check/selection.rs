@@ -52,7 +52,8 @@ pub struct Selection {
     pub filters: Vec<String>,
     /// The conformance level that the case must belong to.
     pub level: Option<Level>,
-    /// The least severe tier of differences (data, behaviour or wording) that counts.
+    /// The least severe kind of difference (data, behaviour or wording) that counts. Cases that check only less severe kinds
+    /// are excluded.
     pub tier: Tier,
 }
 

@@ -10,12 +10,12 @@ pub use crate::compat::How;
 pub struct Clause {
     /// `<GROUP>-<NNN>`.
     pub id: String,
-    /// The group, as its file names it.
+    /// The name of the group of related clauses, taken from the file that holds this clause.
     #[serde(skip)]
     pub group: String,
     /// What a conforming service does.
     pub statement: String,
-    /// Numbers, member names and wire texts.
+    /// Exact details that accompany the statement: numbers, JSON member names and message texts.
     #[serde(default)]
     pub facts: Option<String>,
     /// How well the sources support it.
@@ -45,7 +45,7 @@ pub enum ObservationDelay {
     Instant,
     /// After minutes.
     Minutes,
-    /// After days, or with a movable clock.
+    /// After days, unless the service has a simulated clock that can be advanced.
     Days,
     /// A client cannot observe it.
     Never,

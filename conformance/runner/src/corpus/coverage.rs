@@ -7,7 +7,7 @@ use comfy_table::{CellAlignment, Table, presets};
 use crate::case::lint;
 use crate::corpus::Corpus;
 
-/// Lists the clauses that have neither a case nor a reason for that, in the groups that are marked as complete.
+/// Lists the observable clauses that have neither a test case nor a stated exemption, in the groups marked as fully covered.
 pub fn open_clauses(corpus: &Corpus) -> String {
     let findings = lint::open_clauses(corpus);
     let mut text: String = findings
@@ -28,7 +28,7 @@ struct Row {
     clauses: usize,
     with_case: usize,
     verified_by_aws: usize,
-    /// Clauses that have no case and state a reason for that.
+    /// Clauses that state why they have no test case.
     exempted: usize,
     unobservable: usize,
 }

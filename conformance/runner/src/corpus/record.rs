@@ -5,10 +5,10 @@ use serde::Deserialize;
 /// An observation of real DynamoDB, which cases cite as evidence.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Record {
-    /// The number that cases cite.
+    /// The id by which cases cite it.
     pub id: String,
-    /// `W` verified by AWS, `L` probed live, `V` verified test, `A` test run against the service, `D` documentation, `?`
-    /// contested; several letters may be combined.
+    /// How the observation was obtained, as one or more letters: `W` verified by AWS, `L` probed live, `V` a test verified
+    /// against the service, `A` a test run against the service, `D` documentation, `?` contested.
     pub class: String,
     /// A description of the behaviour.
     pub fact: String,
@@ -33,7 +33,7 @@ impl Record {
 /// A contradiction between records, or with the documentation, and its resolution.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Conflict {
-    /// The id that cases cite, `C1`.
+    /// The id by which cases cite it, such as `C1`.
     pub id: String,
     /// What is contested.
     pub question: String,

@@ -1,7 +1,8 @@
 //! The known differences of a failing case, in a form that is the same in every run.
 //!
-//! An entry is `TIER | STEP | LOCATION` (the tier is the severity), with its maximum count. A wrong status adds
-//! the returned error type, and wrong items add a checksum of the difference, so that a new loss in the same step is a new entry.
+//! An entry is a text `TIER | STEP | LOCATION` (the tier is the severity), with the number of differences that it allows. For a
+//! wrong HTTP status, the location is followed by the returned error type. For wrong items, it is followed by a checksum of the
+//! difference, so that a new loss of data in the same step makes a new entry.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -51,7 +52,7 @@ pub(crate) fn mask_volatile(text: &str) -> String {
 #[serde(transparent)]
 pub struct KnownDifferences(BTreeMap<String, u64>);
 
-/// The parts of an entry.
+/// One known difference, parsed from its `TIER | STEP | LOCATION` text.
 pub(crate) struct Entry<'a> {
     /// The severity; `None` for a check that could not be made.
     pub tier: Option<Tier>,
@@ -82,8 +83,8 @@ impl KnownDifferences {
     pub(crate) fn of(failure: &Failure) -> Self {
         let mut entries = BTreeMap::new();
         for finding in finding::all(failure) {
-            // Whether a case can observe a short-lived status such as CREATING depends on timing, so that early end is not
-            // recorded. Items that were not compared because of it have their own entry.
+            // A case ends early if it misses a short-lived status such as CREATING. That depends on timing, so it is not
+            // recorded. Items that were not compared as a result have their own entry.
             if finding.early_end_verdict() == Some(Verdict::Unspecified) {
                 continue;
             }
@@ -125,17 +126,18 @@ impl KnownDifferences {
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.
     pub(crate) fn explains_timeout(&self, reason: &str) -> bool {
         let reason = mask_volatile(reason);
-        let is_named = |entry: Entry<'_>| {
+        let is_step_in_reason = |entry: Entry<'_>| {
             let suffix = entry
                 .recovery_path()
                 .map(RecoveryPath::suffix)
                 .unwrap_or_default();
             reason.contains(entry.step.trim_end_matches(&suffix))
         };
-        reason.starts_with(CUT_SHORT) && self.entries().any(is_named)
+        reason.starts_with(CUT_SHORT) && self.entries().any(is_step_in_reason)
     }
 
-    /// Whether a failure is the known one, ignoring differences less severe than `tier`. Also returns a line for each change.
+    /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is as
+    /// expected, and one line for each difference that is new or gone.
     pub(crate) fn compare(&self, failure: &Failure, tier: Tier) -> (Standing, Vec<String>) {
         let found = Self::of(failure);
         let findings = finding::all(failure);
@@ -189,17 +191,19 @@ impl KnownDifferences {
     fn may_vary(&self, entry: &Entry<'_>, findings: &[Finding<'_>]) -> bool {
         let is_in_body =
             |it: &Entry<'_>| it.tier > Some(Tier::Data) && it.location.starts_with('/');
-        let is_same_answer = |known: Entry<'_>| {
+        let is_known_in_same_response = |known: Entry<'_>| {
             is_in_body(&known) && known.step == entry.step && known.tier <= entry.tier
         };
-        let ended_early = |it: &Finding<'_>| {
+        let job_finished_before_first_poll = |it: &Finding<'_>| {
             it.expected == "\"IN_PROGRESS\"" && mask_volatile(it.step.trim()) == entry.step
         };
         is_in_body(entry)
-            && (self.entries().any(is_same_answer) || findings.iter().any(ended_early))
+            && (self.entries().any(is_known_in_same_response)
+                || findings.iter().any(job_finished_before_first_poll))
     }
 
-    /// Replaces the entries with those of a failure, but keeps entries that only a longer or slower run can observe.
+    /// Replaces the entries with those of a failure. If the run's time limit ended the case at a known failure, the earlier
+    /// entries are kept as well. Rounded counts, which depend on timing, never decrease.
     pub(crate) fn update(&mut self, failure: &Failure) {
         let mut found = Self::of(failure);
         for (text, count) in found
@@ -224,7 +228,10 @@ impl KnownDifferences {
 /// The entries that record a finding.
 fn entries_of(finding: &Finding<'_>) -> Vec<String> {
     if let Some(checksums) = appended_checksums(finding) {
-        return checksums.split(' ').map(|id| entry(finding, id)).collect();
+        return checksums
+            .split(' ')
+            .map(|checksum| entry(finding, checksum))
+            .collect();
     }
     let tier = finding.tier();
     let detail = match tier {
@@ -241,6 +248,7 @@ fn entries_of(finding: &Finding<'_>) -> Vec<String> {
     vec![entry(finding, &detail)]
 }
 
+/// Formats one entry. `detail` follows the location: an error type, a checksum, `all` if every item is wrong, or nothing.
 fn entry(finding: &Finding<'_>, detail: &str) -> String {
     let location = format!("{} {detail}", finding.wildcard_pointer()).replace('|', "!");
     mask_volatile(&format!(
@@ -251,13 +259,14 @@ fn entry(finding: &Finding<'_>, detail: &str) -> String {
     ))
 }
 
-/// Makes an expectation file record `difference` under the checksums of `canonical_forms`, whatever its own text is. They are
-/// appended to the text, because `triage` and `compare` have only the JSON report.
+/// Appends the checksums of `canonical_forms` to the text of `difference`. An expectation file then identifies the difference by
+/// those checksums, however it is worded. They go into the text because the `triage` and `compare` commands read only the JSON
+/// report.
 pub(crate) fn with_checksums(
     mut difference: Difference,
     canonical_forms: &[Difference],
 ) -> Difference {
-    let id = |it: &Difference| {
+    let checksum_of = |it: &Difference| {
         checksum(&Finding {
             step: "",
             location: &it.at,
@@ -265,7 +274,7 @@ pub(crate) fn with_checksums(
             got: &it.got,
         })
     };
-    let checksums: Vec<String> = canonical_forms.iter().map(id).collect();
+    let checksums: Vec<String> = canonical_forms.iter().map(checksum_of).collect();
     difference
         .got
         .push_str(&format!("{CHECKSUMS_START}{}]", checksums.join(" ")));
@@ -305,13 +314,14 @@ fn is_rounded(entry: &str, count: u64) -> bool {
 
 /// A checksum of the expected and the actual text. It ignores order, which is undefined in sets and scans.
 fn checksum(finding: &Finding<'_>) -> String {
-    // A truncated answer is omitted, because its remaining part depends on that order. So is the message of an error.
+    // A truncated answer is left out, because the order decides which part was kept. Of an error, only status and type count.
     let got = match finding.got {
         got if got.ends_with(" characters)") => "",
         got if got.starts_with("HTTP ") => finding.status_and_error(),
         got => got,
     };
-    // Names and times shift the point at which a long expectation was shortened.
+    // Only the first 150 bytes count: names and times vary in length, which shifts the point at which a long expected text was
+    // truncated.
     let expected = mask_volatile(finding.expected)
         .into_bytes()
         .into_iter()

@@ -37,7 +37,8 @@ impl Policy {
         }
     }
 
-    /// Decides which cases run a second time. With `confirm_all` there is no limit, for verdicts that are to be recorded.
+    /// Decides which cases run a second time to confirm an unexpected verdict. `confirm_all` lifts the limit on such reruns,
+    /// for a run whose verdicts will be written to the expectation file.
     pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
         // A run with an expectation file is typically a CI gate. The file cannot describe an intermittent failure, so such a run
         // repeats a case even if it returned wrong data.
@@ -59,7 +60,7 @@ impl Policy {
         }
     }
 
-    /// The result to report: differences outside the selected tiers are ignored, and the verdict is recomputed without them.
+    /// The result to report: the verdict is recomputed without the differences that are less severe than the policy's `tier`.
     pub(crate) fn restricted_to_tiers(&self, run: &CaseRun) -> CaseRun {
         let is_counted = |it: &finding::Finding<'_>| it.tier() <= Some(self.tier);
         match run
@@ -81,7 +82,7 @@ impl Policy {
     pub fn standing(&self, run: &CaseRun) -> Standing {
         let case_evidence = self.case_evidence.get(&run.id);
         let is_weak = case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
-        if self.rules.expected(&run.id) != Some(Verdict::Fail) {
+        if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
             return self.rules.standing_up_to_tier(
                 self.tier,
                 &self.restricted_to_tiers(run),
@@ -89,11 +90,13 @@ impl Policy {
             );
         }
         let is_in_scope = |tier: Option<Tier>| tier.is_some_and(|tier| tier <= self.tier);
-        let known = self.rules.known(&run.id);
-        let is_out_of_scope =
+        let known = self.rules.known_differences(&run.id);
+        let are_all_known_differences_ignored =
             known.is_some_and(|known| !known.entries().any(|it| is_in_scope(it.tier)));
         match run.verdict {
-            Verdict::Pass if is_out_of_scope && self.tier < Tier::Wording => Standing::Expected,
+            Verdict::Pass if are_all_known_differences_ignored && self.tier < Tier::Wording => {
+                Standing::Expected
+            }
             _ => self.rules.standing_up_to_tier(self.tier, run, is_weak),
         }
     }
@@ -101,8 +104,8 @@ impl Policy {
 
 fn has_returned_wrong_data(run: &CaseRun) -> bool {
     run.failure.as_ref().is_some_and(|failure| {
-        let was_accepted = failure.answer.iter().all(|it| it.starts_with("HTTP 200"));
-        was_accepted && Tier::of_failure(failure) == Tier::Data
+        let request_succeeded = failure.answer.iter().all(|it| it.starts_with("HTTP 200"));
+        request_succeeded && Tier::of_failure(failure) == Tier::Data
     })
 }
 
@@ -117,12 +120,15 @@ mod tests {
     fn server_errors_are_rerun_but_wrong_items_are_not() {
         let corpus = Corpus::load(&Source::BuiltIn).unwrap();
         let policy = Policy::new(&corpus, &Rules::default(), Tier::Wording);
-        let is_accepted = policy.into_rerun_policy(false).expects;
+        let needs_no_rerun = policy.into_rerun_policy(false).expects;
         for (answer, is_final) in [("HTTP 200 {}", true), ("HTTP 500", false)] {
             let difference = json!({ "at": "", "expected": "the item a", "got": "no items" });
             let failure = json!({ "step": "steps/4 items of t", "differences": [difference], "answer": answer });
             let run = json!({ "id": "restore/all-items", "verdict": "fail", "failure": failure, "took_s": 0 });
-            assert_eq!(is_accepted(&serde_json::from_value(run).unwrap()), is_final);
+            assert_eq!(
+                needs_no_rerun(&serde_json::from_value(run).unwrap()),
+                is_final
+            );
         }
     }
 }

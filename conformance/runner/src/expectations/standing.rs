@@ -25,9 +25,10 @@ pub enum Standing {
 /// The rules for comparing verdicts with expectations.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
-    /// The target's expectations, if it is a known one.
+    /// The target's expectation file (its known failures), if it has one.
     pub expectations: Option<Expectations>,
-    /// Whether an unsupported case is unexpected unless it is listed.
+    /// Whether a case that is unsupported, or never reaches the state that it tests, fails the run unless the expectation file
+    /// lists it.
     pub wants_everything: bool,
     /// Whether failures on weak evidence fail the run.
     pub strict: bool,
@@ -39,9 +40,9 @@ impl Rules {
         self.standing_up_to_tier(Tier::Wording, run, is_weak)
     }
 
-    /// Like [`Self::standing`], but ignores differences in tiers less important than `tier`.
+    /// Like [`Self::standing`], but ignores differences that are less severe than `tier`.
     pub(crate) fn standing_up_to_tier(&self, tier: Tier, run: &CaseRun, is_weak: bool) -> Standing {
-        if let Some((known, failure)) = self.known(&run.id).zip(run.failure.as_ref()) {
+        if let Some((known, failure)) = self.known_differences(&run.id).zip(run.failure.as_ref()) {
             return match known.compare(failure, tier).0 {
                 Standing::Unexpected if is_weak && !self.strict => Standing::Weak,
                 standing => standing,
@@ -53,6 +54,7 @@ impl Rules {
             .and_then(|file| file.expectations.get(&run.id));
         let expected_verdict = known.map_or(Verdict::Pass, |expected| expected.verdict);
         match (run.verdict, expected_verdict) {
+            // The case was listed only because an earlier run missed a short-lived status, such as CREATING.
             (Verdict::Pass, _)
                 if known.is_some_and(|known| known.reason.starts_with(STATUS_MISSED)) =>
             {
@@ -86,15 +88,15 @@ impl Rules {
         }
     }
 
-    /// The verdict that is listed for a case.
-    pub(crate) fn expected(&self, id: &str) -> Option<Verdict> {
+    /// The verdict that the expectation file lists for a case.
+    pub(crate) fn expected_verdict(&self, id: &str) -> Option<Verdict> {
         Some(self.expectations.as_ref()?.expectations.get(id)?.verdict)
     }
 
     /// What is known to differ in a case that is listed as failing.
-    pub(crate) fn known(&self, id: &str) -> Option<&super::KnownDifferences> {
+    pub(crate) fn known_differences(&self, id: &str) -> Option<&super::KnownDifferences> {
         let known = self.expectations.as_ref()?.differences.get(id);
-        known.filter(|_| self.expected(id) == Some(Verdict::Fail))
+        known.filter(|_| self.expected_verdict(id) == Some(Verdict::Fail))
     }
 
     /// Why a verdict other than a pass was expected.

@@ -1,3 +1,7 @@
+//! Tests of how results are compared with an expectation file, and of how that file is updated.
+//!
+//! The boolean argument of `Rules::standing` says whether the case rests on weak evidence.
+
 use std::collections::BTreeMap;
 
 use super::standing::Rules;
@@ -63,7 +67,7 @@ fn a_pass_of_a_listed_failure_is_unexpected() {
 }
 
 #[test]
-fn an_unlisted_unsupported_case_is_unexpected_only_for_a_known_target() {
+fn an_unlisted_unsupported_case_is_unexpected_only_with_an_expectation_file() {
     assert_eq!(
         rules_expecting(Verdict::Fail).standing(&run("a/c", Verdict::Unsupported), false),
         Standing::Unexpected
@@ -117,7 +121,7 @@ fn case(id: &str) -> crate::case::Case {
 }
 
 #[test]
-fn an_update_drops_passes_and_cases_that_are_gone() {
+fn an_update_drops_passes_and_cases_that_no_longer_exist() {
     let mut file = rules_expecting(Verdict::Fail).expectations.unwrap();
     file.expectations.insert(
         "gone/x".to_owned(),
@@ -151,7 +155,7 @@ fn an_update_keeps_hand_written_reasons() {
 }
 
 #[test]
-fn a_reason_is_the_same_in_every_run() {
+fn a_generated_reason_masks_the_run_specific_name_prefix() {
     let mut file = Expectations::default();
     file.update(
         &[run("a/b", Verdict::Fail)],

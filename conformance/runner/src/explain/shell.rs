@@ -12,7 +12,7 @@ use crate::bind::text::{Piece, pieces};
 
 /// The longest repeated text that is written out, in characters.
 const INLINE_CHARS_MAX: usize = 80;
-/// Marks a numeric binding whose enclosing quotes must be removed.
+/// A control character that is put around a numeric binding, so that its JSON quotes can be removed after serialisation.
 const UNQUOTE_MARK: char = '\u{1}';
 
 /// Tracks the numeric bindings, which are not quoted in JSON.
@@ -38,9 +38,9 @@ pub fn variable(name: &str) -> String {
         return "case_".to_owned();
     }
     name.chars()
-        .map(|letter| {
-            if letter.is_ascii_alphanumeric() {
-                letter
+        .map(|character| {
+            if character.is_ascii_alphanumeric() {
+                character
             } else {
                 '_'
             }
@@ -51,13 +51,13 @@ pub fn variable(name: &str) -> String {
 /// A JSON value as one shell word, with its bindings as shell variables: `'{"TableName":"'"$music"'"}'`.
 pub fn json_word(value: &Value, numeric_bindings: &NumericBindings) -> String {
     let marked = mark_numbers(value, numeric_bindings).to_string();
-    let open = format!("\"{}", escaped(UNQUOTE_MARK));
-    let close = format!("{}\"", escaped(UNQUOTE_MARK));
+    let open = format!("\"{}", json_escape(UNQUOTE_MARK));
+    let close = format!("{}\"", json_escape(UNQUOTE_MARK));
     text_word(&marked.replace(&open, "").replace(&close, ""))
 }
 
-fn escaped(letter: char) -> String {
-    format!("\\u{:04x}", u32::from(letter))
+fn json_escape(character: char) -> String {
+    format!("\\u{:04x}", u32::from(character))
 }
 
 /// Puts markers around each string that is exactly one numeric binding.
@@ -113,19 +113,19 @@ fn inline_value(name: &str) -> Option<String> {
     if let Some(text) = name.strip_prefix("base64:") {
         return Some(STANDARD.encode(text));
     }
-    let (text, count) = repeated(name)?;
+    let (text, count) = parse_repeat(name)?;
     (text.len() * count <= INLINE_CHARS_MAX).then(|| text.repeat(count))
 }
 
 /// Parses `repeat:TEXT:COUNT`.
-fn repeated(name: &str) -> Option<(&str, usize)> {
+fn parse_repeat(name: &str) -> Option<(&str, usize)> {
     let (text, count) = name.strip_prefix("repeat:")?.rsplit_once(':')?;
     Some((text, count.parse().ok()?))
 }
 
 /// The shell expression that yields the value of a binding.
 fn expansion(name: &str) -> String {
-    match repeated(name) {
+    match parse_repeat(name) {
         Some((text, count)) => format!("$(printf '{text}%.0s' $(seq {count}))"),
         None if name == "now" => "$(now)".to_owned(),
         None => format!("${{{}}}", variable(name)),

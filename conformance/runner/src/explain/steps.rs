@@ -49,7 +49,7 @@ impl Script {
                 Step::Call(step) => self.call(step, numeric_bindings),
                 Step::Wait(step) => {
                     self.comment(step.why.as_deref().unwrap_or_default());
-                    self.line(&format!("let_pass {}", quantity(&step.wait_s)));
+                    self.line(&format!("let_pass {}", quantity_word(&step.wait_s)));
                 }
                 Step::Table(step) => self.table(step),
                 Step::Items(step) => self.items(step),
@@ -89,22 +89,22 @@ impl Script {
 
     fn call(&mut self, step: &CallStep, numeric_bindings: &mut NumericBindings) {
         self.comment(step.note.as_deref().unwrap_or_default());
-        let command = command(step, numeric_bindings);
+        let command = call_command(step, numeric_bindings);
         match &step.until {
             Some(until) => {
                 self.comment_expectation("until", Some(until));
                 if let Some(always) = &step.always {
                     self.comment_expectation("always before that", Some(always));
                 }
-                let every = step
+                let interval_s = step
                     .every_s
                     .as_ref()
-                    .map_or_else(|| "1".to_owned(), quantity);
-                let within = step
+                    .map_or_else(|| "1".to_owned(), quantity_word);
+                let tries_max = step
                     .within_s
                     .as_ref()
-                    .map_or_else(|| "60".to_owned(), quantity);
-                self.line(&format!("for try in $(seq {within}); do"));
+                    .map_or_else(|| "60".to_owned(), quantity_word);
+                self.line(&format!("for try in $(seq {tries_max}); do"));
                 self.line(&format!("  answer=$({command} 2>&1)"));
                 let exit_condition = match (condition::for_expectation(until), &until.error) {
                     (Some(condition), _) => {
@@ -119,7 +119,7 @@ impl Script {
                     (None, None) => "jq -e . <<<\"$answer\" >/dev/null 2>&1".to_owned(),
                 };
                 self.line(&format!("  {exit_condition} && break"));
-                self.line(&format!("  let_pass {every}"));
+                self.line(&format!("  let_pass {interval_s}"));
                 self.line("done");
             }
             None if step.observe => {
@@ -155,12 +155,12 @@ impl Script {
 
     fn table(&mut self, step: &TableStep) {
         let name = text_word(&step.table);
-        let within = step
+        let tries_max = step
             .within_s
             .as_ref()
-            .map_or_else(|| "60".to_owned(), quantity);
+            .map_or_else(|| "60".to_owned(), quantity_word);
         self.comment(&format!("until the table is {}", step.becomes));
-        self.line(&format!("for try in $(seq {within}); do"));
+        self.line(&format!("for try in $(seq {tries_max}); do"));
         self.line(&format!("  status=$(call describe-table --table-name {name} --query Table.TableStatus --output text 2>&1)"));
         let stop_text = if step.becomes == "GONE" {
             "ResourceNotFoundException"
@@ -207,14 +207,14 @@ impl Script {
         let words: Vec<String> = lines
             .chain(step.text.iter().map(|text| text_word(text)))
             .collect();
-        let end = if step.text.is_some() { "" } else { "\\n" };
+        let terminator = if step.text.is_some() { "" } else { "\\n" };
         let compressor = match step.compress {
             None => "",
             Some(Compress::Gzip) => "gzip | ",
             Some(Compress::Zstd) => "zstd | ",
         };
         self.line(&format!(
-            "printf '%s{end}' {} | {compressor}s3 cp - s3://{}/{}",
+            "printf '%s{terminator}' {} | {compressor}s3 cp - s3://{}/{}",
             words.join(" "),
             text_word(&step.bucket),
             text_word(&step.put)
@@ -228,11 +228,11 @@ impl Script {
         self.comment_expectation("expect of the whole export", step.expect.as_ref());
         let arn = text_word(&step.export);
         self.comment("until it is COMPLETED");
-        let within = step
+        let tries_max = step
             .within_s
             .as_ref()
-            .map_or_else(|| "1800".to_owned(), quantity);
-        self.line(&format!("for try in $(seq {within}); do"));
+            .map_or_else(|| "1800".to_owned(), quantity_word);
+        self.line(&format!("for try in $(seq {tries_max}); do"));
         self.line(&format!("  status=$(call describe-export --export-arn {arn} --query ExportDescription.ExportStatus --output text)"));
         self.line("  [ \"$status\" = IN_PROGRESS ] || break");
         self.line("  let_pass 1");
@@ -323,7 +323,7 @@ impl Script {
                 self.line(&format!("subject={}", word(0)));
                 format!("${{subject%%{}*}}", word(1))
             }
-            // The functions over export records only feed expectations, which a script shows but does not check.
+            // The other functions compute expected export records. A script only shows expectations, so it needs no value.
             _ => {
                 self.comment(&format!("not computed by this script: {value}"));
                 "null".to_owned()
@@ -352,7 +352,7 @@ impl Script {
 }
 
 /// The AWS CLI or curl command of a `call` step.
-fn command(step: &CallStep, numeric_bindings: &NumericBindings) -> String {
+fn call_command(step: &CallStep, numeric_bindings: &NumericBindings) -> String {
     let body = json_word(&step.input, numeric_bindings);
     if let Some(raw) = &step.raw {
         return curl(step, raw, &body);
@@ -404,7 +404,8 @@ fn curl(step: &CallStep, raw: &Raw, body: &str) -> String {
     words.join(" ")
 }
 
-fn quantity(quantity: &Quantity) -> String {
+/// A number of seconds as one shell word: a literal or a variable.
+fn quantity_word(quantity: &Quantity) -> String {
     match quantity {
         Quantity::Number(number) => number.to_string(),
         Quantity::Binding(text) => text_word(text),

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::operator;
 use super::operators::NAMES;
 
-/// Whether every operator in `pattern` exists and has the argument it needs.
+/// Checks that every `$` operator in `pattern` exists and has a valid argument.
 ///
 /// # Errors
 /// The JSON pointer inside the pattern, and what is wrong there.
@@ -39,7 +39,7 @@ fn check_all(patterns: &[Value]) -> Result<(), (String, String)> {
 
 fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> {
     let error_here = |message: String| Err((String::new(), message));
-    let is_binding = argument.as_str().is_some_and(|text| text.starts_with("${"));
+    let is_variable = argument.as_str().is_some_and(|text| text.starts_with("${"));
     match (name, argument) {
         ("$any", Value::Bool(true)) | ("$item", Value::Object(_)) => Ok(()),
         ("$regex", Value::String(text)) => check_regex(text).or_else(error_here),
@@ -63,8 +63,8 @@ fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> 
         ("$members", Value::Array(names)) if names.iter().all(Value::is_string) => Ok(()),
         ("$length" | "$at_least" | "$at_most", Value::Number(_)) => Ok(()),
         ("$near", Value::Array(pair)) if pair.len() == 2 => Ok(()),
-        // The type of a bound value is known only at run time.
-        (known, _) if is_binding && (NAMES.contains(&known) || known == "$item") => Ok(()),
+        // The type of a `${name}` variable is known only at run time.
+        (known, _) if is_variable && (NAMES.contains(&known) || known == "$item") => Ok(()),
         (known, _) if NAMES.contains(&known) || known == "$item" => {
             error_here(format!("this is not a valid argument for {known}"))
         }

@@ -39,7 +39,7 @@ impl Difference {
         }
     }
 
-    /// Prepends `prefix` to the location.
+    /// Prepends `prefix` to the location, for a difference that was found in a nested value.
     #[must_use]
     pub fn below(mut self, prefix: &str) -> Self {
         self.at.insert_str(0, prefix);

@@ -13,6 +13,7 @@ enum Canonical {
     Text(String),
     Number(Number),
     Bytes(Vec<u8>),
+    /// The element type (`S`, `N` or `B`) and the sorted elements.
     Set(String, Vec<Canonical>),
     List(Vec<Canonical>),
     Map(Vec<(String, Canonical)>),
@@ -27,10 +28,10 @@ pub fn differs(expected: &Value, actual: &Value) -> Option<String> {
     let (Some(expected), Some(members)) = (expected.as_object(), actual.as_object()) else {
         return (expected != actual).then(|| shown(actual));
     };
-    let missing = expected
+    let first_mismatch = expected
         .iter()
         .find(|(name, value)| !members.get(*name).is_some_and(|other| equal(value, other)));
-    if let Some((name, _)) = missing {
+    if let Some((name, _)) = first_mismatch {
         let got = members
             .get(name)
             .map_or_else(|| "nothing".to_owned(), shown);
@@ -47,7 +48,7 @@ pub(crate) fn same(left: &Value, right: &Value) -> bool {
     differs(left, right).is_none()
 }
 
-/// Removes pairs of equal elements from two lists, and returns the rest of each.
+/// Pairs off equal elements of two lists. Returns the expected elements that are missing, and the found ones that are extra.
 pub(crate) fn unmatched(
     mut expected: Vec<Value>,
     mut found: Vec<Value>,
@@ -85,7 +86,7 @@ fn canonical(value: &Value) -> Canonical {
         ("S", Value::String(text)) => Some(Canonical::Text(text.clone())),
         ("N", Value::String(text)) => Number::parse(text).ok().map(Canonical::Number),
         ("B", Value::String(text)) => STANDARD.decode(text).ok().map(Canonical::Bytes),
-        ("BOOL", Value::Bool(truth)) => Some(Canonical::Bool(*truth)),
+        ("BOOL", Value::Bool(flag)) => Some(Canonical::Bool(*flag)),
         ("NULL", Value::Bool(_)) => Some(Canonical::Null),
         ("L", Value::Array(values)) => {
             Some(Canonical::List(values.iter().map(canonical).collect()))
@@ -98,13 +99,13 @@ fn canonical(value: &Value) -> Canonical {
         )),
         ("SS" | "NS" | "BS", Value::Array(values)) => {
             let kind = descriptor.get(..1).unwrap_or_default();
-            let wrap = |value: &Value| {
+            let canonical_element = |value: &Value| {
                 canonical(&Value::Object(Map::from_iter([(
                     kind.to_owned(),
                     value.clone(),
                 )])))
             };
-            let mut elements: Vec<Canonical> = values.iter().map(wrap).collect();
+            let mut elements: Vec<Canonical> = values.iter().map(canonical_element).collect();
             elements.sort();
             Some(Canonical::Set(kind.to_owned(), elements))
         }

@@ -81,8 +81,12 @@ pub(super) fn compare(
             .as_array()
             .is_some_and(|values| !values.iter().any(|value| matches(argument, Some(value)))),
         "$length" => length(value).is_some_and(|length| argument.as_f64() == Some(length as f64)),
-        "$at_least" => numbers(argument, value).is_some_and(|(bound, number)| number >= bound),
-        "$at_most" => numbers(argument, value).is_some_and(|(bound, number)| number <= bound),
+        "$at_least" => {
+            bound_and_number(argument, value).is_some_and(|(bound, number)| number >= bound)
+        }
+        "$at_most" => {
+            bound_and_number(argument, value).is_some_and(|(bound, number)| number <= bound)
+        }
         "$near" => is_near(argument, value),
         "$exactly" => return compare_exactly(argument, value, at, found),
         "$unordered" => return pairing::unordered(argument, value, at, found),
@@ -104,6 +108,7 @@ pub(super) fn compare(
     }
 }
 
+/// Says in words what an operator expects, for the message of a difference.
 fn describe(name: &str, argument: &Value) -> String {
     match name {
         "$any" => "something".to_owned(),
@@ -125,6 +130,7 @@ fn describe(name: &str, argument: &Value) -> String {
     }
 }
 
+/// The elements of an array argument; none if the argument is not an array.
 pub(super) fn elements(argument: &Value) -> impl Iterator<Item = &Value> {
     argument
         .as_array()
@@ -185,7 +191,7 @@ fn length(value: &Value) -> Option<usize> {
         .or_else(|| value.as_str().map(|text| text.chars().count()))
 }
 
-fn numbers(argument: &Value, value: &Value) -> Option<(f64, f64)> {
+fn bound_and_number(argument: &Value, value: &Value) -> Option<(f64, f64)> {
     argument.as_f64().zip(value.as_f64())
 }
 

@@ -13,8 +13,8 @@ pub(super) fn unordered(argument: &Value, value: &Value, at: &str, found: &mut V
     };
     let patterns: Vec<&Value> = elements(argument).collect();
     let pairs = maximum_matching(&patterns, values);
-    for (pattern, partner) in patterns.iter().zip(&pairs) {
-        if partner.is_none() {
+    for (pattern, element_index) in patterns.iter().zip(&pairs) {
+        if element_index.is_none() {
             found.push(Difference::words(
                 at,
                 format!("an element {}", shown(pattern)),
@@ -54,7 +54,7 @@ pub(super) fn contains(argument: &Value, value: &Value, at: &str, found: &mut Ve
 /// A maximum bipartite matching: for each pattern, the index of its element.
 ///
 /// Taking the first element that matches is not enough: a loose pattern would take the only element that
-/// a strict one matches. Augmenting paths, at most patterns times elements steps for each pattern.
+/// a strict one matches. This uses augmenting paths, in O(patterns * elements) steps for each pattern.
 fn maximum_matching(patterns: &[&Value], values: &[Value]) -> Vec<Option<usize>> {
     let candidates: Vec<Vec<usize>> = patterns
         .iter()
@@ -64,29 +64,29 @@ fn maximum_matching(patterns: &[&Value], values: &[Value]) -> Vec<Option<usize>>
                 .collect()
         })
         .collect();
-    let mut owner: Vec<Option<usize>> = vec![None; values.len()];
+    let mut pattern_by_element: Vec<Option<usize>> = vec![None; values.len()];
     for pattern in 0..patterns.len() {
         augment(
             pattern,
             &candidates,
-            &mut owner,
+            &mut pattern_by_element,
             &mut vec![false; values.len()],
         );
     }
     (0..patterns.len())
         .map(|pattern| {
-            owner
+            pattern_by_element
                 .iter()
-                .position(|current_owner| *current_owner == Some(pattern))
+                .position(|assigned_pattern| *assigned_pattern == Some(pattern))
         })
         .collect()
 }
 
-/// Tries to assign an element to `pattern` along an augmenting path. `owner` holds the pattern assigned to each element.
+/// Tries to assign an element to `pattern` along an augmenting path. `candidates` holds the elements that each pattern matches.
 fn augment(
     pattern: usize,
     candidates: &[Vec<usize>],
-    owner: &mut [Option<usize>],
+    pattern_by_element: &mut [Option<usize>],
     visited: &mut [bool],
 ) -> bool {
     for &index in candidates
@@ -98,9 +98,11 @@ fn augment(
             Some(is_visited) if !*is_visited => *is_visited = true,
             _ => continue,
         }
-        let current_owner = owner.get(index).copied().flatten();
-        if current_owner.is_none_or(|other| augment(other, candidates, owner, visited)) {
-            if let Some(slot) = owner.get_mut(index) {
+        let assigned_pattern = pattern_by_element.get(index).copied().flatten();
+        if assigned_pattern
+            .is_none_or(|other| augment(other, candidates, pattern_by_element, visited))
+        {
+            if let Some(slot) = pattern_by_element.get_mut(index) {
                 *slot = Some(pattern);
             }
             return true;

@@ -47,7 +47,7 @@ fn null_is_not_absence() {
 }
 
 #[test]
-fn any_matches_a_present_value() {
+fn the_any_operator_matches_any_present_value() {
     assert!(matches(
         &json!({ "a": { "$any": true } }),
         Some(&json!({ "a": null }))
@@ -59,7 +59,7 @@ fn any_matches_a_present_value() {
 }
 
 #[test]
-fn not_any_matches_an_absent_value() {
+fn a_negated_any_operator_matches_an_absent_value() {
     let pattern = json!({ "a": { "$not": { "$any": true } } });
     assert!(matches(&pattern, Some(&json!({}))));
     assert_eq!(
@@ -69,7 +69,7 @@ fn not_any_matches_an_absent_value() {
 }
 
 #[test]
-fn types_are_distinguished() {
+fn the_type_operator_distinguishes_json_types() {
     for (kind, value) in [
         ("string", json!("")),
         ("number", json!(1.5)),
@@ -109,7 +109,7 @@ fn logical_operators_combine_patterns() {
 }
 
 #[test]
-fn exactly_rejects_an_extra_member() {
+fn the_exactly_operator_rejects_an_extra_member() {
     assert_eq!(
         messages(json!({ "$exactly": { "a": 1 } }), json!({ "a": 1, "b": 2 })),
         ["at /b: expected no such member, got 2"]
@@ -117,7 +117,7 @@ fn exactly_rejects_an_extra_member() {
 }
 
 #[test]
-fn members_are_compared_as_a_set() {
+fn the_members_operator_compares_member_names_as_a_set() {
     assert!(matches(
         &json!({ "$members": ["b", "a"] }),
         Some(&json!({ "a": 1, "b": 2 }))
@@ -129,7 +129,7 @@ fn members_are_compared_as_a_set() {
 }
 
 #[test]
-fn unordered_finds_a_pairing_where_greedy_matching_fails() {
+fn the_unordered_operator_finds_a_pairing_where_greedy_matching_fails() {
     let pattern = json!({ "$unordered": [{ "$type": "number" }, 1] });
     assert!(matches(&pattern, Some(&json!([1, 2]))));
     assert!(!matches(&pattern, Some(&json!([1]))));
@@ -168,7 +168,7 @@ fn length_at_least_and_near_operators_check_their_bounds() {
 }
 
 #[test]
-fn an_item_is_equal_by_value() {
+fn the_item_operator_compares_numbers_by_value_and_rejects_extra_attributes() {
     let pattern = json!({ "$item": { "n": { "N": "1.0" } } });
     assert!(matches(&pattern, Some(&json!({ "n": { "N": "1" } }))));
     assert!(!matches(
@@ -178,7 +178,7 @@ fn an_item_is_equal_by_value() {
 }
 
 #[test]
-fn an_invalid_operator_is_located() {
+fn an_invalid_operator_is_reported_with_its_json_pointer() {
     assert_eq!(
         check(&json!({ "a": [{ "$regx": "x" }] })).unwrap_err().0,
         "/a/0/$regx"

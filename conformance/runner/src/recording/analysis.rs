@@ -1,7 +1,8 @@
 //! Analyses a recording. Finds responses that differ from the reference model's, and collects the responses in *unspecified*
 //! cases, whose correct result is not yet known.
 //!
-//! The case runs on the model, and the last answers of each step are compared, including what the case does not check.
+//! Each case is run again on the model. The last response of each step is compared with the recorded one in full, including the
+//! parts that the case does not check.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -19,8 +20,8 @@ use crate::target::model::Model;
 const DISPLAYED_CHARS_MAX: usize = 240;
 /// Larger answers hold generated data, which the case itself compares.
 const COMPARED_BYTES_MAX: usize = 16 << 10;
-/// The endings of members whose values differ between two runs on one service.
-const VOLATILE_MEMBERS: [&str; 9] = [
+/// Name suffixes of the JSON members whose values differ between two runs on one service.
+const VOLATILE_MEMBER_SUFFIXES: [&str; 9] = [
     "Time",
     "Bytes",
     "ItemCount",
@@ -46,9 +47,9 @@ pub(super) struct CaseAnalysis {
     model_differences: BTreeSet<String>,
     /// Whether any answer was compared with the model's.
     is_compared_with_model: bool,
-    /// The service's answers, if the case is unspecified (the right answer is unknown) and reached the step in question.
+    /// The service's answers, if the case is unspecified (the right answer is unknown) and ran up to its last step.
     unspecified_case_answers: Vec<String>,
-    /// The reason why an unspecified case ended before the step in question.
+    /// The reason why an unspecified case ended before its last step.
     early_stop_reason: Option<String>,
 }
 
@@ -108,10 +109,10 @@ impl CaseAnalysis {
             ..Options::new()
         };
         drop(run_on_tape(&tape.wrap_target(&model), case, &options, &tape).await);
-        let modelled = tape.into_events();
-        let modelled = last_answers(&modelled);
+        let model_events = tape.into_events();
+        let model_answers = last_answers(&model_events);
         for (key, (request, answer)) in last_answers(recorded) {
-            if let Some((_, expected)) = modelled.get(&key) {
+            if let Some((_, expected)) = model_answers.get(&key) {
                 analysis.is_compared_with_model = true;
                 analysis
                     .model_differences
@@ -143,6 +144,7 @@ fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&Sent, &Received)> 
 /// The values at each path of an answer, regardless of the order of lists.
 type ValuesByPath = BTreeMap<String, BTreeSet<String>>;
 
+/// Collects the leaf values of `value` by path. Resource names in a path become `~`, and volatile values are masked.
 fn flatten(path: &str, value: &Value, members: &mut ValuesByPath) {
     match value {
         Value::Object(object) if !object.is_empty() || path.is_empty() => {
@@ -159,7 +161,7 @@ fn flatten(path: &str, value: &Value, members: &mut ValuesByPath) {
             .iter()
             .for_each(|value| flatten(path, value, members)),
         _ => {
-            let is_volatile = VOLATILE_MEMBERS.iter().any(|it| path.ends_with(it));
+            let is_volatile = VOLATILE_MEMBER_SUFFIXES.iter().any(|it| path.ends_with(it));
             members
                 .entry(path.to_owned())
                 .or_default()
@@ -185,6 +187,7 @@ fn format_masked(values: Option<&BTreeSet<String>>) -> String {
     )
 }
 
+/// One line for each difference between the service's and the model's response to a request.
 fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<String> {
     let line = |path: &str, service: &str, model: &str| {
         format!(
@@ -207,7 +210,7 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
         members
     });
     if service.status != model.status {
-        let outline = |answer: &Received, members: &ValuesByPath| {
+        let status_and_error = |answer: &Received, members: &ValuesByPath| {
             format!(
                 "HTTP {}{}",
                 answer.status,
@@ -218,8 +221,8 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
         };
         return vec![line(
             "",
-            &outline(service, &found),
-            &outline(model, &expected),
+            &status_and_error(service, &found),
+            &status_and_error(model, &expected),
         )];
     }
     // Listings include other cases' resources, and pages may end anywhere.
@@ -258,6 +261,7 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
 /// Formats the analyses of all cases, given by id. Each difference from the model is listed once.
 pub(super) fn format_report(cases: &BTreeMap<String, CaseAnalysis>) -> String {
     let one_line = |text: &str| shortened(&text.replace('\n', " "), DISPLAYED_CHARS_MAX);
+    // For each difference: the first case that shows it, and the number of such cases.
     let mut cases_by_difference: BTreeMap<&str, (&str, usize)> = BTreeMap::new();
     let (mut failed, mut answered, mut unanswered) = (Vec::new(), Vec::new(), Vec::new());
     for (id, case) in cases {

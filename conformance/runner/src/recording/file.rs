@@ -22,7 +22,7 @@ const VERSION: u32 = 1;
 const HEADER_MIB_MAX: u64 = 16;
 const LINE_MIB_MAX: u64 = 1024;
 
-/// The settings that affect verdicts.
+/// The first line of a recording: what was tested, and the run's settings that affect verdicts.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Header {
@@ -58,7 +58,7 @@ pub(super) struct Header {
     pub cases: BTreeSet<String>,
 }
 
-/// One run of a case. A later entry replaces an earlier one.
+/// One run of a case. A later entry for the same case replaces an earlier one.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Entry {
@@ -78,6 +78,7 @@ pub struct Recorder {
     error: OnceLock<String>,
 }
 
+/// Encodes one JSON line. For a `.gz` file the line is a complete gzip member, so that the file is valid after each append.
 fn encode_line(path: &Path, value: &impl Serialize) -> io::Result<Vec<u8>> {
     let mut line = serde_json::to_vec(value)?;
     line.push(b'\n');
@@ -137,7 +138,8 @@ impl Recorder {
         }))
     }
 
-    /// Redacts and writes the events of a case. `is_target_broken`: the target was found broken afterwards, so they prove nothing.
+    /// Redacts and writes the events of a case. `is_target_broken` means that the target was found to be broken after the case
+    /// ran, so the recorded answers prove nothing.
     pub(crate) async fn append(
         self: &Arc<Self>,
         case: &Case,
@@ -151,15 +153,17 @@ impl Recorder {
             void: run.reason.clone().filter(|_| is_target_broken),
             events: tape.into_events(),
         };
-        let (recorder, case) = (self.clone(), case.source.to_string());
-        // All cases share one task, and a large tape would delay the others.
+        let (recorder, case_text) = (self.clone(), case.source.to_string());
+        // All cases run in one async task, so redacting and writing a large log there would delay the other cases.
         let written = tokio::task::spawn_blocking(move || {
             let (file, redactor) = &mut *recorder
                 .output
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner);
-            redactor.events(&mut entry.events, &case);
-            entry.void = entry.void.map(|why| redactor.message(&why, &case));
+            redactor.redact_events(&mut entry.events, &case_text);
+            entry.void = entry
+                .void
+                .map(|why| redactor.redact_message(&why, &case_text));
             file.write_all(&encode_line(&recorder.path, &entry)?)
         });
         if let Err(error) = written.await.unwrap_or_else(|error| Err(error.into()))
@@ -186,15 +190,17 @@ pub struct Recording {
     lines: Lines,
 }
 
+/// Reads the lines of a plain or gzip-compressed file, and counts them for error messages.
 struct Lines {
     path: PathBuf,
     reader: Box<dyn BufRead + Send>,
-    number: usize,
+    line_number: usize,
 }
 
 impl Lines {
     fn open(path: &Path) -> io::Result<Self> {
         let mut file = BufReader::new(File::open(path)?);
+        // 0x1f 0x8b is the magic number of gzip.
         let reader: Box<dyn BufRead + Send> = if file.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
             Box::new(BufReader::new(MultiGzDecoder::new(file)))
         } else {
@@ -203,14 +209,14 @@ impl Lines {
         Ok(Self {
             path: path.to_owned(),
             reader,
-            number: 0,
+            line_number: 0,
         })
     }
 
     /// The next line that is not blank; empty at the end.
     fn next(&mut self, mib_max: u64) -> Result<Vec<u8>, CommandError> {
         loop {
-            self.number += 1;
+            self.line_number += 1;
             let mut line = Vec::new();
             match self
                 .reader
@@ -238,7 +244,7 @@ impl Lines {
         CommandError(format!(
             "{}:{}: {why}; give a file that check --record wrote",
             self.path.display(),
-            self.number
+            self.line_number
         ))
     }
 }

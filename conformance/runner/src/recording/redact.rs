@@ -1,7 +1,7 @@
 //! Removes account numbers and secrets from a case's recorded events without changing its verdict.
 //!
 //! Requests are recorded before they are signed, so a secret only appears where an error repeats it. Different accounts get
-//! different placeholders, and a checksum over changed text is right afterwards only if it was right before.
+//! different placeholders. Checksums are adjusted to the redacted text, but one that was wrong stays wrong.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -22,7 +22,8 @@ const EXAMPLE_ACCOUNTS: [&str; 2] = ["123456789012", "000000000000"];
 const ACCOUNT_DIGITS: usize = 12;
 const SECRET_HEADERS: [&str; 4] = ["authorization", "cookie", "token", "credential"];
 
-/// A label and the secret or the caller's name after it; or an access key; or the user and password of a URL.
+/// Matches what must be hidden: a secret or a caller's name after a label such as `Signature=`, an access key, or the user and
+/// password of a URL. The capture groups hold the text to keep: the label, or `://`.
 static SECRET: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(concat!(
         r"((?i:security-token)[:=] ?|Credential=|Signature=|<(?:Token-0|AWSAccessKeyId|SignatureProvided)>|:(?:user|assumed-role|federated-user)/)",
@@ -30,7 +31,8 @@ static SECRET: LazyLock<Option<Regex>> = LazyLock::new(|| {
     )).ok()
 });
 
-/// Replaces each run of exactly twelve digits for which `replace`, given the text before it and the digits, has a result.
+/// Calls `replace` for each run of exactly twelve digits, with the preceding text and the digits. If it returns a text, that
+/// replaces the digits.
 fn replace_accounts(text: &str, mut replace: impl FnMut(&str, &str) -> Option<String>) -> String {
     let (mut result, mut start) = (text.to_owned(), 0);
     for digit_run in text.as_bytes().split(|byte| !byte.is_ascii_digit()) {
@@ -84,9 +86,10 @@ fn map_strings<T: Serialize + DeserializeOwned>(
     }
 }
 
-/// The accounts of a recording and their placeholders.
+/// Redacts the events of a recording. An account number gets the same placeholder throughout.
 #[derive(Debug)]
 pub(super) struct Redactor {
+    /// Real account number -> placeholder.
     accounts: BTreeMap<String, String>,
 }
 
@@ -100,7 +103,7 @@ impl Redactor {
         redactor
     }
 
-    /// Finds the accounts of ARNs, except those that the case itself spells out.
+    /// Assigns a placeholder to the account of each ARN in `text`, unless the account also appears in the case's source.
     fn register_accounts(&mut self, text: &str, case_text: &str) {
         if !text.contains("arn:") {
             return;
@@ -128,7 +131,7 @@ impl Redactor {
     }
 
     /// Redacts a message. `case_text` is the text of the case, whose own made-up keys are kept.
-    pub fn message(&mut self, text: &str, case_text: &str) -> String {
+    pub fn redact_message(&mut self, text: &str, case_text: &str) -> String {
         self.register_accounts(text, case_text);
         let Some(secret) = &*SECRET else {
             return String::new();
@@ -144,7 +147,7 @@ impl Redactor {
     }
 
     /// Redacts the events in place. `case_text` is the text of the case, whose own made-up keys and accounts are kept.
-    pub fn events(&mut self, events: &mut [Event], case_text: &str) {
+    pub fn redact_events(&mut self, events: &mut [Event], case_text: &str) {
         for event in events.iter() {
             match event {
                 // ARNs inside items are test data.
@@ -176,7 +179,9 @@ impl Redactor {
                         Ok(answer) => {
                             self.redact_answer(request, answer, case_text, &mut checksums)
                         }
-                        Err(error) => map_strings(error, &mut |text| self.message(text, case_text)),
+                        Err(error) => {
+                            map_strings(error, &mut |text| self.redact_message(text, case_text))
+                        }
                     }
                 }
                 Event::Input(_, value) if value.is_object() => {
@@ -202,7 +207,7 @@ impl Redactor {
             .retain(|(name, _)| !SECRET_HEADERS.iter().any(|it| name.contains(it)));
         for (name, value) in &mut answer.headers {
             *value = if answer.status != 200 && name.contains("error") {
-                self.message(value, case_text)
+                self.redact_message(value, case_text)
             } else {
                 self.mask_accounts(value)
             };
@@ -211,7 +216,7 @@ impl Redactor {
             return;
         };
         let mut new = if answer.status != 200 || old.contains("\"FailureMessage\"") {
-            self.message(old, case_text)
+            self.redact_message(old, case_text)
         } else {
             self.mask_accounts(old)
         };

@@ -59,14 +59,14 @@ impl Body {
     }
 }
 
-/// A request before it is signed.
+/// A recorded request, as it was before signing.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Sent {
     /// A DynamoDB operation, or one of S3 with the prefix `s3:`.
     pub operation: String,
     pub caller: Caller,
-    /// For S3, the bucket and the key. For DynamoDB, what the case overrides of method, path and headers.
+    /// For S3, the bucket and the key. For DynamoDB, the HTTP method, path and headers as JSON, if the case overrides any.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub address: String,
     pub body: Body,
@@ -85,7 +85,7 @@ impl Sent {
     fn matches(&self, other: &Self) -> bool {
         let has_same_body = self.body == other.body
             || match (&self.body, &other.body) {
-                // A case may spell out an account that the recording has replaced.
+                // The new request may contain a literal account number that was redacted in the recording.
                 (Body::Text(left), Body::Text(right)) => {
                     !self.carries_items() && without_accounts(left) == without_accounts(right)
                 }
@@ -97,7 +97,7 @@ impl Sent {
     }
 }
 
-/// An answer.
+/// A recorded response of the service.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Received {
@@ -115,13 +115,13 @@ pub(crate) enum Event {
     Attempt,
     /// The following exchanges belong to this step.
     Step(String),
-    /// A value that the runner read from a clock, or from the state that cases share.
+    /// The name and value of something that the runner read from a clock, or from the state that cases share.
     Input(String, Value),
     Exchange {
         request: Sent,
         answer: Result<Received, S3Error>,
     },
-    /// The following exchanges do not affect the verdict.
+    /// The deletion of the case's resources begins. The following exchanges do not affect the verdict.
     CleanUp,
 }
 
@@ -197,7 +197,7 @@ impl Tape {
         std::mem::take(&mut self.state().events).into()
     }
 
-    /// Records a progress marker. A replay only notes when the clean-up begins.
+    /// Appends an event while recording. A replay ignores every event except the start of the clean-up.
     pub fn mark(&self, event: impl FnOnce() -> Event) {
         match self.mode {
             Mode::Off => {}
@@ -206,7 +206,8 @@ impl Tape {
         }
     }
 
-    /// Returns `live`, or in a replay the value that was recorded between the same two exchanges.
+    /// Makes a non-deterministic value, such as a clock reading, repeatable. Records and returns `live`. A replay instead returns
+    /// the value that was recorded under `name` between the same two requests.
     pub fn input<T: Serialize + DeserializeOwned>(&self, name: &str, live: T) -> T {
         if !self.is_replay() {
             self.mark(|| Event::Input(name.to_owned(), json!(live)));
@@ -237,14 +238,15 @@ impl Tape {
             .unwrap_or(live)
     }
 
-    /// Records a duration that the answers depend on. A replay with another one diverges.
+    /// Records a duration that the answers depend on, such as a wait. A replay with a different duration is abandoned.
     pub fn require_same_seconds(&self, name: &str, seconds: f64) {
         if self.seconds(name, seconds) != seconds {
             self.state().diverge(format!("{name} {seconds}"));
         }
     }
 
-    /// An input that all cases share, measured by the first case that needs it. A replay skips the exchanges of that measurement.
+    /// Like [`Self::input`], for a value that all cases share in `cell`. The first case that needs it runs `measure`. A replay
+    /// skips the recorded requests of that measurement.
     pub async fn shared_input<T: Clone + Serialize + DeserializeOwned, E>(
         &self,
         name: &str,
@@ -266,7 +268,8 @@ impl Tape {
         Ok(self.input(name, cell.get_or_try_init(|| measure).await?.clone()))
     }
 
-    /// Records the result of `live`. A replay returns the next recorded answer instead, if that is to the same request.
+    /// Awaits `live`, which sends `request`, and records both request and result. A replay instead returns the next recorded
+    /// answer, provided that the recorded request matches.
     pub(super) async fn exchange(
         &self,
         request: Sent,

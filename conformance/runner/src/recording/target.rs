@@ -41,12 +41,12 @@ fn success(body: impl Into<Vec<u8>>) -> Received {
     }
 }
 
-fn listing<T: DeserializeOwned>(answer: &Received) -> Result<T, S3Error> {
+fn parse_listing<T: DeserializeOwned>(answer: &Received) -> Result<T, S3Error> {
     serde_json::from_slice(answer.body.bytes())
         .map_err(|error| S3Error::Refused(format!("a recorded listing is damaged: {error}")))
 }
 
-fn offline() -> Unreachable {
+fn no_live_service_error() -> Unreachable {
     Unreachable::Broken("a replay has no service".to_owned())
 }
 
@@ -61,10 +61,12 @@ fn s3_request(operation: &str, bucket: &str, key: &str) -> Sent {
 
 impl TapedTarget<'_> {
     fn s3(&self) -> Result<&dyn Buckets, Unreachable> {
-        self.live.and_then(Target::buckets).ok_or_else(offline)
+        self.live
+            .and_then(Target::buckets)
+            .ok_or_else(no_live_service_error)
     }
 
-    /// An S3 request whose answer has no content.
+    /// Records or replays an S3 request whose response has no content.
     fn send_s3_write<'a>(
         &'a self,
         request: Sent,
@@ -90,11 +92,11 @@ impl Target for TapedTarget<'_> {
             path,
             caller,
         } = request;
-        let is_plain = *target == Some(format!("DynamoDB_20120810.{operation}"))
+        let has_no_http_overrides = *target == Some(format!("DynamoDB_20120810.{operation}"))
             && headers.is_empty()
             && method.is_none()
             && path.is_none();
-        let address = if is_plain {
+        let address = if has_no_http_overrides {
             String::new()
         } else {
             json!({ "method": method, "path": path, "target": target, "headers": headers })
@@ -107,7 +109,11 @@ impl Target for TapedTarget<'_> {
             body: body.clone().into(),
         };
         let live = async move {
-            let raw = self.live.ok_or_else(offline)?.call(request).await?;
+            let raw = self
+                .live
+                .ok_or_else(no_live_service_error)?
+                .call(request)
+                .await?;
             Ok(Received {
                 status: raw.status,
                 headers: raw.headers,
@@ -230,7 +236,7 @@ impl Buckets for TapedTarget<'_> {
             ))
         };
         Box::pin(async move {
-            let listed: Vec<(String, u64)> = listing(
+            let listed: Vec<(String, u64)> = parse_listing(
                 &self
                     .tape
                     .exchange(s3_request("ListObjectsV2", bucket, prefix), live)

@@ -75,6 +75,7 @@ async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
 #[tokio::test]
 async fn a_case_that_diverges_from_the_recording_is_indeterminate() {
     let recording = record().await;
+    // A changed request, a changed wait, a removed wait, and a truncated recording.
     for (recording, case) in [
         (&recording[..], CASE.replace("true", "false")),
         (&recording[..], CASE.replace(": 5}", ": 6}")),
@@ -97,13 +98,13 @@ fn secrets_that_an_error_repeats_are_removed() {
     let expected = r"User: arn:aws-cn:sts::111122223333:assumed-role/REDACTED of 111122223333, not arn:aws:iam::111122223334:root
         REDACTED x-amz-security-token:REDACTED\nhost <Token-0>REDACTED</Token-0>";
     assert_eq!(
-        Redactor::new("", "444455556666").message(message, ""),
+        Redactor::new("", "444455556666").redact_message(message, ""),
         expected
     );
 }
 
 #[test]
-fn redaction_keeps_items_and_wrong_checksums() {
+fn redaction_keeps_other_arns_in_items_and_leaves_a_wrong_checksum_wrong() {
     let body = "arn:aws:dynamodb:eu-west-1:210987654321:table/t arn:aws:dynamodb:us-east-1:999999999999:table/a";
     for checksum_corruption in [0, 1] {
         let exchange = |body: &str| {
@@ -113,7 +114,8 @@ fn redaction_keeps_items_and_wrong_checksums() {
         } }])
         };
         let mut events: Vec<Event> = serde_json::from_value(exchange(body)).unwrap();
-        Redactor::new("arn:aws:iam::210987654321:root", "444455556666").events(&mut events, "");
+        Redactor::new("arn:aws:iam::210987654321:root", "444455556666")
+            .redact_events(&mut events, "");
         assert_eq!(
             json!(events),
             exchange(&body.replacen("210987654321", "111122223333", 1))

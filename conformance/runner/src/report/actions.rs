@@ -19,25 +19,30 @@ const CHANGES_MAX: usize = 50;
 /// How many root causes of failures the summary lists.
 const CAUSES_MAX: usize = 10;
 
-fn unexpected(report: &Report) -> impl Iterator<Item = &CaseReport> {
+fn unexpected_cases(report: &Report) -> impl Iterator<Item = &CaseReport> {
     let cases = causes::cases_in_fix_order(report).into_iter();
     cases.filter(|case| matches!(case.standing, Standing::Unexpected | Standing::Unsettled))
 }
 
-/// Lines that the log shows folded under a title.
+/// Wraps `lines` in a collapsible log group with this title.
 pub fn group(title: &str, lines: &str) -> String {
     let lines = sanitised(lines);
-    format!("::group::{}\n{lines}::endgroup::\n", escaped(title))
+    format!(
+        "::group::{}\n{lines}::endgroup::\n",
+        escape_workflow_command(title)
+    )
 }
 
-/// Workflow commands: an error for each unexpected verdict.
+/// An `::error` annotation for each unexpected verdict.
 pub fn annotations(report: &Report) -> String {
     let mut text = String::new();
-    for case in unexpected(report).take(ANNOTATIONS_MAX) {
+    for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {
         let title = format!("{} {}", verdict_label(case), case.id);
-        let title = escaped(&title).replace(':', "%3A").replace(',', "%2C");
+        let title = escape_workflow_command(&title)
+            .replace(':', "%3A")
+            .replace(',', "%2C");
         let why = shortened(&explanation(case), CASE_CHARS_MAX);
-        let message = escaped(&format!("{}\n{why}\n{}", case.title, case.repeat));
+        let message = escape_workflow_command(&format!("{}\n{why}\n{}", case.title, case.repeat));
         text.push_str(&format!("::error title={title}::{message}\n"));
     }
     text
@@ -61,14 +66,14 @@ fn explanation(case: &CaseReport) -> String {
     }
 }
 
-fn escaped(text: &str) -> String {
+fn escape_workflow_command(text: &str) -> String {
     sanitised(text)
         .replace('%', "%25")
         .replace('\r', "%0D")
         .replace('\n', "%0A")
 }
 
-/// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its repeat command.
+/// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its rerun command.
 pub fn summary(report: &Report, changes: Option<&[CaseChange]>) -> String {
     summary_with_outcome(report, changes, &Outcome::of(report))
 }
@@ -80,7 +85,7 @@ pub fn summary_with_outcome(
     outcome: &Outcome,
 ) -> String {
     let (name, figures) = (&report.target.name, &report.figures);
-    let unexpected: Vec<&CaseReport> = unexpected(report).collect();
+    let unexpected: Vec<&CaseReport> = unexpected_cases(report).collect();
     let mut text = format!(
         "### Lookback: {}\n\n**Result: {}.** {} of {} specified cases pass; divergence {:.1} %, coverage {:.1} %.\n\n",
         escape_html(name),
@@ -117,8 +122,8 @@ pub fn summary_with_outcome(
     for (index, case) in unexpected.iter().enumerate() {
         let details = details(case);
         if text.len() + details.len() > SUMMARY_BYTES_MAX {
-            let left = unexpected.len() - index;
-            text.push_str(&format!("And {left} more, in the log.\n\n"));
+            let omitted = unexpected.len() - index;
+            text.push_str(&format!("And {omitted} more, in the log.\n\n"));
             break;
         }
         text.push_str(&details);

@@ -66,8 +66,8 @@ pub fn group_failures<'a>(cases: impl IntoIterator<Item = &'a CaseReport>) -> Ve
                 gained: 0,
             });
         cause.cases.push(case.id.clone());
-        // `gained` counts the cases that fixing this cause alone would make pass. The title of a missing-items difference ends
-        // with the title of the underlying error, so those two count as one difference.
+        // `gained` counts the cases that fixing this cause alone would make pass. If items are missing because a request
+        // failed, their title ends with the title of that error, so `ends_with` counts the two as one difference.
         cause.gained += usize::from(
             ranked_titles
                 .iter()

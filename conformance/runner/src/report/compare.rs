@@ -55,7 +55,7 @@ impl Column {
         let figures_for = |name: Option<&str>| {
             let chosen = verdicts
                 .iter()
-                .filter(|(known, _)| name.is_none_or(|name| name == *known));
+                .filter(|(capability, _)| name.is_none_or(|name| name == *capability));
             Figures::count(chosen.map(|(_, verdict)| *verdict))
         };
         Self {
@@ -132,6 +132,7 @@ pub fn replace_section(text: &str, (begin, end): (&str, &str), section: &str) ->
     Some(format!("{before}{begin}{section}{end}{after}"))
 }
 
+/// A column heading: the target's software versions, or its name if none are known.
 pub(super) fn title(name: &str, versions: &[String]) -> String {
     if versions.is_empty() {
         name.to_owned()

@@ -34,7 +34,7 @@ const CLASSES: [(char, &str); 5] = [
     ('D', "documented"),
 ];
 
-/// One line for each source and record, each followed by its link.
+/// One line for each source of the requirement `clause` and each observation in `records`, each followed by its link, if any.
 pub(super) fn citation_lines(corpus: &Corpus, clause: &str, records: &[String]) -> Vec<String> {
     let clause = corpus.clauses.get(clause).into_iter();
     let record_link = |id: &str| links::source_url(corpus.records.get(id)?.source.as_deref()?);

@@ -51,6 +51,7 @@ impl ReportFile {
                 report.format
             )));
         }
+        // Only releases that list every difference write an `outcome` member.
         let members = serde_json::from_str::<serde_json::Value>(&text);
         Ok(Self {
             report,
@@ -61,7 +62,7 @@ impl ReportFile {
     /// Reads the baseline for a run that counts differences down to the severity `tier`.
     ///
     /// # Errors
-    /// The file is not a report, or its run judged other tiers.
+    /// The file is not a report, or its run used a different `--tier`.
     pub fn read_baseline(path: &Path, tier: Tier) -> Result<Report, ReportFileError> {
         let report = Self::read(path)?.without_partial_failures();
         if report.tier() != tier {
@@ -74,7 +75,8 @@ impl ReportFile {
         Ok(report)
     }
 
-    /// Keeps only the verdicts of an incomplete report, so that nothing is concluded from a difference that it does not list.
+    /// The report, without its failure details if they may be incomplete (see [`Self::is_complete`]). A difference that an old
+    /// report merely omitted would otherwise look new.
     pub fn without_partial_failures(mut self) -> Report {
         if !self.is_complete {
             self.report

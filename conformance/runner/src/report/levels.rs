@@ -134,7 +134,7 @@ pub struct LevelReport {
 }
 
 impl LevelReport {
-    /// Whether every case passed. Omitted and unsupported cases do not count as passes.
+    /// Whether every case, and any required soak test, passed. Omitted and unsupported cases do not count as passes.
     pub fn is_reached(&self) -> bool {
         self.cases > 0 && self.passed == self.cases && !self.needs_soak
     }
@@ -157,9 +157,9 @@ impl LevelReport {
         }
     }
 
-    /// The levels, judged by the cases of a run.
+    /// The progress towards every level, given the case results of a run.
     pub fn all(corpus: &Corpus, cases: &[CaseReport]) -> Vec<Self> {
-        let run: BTreeMap<&str, &CaseReport> =
+        let results_by_id: BTreeMap<&str, &CaseReport> =
             cases.iter().map(|case| (case.id.as_str(), case)).collect();
         let level_report = |level: Level| {
             let mut report = Self {
@@ -173,7 +173,7 @@ impl LevelReport {
                 .iter()
                 .filter(|case| Level::of(case) == Some(level))
             {
-                match level.verdict(case, run.get(case.id.as_str()).copied()) {
+                match level.verdict(case, results_by_id.get(case.id.as_str()).copied()) {
                     None => continue,
                     Some(Verdict::Pass) => report.passed += 1,
                     Some(Verdict::Fail) => report.failed += 1,
@@ -195,18 +195,18 @@ pub fn badge(levels: &[LevelReport]) -> String {
         .map(|level| level.name.as_str())
         .collect();
     // A soak test is a separate run, so its absence does not affect the colour.
-    let lacks_soak = |level: &&LevelReport| level.needs_soak && level.failed == 0;
+    let awaits_soak = |level: &&LevelReport| level.needs_soak && level.failed == 0;
     let measured = levels.iter().filter(|level| level.is_measured());
-    let measured = measured.filter(|level| !lacks_soak(level)).count();
-    let fails = levels.iter().any(|level| level.failed > 0);
+    let measured = measured.filter(|level| !awaits_soak(level)).count();
+    let any_case_failed = levels.iter().any(|level| level.failed > 0);
     let color = match reached.len() {
-        0 if fails => "red",
+        0 if any_case_failed => "red",
         0 => "lightgrey",
         count if count < measured => "yellow",
         _ => "brightgreen",
     };
     let message = match reached.len() {
-        0 if fails => "no level reached".to_owned(),
+        0 if any_case_failed => "no level reached".to_owned(),
         // Omitted cases are not the service's fault.
         0 => "no level run in full".to_owned(),
         _ => reached.join(", "),
@@ -251,8 +251,11 @@ mod tests {
             not_reached("1 not attempted")
         );
         assert_eq!(progress(level("restores", 9, 7, 2)), not_reached("2 fail"));
-        let both = level("restores", 9, 6, 2);
-        assert_eq!(progress(both), not_reached("2 fail, 1 not attempted"));
+        let with_failures_and_omissions = level("restores", 9, 6, 2);
+        assert_eq!(
+            progress(with_failures_and_omissions),
+            not_reached("2 fail, 1 not attempted")
+        );
         assert_eq!(
             progress(level("restores", 9, 9, 0)),
             (true, "reached".to_owned())

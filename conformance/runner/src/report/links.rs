@@ -7,7 +7,7 @@ use crate::case::operations;
 
 const AWS_DOCS: &str = "https://docs.aws.amazon.com/amazondynamodb/latest";
 
-/// Repositories by the tags of their sources: the name, the commit that was read, and the folder.
+/// The cited GitHub repositories. Each tuple holds the citation tags, `owner/name`, the commit that was read, and the folder.
 const REPOSITORIES: [(&[&str], &str, &str, &str); 10] = [
     (
         &["ACK"],
@@ -108,8 +108,8 @@ pub(super) fn source_url(source: &str) -> Option<String> {
             let commit = words
                 .find_map(|word| word.strip_prefix('@'))
                 .unwrap_or(commit);
-            // These files of AWS Controllers for Kubernetes (ACK) are known to exist at these commits.
-            let file = file(tag, locator);
+            let file = cited_file(tag, locator);
+            // Two files of AWS Controllers for Kubernetes (ACK) are linked at other commits, where they are known to exist.
             let commit = match file.as_deref() {
                 Some("export.md") => "15f1f14",
                 Some("import.md") => "8ebf2a6",
@@ -124,7 +124,7 @@ pub(super) fn source_url(source: &str) -> Option<String> {
 }
 
 /// The file that a source refers to, relative to its repository's folder, if that can be derived.
-fn file(tag: &str, locator: &str) -> Option<String> {
+fn cited_file(tag: &str, locator: &str) -> Option<String> {
     match tag {
         "ACK" => {
             let kind = locator.split('-').nth(1)?;

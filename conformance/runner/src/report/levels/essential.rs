@@ -11,9 +11,10 @@ use crate::tier::Tier;
 use crate::tier::finding::{self, Finding};
 use crate::tier::path::is_data_case_id;
 
-/// The longest wait of a case that the `restores` level requires, in seconds. It covers a backup's one-minute time tolerance.
+/// A case that waits longer than this, in seconds, is optional for the `restores` level. The limit leaves room to wait out the
+/// one-minute window around a backup's creation time, within which a write may or may not be included.
 const REQUIRED_WAIT_S_MAX: f64 = 61.0;
-/// The longest required wait of a `data-*` case: the default of `--max-wait`.
+/// The same limit for a `data-*` case. It is the default of `--max-wait`.
 const REQUIRED_DATA_CASE_WAIT_S_MAX: f64 = 90.0;
 /// Capabilities in which all behaviour is essential, because they test that settings are preserved.
 const SETTINGS_CAPABILITIES: [&str; 2] = ["infrastructure", "restored-settings"];
@@ -31,7 +32,8 @@ const ESSENTIAL_POINTERS: [&str; 8] = [
 ];
 
 impl Level {
-    /// How a case of this level counts: as a pass, as a failure, as not attempted (any other verdict), or not at all.
+    /// How a case counts towards this level: as a pass, as a failure, as not attempted (any other verdict), or not at all
+    /// (`None`). `run` is `None` if the case was not run.
     pub(crate) fn verdict(&self, case: &Case, run: Option<&CaseReport>) -> Option<Verdict> {
         let (verdict, reason) = match run {
             None => (Verdict::Unsupported, None),
@@ -58,7 +60,8 @@ impl Level {
         }
     }
 
-    /// Whether a case counts only where it can run: `restores` needs no movable clock, second region or second account.
+    /// Whether the level can be reached although the target cannot run this case. Only `restores` has such cases: slow ones, and
+    /// those with a prerequisite such as a simulated clock, a second region or a second account.
     fn is_optional(&self, case: &Case) -> bool {
         let wait_s_max = match is_data_case_id(&case.id) {
             true => REQUIRED_DATA_CASE_WAIT_S_MAX,
@@ -74,12 +77,13 @@ fn is_essential(case: &Case, finding: &Finding<'_>) -> bool {
     match finding.tier() {
         Some(Tier::Data) => true,
         Some(Tier::Behaviour) => {
-            // Accepting a malformed request harms no correct client; accepting a restore over a table does.
+            // Accepting a malformed request harms no correct client; accepting a restore onto an existing table does.
             let is_malformed = ["ValidationException", "SerializationException"]
                 .iter()
                 .any(|it| finding.expected.contains(it));
             finding.is_wrong_rejection()
                 || (finding.is_wrong_acceptance() && !is_malformed)
+                // The case failed outside its steps, as when its tables could not be set up.
                 || !finding.step.starts_with("steps/")
                 || SETTINGS_CAPABILITIES.contains(&case.capability())
                 || ESSENTIAL_POINTERS
