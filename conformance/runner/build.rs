@@ -1,5 +1,5 @@
-//! Embeds the corpus in the binary, so that an installed `lookback` needs no checkout. It is stored as one gzipped JSON object
-//! that maps paths to file contents.
+//! Embeds the corpus (the test cases and their data) in the binary, so that an installed `lookback` needs no checkout.
+//! The corpus is stored as one gzipped JSON object that maps paths to file contents.
 
 use std::collections::BTreeMap;
 use std::env;

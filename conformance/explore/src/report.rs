@@ -1,6 +1,7 @@
-//! The report of a run of random item operations.
+//! The report of a differential test that sends random request sequences (programs) to a target and a reference service.
 //!
-//! Differences between the two services are grouped into classes, called causes ([`Cause`]).
+//! Differences between the two services are grouped into classes, called causes ([`Cause`]). A cause is classified if
+//! it matches an entry in the target's file of known differences ([`KnownCauses`]).
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -17,9 +18,9 @@ pub use crate::compat::{About, Line};
 
 /// The version of the JSON report.
 pub const VERSION: u32 = 2;
-/// The most characters of a request or an answer in the text.
+/// The text report truncates each request and answer to this many characters.
 const SHOWN_CHARS_MAX: usize = 600;
-/// The most causes in the text.
+/// The text report lists at most this many unclassified causes.
 const CAUSES_SHOWN_MAX: usize = 40;
 
 /// The results of running random item operations on two services.
@@ -27,7 +28,7 @@ const CAUSES_SHOWN_MAX: usize = 40;
 pub struct Report {
     /// The version of this report.
     pub version: u32,
-    /// The name of the explored service.
+    /// The name of the service under test.
     pub target: String,
     /// The name of the reference service.
     pub against: String,
@@ -39,7 +40,7 @@ pub struct Report {
     pub programs: u64,
     /// Calls that the reference service accepted.
     pub accepted: u64,
-    /// How long it took, in seconds.
+    /// The duration of the run, in seconds.
     pub took_s: f64,
     /// Calls that were throttled or timed out.
     pub indeterminate: u64,
@@ -56,9 +57,9 @@ pub struct Report {
     pub coverage: Coverage,
     /// The gaps in coverage, such as parameters that were never used. Any gap prevents a pass.
     pub gaps: Vec<String>,
-    /// Why it ended early.
+    /// Why the run ended early, usually because the target became unreachable.
     pub lost: Option<String>,
-    /// Whether it was interrupted.
+    /// Whether the run was interrupted.
     pub interrupted: bool,
     /// The command that repeats the run.
     pub command: String,
@@ -69,7 +70,7 @@ pub struct Report {
 pub struct CauseReport {
     /// The class of differences.
     pub cause: Cause,
-    /// The index of its classification in the target's file; `None` if it is new.
+    /// The index of the matching entry in the target's file of known differences; `None` if no entry matches.
     pub judged: Option<usize>,
     /// The reference service's answer to the first request.
     pub expected: String,
@@ -82,20 +83,20 @@ pub struct CauseReport {
 /// The description of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct RunInfo<'a> {
-    /// The name of the explored service.
+    /// The name of the service under test.
     pub target: &'a str,
     /// The name of the reference service.
     pub against: &'a str,
     /// The seed of the programs.
     pub seed: u64,
-    /// How long it took, in seconds.
+    /// The duration of the run, in seconds.
     pub took_s: f64,
     /// The command that repeats the run.
     pub command: &'a str,
 }
 
 impl Report {
-    /// The report of a campaign.
+    /// Builds the report from the results of all programs of a run.
     pub fn new(info: RunInfo<'_>, result: CampaignResult) -> Self {
         let gaps = result.coverage.gaps(&result.missing);
         let causes = sort_causes(result.causes.into_iter().map(to_cause_report).collect());
@@ -128,9 +129,9 @@ impl Report {
             for (number, example) in cause_report.examples.into_iter().enumerate() {
                 let judged = matchers.find(&cause_report.cause, &example.request);
                 let key = (judged, cause_report.cause.clone());
-                // Full answers are stored only for the first request.
-                let answer = |text: &String, summary: &String| {
-                    if number == 0 { text } else { summary }.clone()
+                // Full answers are stored only for the first request. The others get the cause's summary of them.
+                let answer = |full_answer: &String, summary: &String| {
+                    if number == 0 { full_answer } else { summary }.clone()
                 };
                 let entry = by_key.entry(key).or_insert_with(|| CauseReport {
                     cause: cause_report.cause.clone(),
@@ -197,7 +198,7 @@ impl Report {
         text
     }
 
-    fn write_heading(&self, text: &mut String, classified: usize) {
+    fn write_heading(&self, text: &mut String, classified_count: usize) {
         let rate = self.steps as f64 / self.took_s.max(1e-9);
         let _ = writeln!(
             text,
@@ -207,7 +208,7 @@ impl Report {
         let rejected = self.steps.saturating_sub(self.accepted);
         let _ = writeln!(
             text,
-            "{} accepted, {rejected} rejected; {} answered differently: {classified} causes classified, {} not",
+            "{} accepted, {rejected} rejected; {} answered differently: {classified_count} causes classified, {} not",
             self.accepted,
             self.differences,
             self.unjudged().count()
@@ -261,12 +262,12 @@ impl Report {
 }
 
 impl CauseReport {
-    /// How often it was seen.
+    /// The number of requests that showed this difference.
     pub fn count(&self) -> u64 {
         self.examples.len() as u64
     }
 
-    /// The first program that showed it, and the request.
+    /// The number of the first program that showed this difference, and the request that did.
     pub fn first(&self) -> (u64, &str) {
         let first = self.examples.first();
         first.map_or((0, ""), |first| (first.program, first.request.as_str()))

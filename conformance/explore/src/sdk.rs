@@ -1,4 +1,4 @@
-//! Passes every answer of a service through the typed client of `aws-sdk-dynamodb` (the feature `sdk`).
+//! Passes every answer of a service through the typed client of `aws-sdk-dynamodb`. Needs the Cargo feature `sdk`.
 
 #[cfg(feature = "sdk")]
 mod target;

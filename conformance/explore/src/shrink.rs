@@ -1,4 +1,4 @@
-//! Shrinks a program to the smallest one that still reproduces a difference.
+//! Shrinks a random request sequence (a program) to the smallest one that two services still answer differently.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -31,8 +31,8 @@ pub async fn shrink(
 ) -> Option<Shrunk> {
     static NEXT_ID: AtomicU64 = AtomicU64::new(0);
     let reproduce = async |candidate: &Program| {
-        let name = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
-        let result = pair.run(candidate, &name).await;
+        let table_name_tag = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
+        let result = pair.run(candidate, &table_name_tag).await;
         let mut differences = result.differences.into_iter();
         differences.find(|difference| difference.cause == *cause)
     };
@@ -52,7 +52,7 @@ pub async fn shrink(
             None => tree.complicate(),
         };
     }
-    // The steps after the difference are irrelevant.
+    // The steps after the difference are irrelevant. `difference.step` also counts one CreateTable request per table.
     best.steps
         .truncate((difference.step + 1).saturating_sub(best.tables.len()));
     Some(Shrunk {

@@ -39,7 +39,7 @@ impl Outcome {
         }
     }
 
-    /// The name of the error, if it is one.
+    /// The error type, if the service answered with an error.
     pub fn error(&self) -> Option<&str> {
         match self {
             Self::Answer(answer) if !answer.is_ok() => Some(answer.error().unwrap_or("(no type)")),
@@ -57,7 +57,7 @@ impl Outcome {
     }
 }
 
-/// A service with the tables of one program.
+/// One of the two compared services, with the tables that one program uses on it.
 pub struct Side {
     target: Arc<dyn Target>,
     prefix: String,
@@ -66,7 +66,7 @@ pub struct Side {
 }
 
 impl Side {
-    /// For a program whose tables have names that start with `prefix`.
+    /// Prepares to run a program on `target`, with table names that start with `prefix`.
     pub fn new(target: Arc<dyn Target>, prefix: &str) -> Self {
         Self {
             target,
@@ -114,15 +114,15 @@ impl Side {
         match step.operation.as_str() {
             "UpdateTable" | "CreateTable" => self.wait_until_active(table_name(step)).await,
             "Query" | "Scan" if step.reading == Reading::Pages => {
-                return self.pages(step, *first).await;
+                return self.read_all_pages(step, *first).await;
             }
             _ => {}
         }
         Outcome::Answer(first)
     }
 
-    /// Follows the cursor to the end, in every segment.
-    async fn pages(&self, step: &ProgramStep, first: Answer) -> Outcome {
+    /// Follows LastEvaluatedKey to the last page of every segment, and joins the pages.
+    async fn read_all_pages(&self, step: &ProgramStep, first: Answer) -> Outcome {
         let text = step.text();
         let Ok(Value::Object(request)) = serde_json::from_str::<Value>(&text) else {
             return Outcome::Answer(Box::new(first));
@@ -131,9 +131,9 @@ impl Side {
             .get("TotalSegments")
             .and_then(Value::as_i64)
             .unwrap_or(1);
-        let in_segments = segments > 1;
+        let is_parallel_scan = segments > 1;
         if segments > SEGMENTS_MAX
-            || (!in_segments
+            || (!is_parallel_scan
                 && first.at("/LastEvaluatedKey").is_none()
                 && request.get("Limit").is_none())
         {
@@ -145,9 +145,9 @@ impl Side {
         let mut cursors = Cursors::new(PAGES_MAX);
         loop {
             joined.add(&page);
-            let mut next = request.clone();
+            let mut next_request = request.clone();
             match cursors.follow(page.at("/LastEvaluatedKey")) {
-                Ok(Some(key)) => drop(next.insert("ExclusiveStartKey".to_owned(), key)),
+                Ok(Some(key)) => drop(next_request.insert("ExclusiveStartKey".to_owned(), key)),
                 Ok(None) => {
                     segment += 1;
                     cursors = Cursors::new(PAGES_MAX);
@@ -160,18 +160,18 @@ impl Side {
             if segment >= segments {
                 break;
             }
-            if in_segments {
-                next.insert("Segment".to_owned(), segment.into());
+            if is_parallel_scan {
+                next_request.insert("Segment".to_owned(), segment.into());
             }
             match self
-                .send(&step.operation, Value::Object(next).to_string())
+                .send(&step.operation, Value::Object(next_request).to_string())
                 .await
             {
                 Outcome::Answer(answer) if answer.is_ok() => page = *answer,
                 other => return other,
             }
         }
-        Outcome::Pages(joined.value())
+        Outcome::Pages(joined.into_json())
     }
 
     /// Polls until a table and its indexes are ACTIVE, at most [`POLLS_MAX`] times.
@@ -206,8 +206,9 @@ impl Side {
     pub async fn tear_down(&self, program: &Program) {
         let names = [FIRST_TABLE, SECOND_TABLE];
         let initial_tables = names.into_iter().take(program.tables.len());
-        let creates = |step: &ProgramStep| step.operation == "CreateTable";
-        let extra_table = program.steps.iter().any(creates).then_some("${t}-x");
+        let creates_table = |step: &ProgramStep| step.operation == "CreateTable";
+        // The placeholder name of the table that a CreateTable step creates.
+        let extra_table = program.steps.iter().any(creates_table).then_some("${t}-x");
         for name in initial_tables.chain(extra_table) {
             self.send("DeleteTable", json!({ "TableName": name }).to_string())
                 .await;
@@ -309,7 +310,7 @@ impl JoinedPages {
         self.scanned += number("/ScannedCount");
     }
 
-    fn value(self) -> Value {
+    fn into_json(self) -> Value {
         let mut value = Map::new();
         if let Some(items) = self.items {
             value.insert("Items".to_owned(), items.into());

@@ -1,5 +1,5 @@
 //! Renders the known differences between each service and the reference model for docs/results.md: a table of counts, and
-//! the differences that no evidence decides.
+//! a list of the differences for which no evidence shows which side is right.
 
 use std::fmt::Write as _;
 
@@ -8,13 +8,13 @@ use super::known::{Class, KnownCauses};
 /// The markers around the generated section of a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- exploration:begin -->\n", "<!-- exploration:end -->");
 
-/// Renders the section.
-pub fn markdown(all: &[KnownCauses]) -> String {
+/// Renders the generated section from the known differences of each service.
+pub fn markdown(services: &[KnownCauses]) -> String {
     let mut text = String::from(
         "| target | steps | accepted by the model | answered differently | a record says the model is right | a document does | undecided |\n\
          | --- | --- | --- | --- | --- | --- | --- |\n",
     );
-    for target_causes in all {
+    for target_causes in services {
         let Some(measured) = &target_causes.measured else {
             continue;
         };
@@ -34,7 +34,7 @@ pub fn markdown(all: &[KnownCauses]) -> String {
             class_cell(target_causes, Class::Undecided)
         );
     }
-    for target_causes in all
+    for target_causes in services
         .iter()
         .filter(|target_causes| target_causes.measured.is_some())
     {
@@ -58,8 +58,8 @@ pub fn markdown(all: &[KnownCauses]) -> String {
     text
 }
 
-/// A table cell with the number of distinct differences (causes) that have this kind of evidence, and of the calls that
-/// showed them.
+/// A table cell with the number of distinct differences (causes) that have this kind of evidence, and the number of
+/// calls that showed them.
 fn class_cell(target_causes: &KnownCauses, class: Class) -> String {
     let call_counts: Vec<u64> = target_causes
         .causes

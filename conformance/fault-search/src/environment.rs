@@ -14,6 +14,7 @@ const REMOVED_PREFIXES: [&str; 3] = ["AWS_", "AMAZON_", "BOTO_"];
 /// The user's retry settings are kept, because they are part of the behaviour under test.
 const KEPT_VARIABLES: [&str; 2] = ["AWS_MAX_ATTEMPTS", "AWS_RETRY_MODE"];
 
+/// Removes the user's AWS settings from the command's environment, and points its AWS clients at `endpoint`.
 pub(crate) fn isolate(command: &mut Command, endpoint: &str) {
     for (name, _) in env::vars_os() {
         let upper = name.to_string_lossy().to_ascii_uppercase();
@@ -25,16 +26,16 @@ pub(crate) fn isolate(command: &mut Command, endpoint: &str) {
             command.env_remove(name);
         }
     }
-    let first_of = |names: [&str; 2]| {
+    let first_nonempty_var = |names: [&str; 2]| {
         names
             .into_iter()
             .filter_map(|name| env::var(name).ok())
             .find(|it| !it.is_empty())
     };
-    let region =
-        first_of(["AWS_REGION", "AWS_DEFAULT_REGION"]).unwrap_or_else(|| DEFAULT_REGION.to_owned());
-    let no_proxy = match first_of(["no_proxy", "NO_PROXY"]) {
-        Some(all) if all == "*" => all,
+    let region = first_nonempty_var(["AWS_REGION", "AWS_DEFAULT_REGION"])
+        .unwrap_or_else(|| DEFAULT_REGION.to_owned());
+    let no_proxy = match first_nonempty_var(["no_proxy", "NO_PROXY"]) {
+        Some(wildcard) if wildcard == "*" => wildcard,
         Some(hosts) => format!("{hosts},127.0.0.1"),
         None => "127.0.0.1".to_owned(),
     };

@@ -75,12 +75,12 @@ async fn supervise(
         group.signal(rustix::process::Signal::TERM);
         let _ = timeout(GRACE, child.wait()).await;
     }
-    // This fails only if it has already exited.
+    // This fails only if the process has already exited.
     let _ = child.kill().await;
     Ok(ending)
 }
 
-/// A process group that is killed on drop. A survivor could call a later server that gets the same port.
+/// A process group that is killed on drop. A surviving process could call a later server that gets the same port.
 #[cfg(unix)]
 struct ProcessGroup(Option<u32>);
 

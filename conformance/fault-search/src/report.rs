@@ -1,6 +1,6 @@
-//! The text and the exit status of a verdict.
+//! Turns the verdict of a fault search on a user's command into a text report and an exit status.
 //!
-//! A scenario consists of injected faults and *choices*: legal variations in the service's behaviour.
+//! A scenario consists of injected faults and *choices*: unhelpful behaviours that DynamoDB's documentation allows.
 
 use std::fmt::{self, Display, Formatter};
 

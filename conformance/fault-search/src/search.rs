@@ -1,6 +1,6 @@
-//! Runs the command under each seed's scenario, and classifies a failure.
+//! Runs the user's command under one generated scenario per seed, then shrinks and confirms the first failure.
 //!
-//! A scenario consists of injected faults and *choices*: legal variations in the service's behaviour.
+//! A scenario consists of injected faults and *choices*: unhelpful behaviours that DynamoDB's documentation allows.
 
 use std::cell::Cell;
 use std::ops::RangeInclusive;
@@ -63,7 +63,7 @@ pub struct Totals {
     pub faults: u64,
 }
 
-/// A failure and its cause.
+/// A failure of the command, with the smallest scenario found that causes it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Finding {
@@ -107,15 +107,15 @@ impl Search {
     pub async fn run(
         &self,
         runner: &Runner,
-        observe: impl Fn(Event<'_>),
+        on_progress: impl Fn(Event<'_>),
     ) -> Result<Verdict, CommandError> {
         let baseline = Scenario::plain(*self.seeds.start());
         let first = runner.run(Session::replay(&baseline)).await?;
-        let is_baseline_run = !first.passed();
-        let (totals, not_passed) = if is_baseline_run {
+        let baseline_did_not_pass = !first.passed();
+        let (totals, not_passed) = if baseline_did_not_pass {
             (Totals::default(), Some(first))
         } else {
-            self.try_seeds(runner, &observe).await?
+            self.try_seeds(runner, &on_progress).await?
         };
         let run = match not_passed {
             None => return Ok(Verdict::Passed(totals)),
@@ -130,10 +130,11 @@ impl Search {
             return Ok(Verdict::Interrupted(totals, Some(run)));
         } else if !repeats {
             return Ok(Verdict::NotRepeatable(run));
-        } else if is_baseline_run {
+        } else if baseline_did_not_pass {
             return Ok(Verdict::FailsWithoutFaults(run));
         }
-        let finding = tokio::task::block_in_place(|| self.shrink(runner, run.clone(), &observe))?;
+        let finding =
+            tokio::task::block_in_place(|| self.shrink(runner, run.clone(), &on_progress))?;
         let is_confirmed = confirm(runner, &finding.run, &baseline).await?;
         Ok(if runner.is_interrupted() {
             Verdict::Interrupted(totals, Some(finding.run))
@@ -148,20 +149,20 @@ impl Search {
     async fn try_seeds(
         &self,
         runner: &Runner,
-        observe: &impl Fn(Event<'_>),
+        on_progress: &impl Fn(Event<'_>),
     ) -> Result<(Totals, Option<Run>), CommandError> {
-        let is_done = Cell::new(false);
-        let seeds = self.seeds.clone().take_while(|_| !is_done.get());
+        let should_stop = Cell::new(false);
+        let seeds = self.seeds.clone().take_while(|_| !should_stop.get());
         let runs = seeds.map(|seed| runner.run(Session::drawn(seed, &self.without)));
         let mut runs = stream::iter(runs).buffer_unordered(self.jobs.max(1));
         let (mut totals, mut not_passed) = (Totals::default(), Vec::new());
-        // Runs in progress may finish: killing them could leave files behind that disturb the shrinking.
+        // Runs in progress are allowed to finish: killing them could leave files behind that disturb the shrinking.
         while let Some(run) = runs.next().await.transpose()? {
             if run.passed() {
                 totals.add(&run);
-                observe(Event::Passed(totals));
+                on_progress(Event::Passed(totals));
             } else {
-                is_done.set(true);
+                should_stop.set(true);
                 not_passed.push(run);
             }
         }
@@ -173,7 +174,7 @@ impl Search {
         &self,
         runner: &Runner,
         run: Run,
-        observe: &impl Fn(Event<'_>),
+        on_progress: &impl Fn(Event<'_>),
     ) -> Result<Finding, CommandError> {
         let original = run.activity.scenario.clone();
         let mut finding = Finding {
@@ -191,7 +192,7 @@ impl Search {
                 finding.is_minimal = false;
                 return None;
             }
-            observe(Event::Shrinking(&finding.run.activity.scenario));
+            on_progress(Event::Shrinking(&finding.run.activity.scenario));
             finding.shrink_runs += 1;
             let result = Handle::current().block_on(runner.run(Session::replay(candidate)));
             let run = result.map_err(|cause| error = Some(cause)).ok()?;
@@ -222,8 +223,8 @@ async fn fails_again(runner: &Runner, run: &Run) -> Result<bool, CommandError> {
             == run.ending)
 }
 
-/// Whether the failure depends on the scenario. The two scenarios are not interleaved, because a stateful command may fail
-/// on every second run by itself.
+/// Whether the failure depends on the scenario. Runs of the failing scenario and of the baseline do not alternate,
+/// because a stateful command may fail on every second run by itself.
 async fn confirm(
     runner: &Runner,
     failing: &Run,

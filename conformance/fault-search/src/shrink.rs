@@ -3,7 +3,8 @@
 use lookback_server::scenario::Scenario;
 use lookback_traffic::shrink::remove_chunks;
 
-/// Returns the smallest scenario found. `fails` returns `None` to end the search.
+/// Returns the smallest scenario found. `fails` returns whether the command fails under a candidate, or `None` to end
+/// the search.
 pub(crate) fn shrink(
     mut best: Scenario,
     mut fails: impl FnMut(&Scenario) -> Option<bool>,
@@ -50,9 +51,9 @@ pub(crate) fn shrink(
 ///
 /// A fault or a choice may be needed only because it causes a retry, which shifts the numbers of the later calls.
 fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
-    let shifted = |mut candidate: Scenario, operation: &str, after: u64| {
+    let shift_faults_earlier = |mut candidate: Scenario, operation: &str, after_nth: u64| {
         for fault in &mut candidate.faults {
-            fault.nth -= u64::from(fault.operation == operation && fault.nth > after);
+            fault.nth -= u64::from(fault.operation == operation && fault.nth > after_nth);
         }
         candidate
     };
@@ -60,7 +61,7 @@ fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
     for (position, fault) in scenario.faults.iter().enumerate() {
         let mut candidate = scenario.clone();
         candidate.faults.remove(position);
-        candidates.push(shifted(candidate, &fault.operation, fault.nth));
+        candidates.push(shift_faults_earlier(candidate, &fault.operation, fault.nth));
         let previous = fault.nth.saturating_sub(1);
         let previous_call_has_no_fault = !scenario
             .faults
@@ -70,7 +71,7 @@ fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
             for position in 0..scenario.choices.len() {
                 let mut candidate = scenario.clone();
                 candidate.choices.remove(position);
-                candidates.push(shifted(candidate, &fault.operation, previous));
+                candidates.push(shift_faults_earlier(candidate, &fault.operation, previous));
             }
         }
     }
@@ -100,8 +101,8 @@ mod tests {
     #[test]
     fn a_fault_and_a_choice_that_fail_only_together_are_both_kept() {
         let (choice, fault) = (scenario().choices[3], backup_fault(3, Fault::LoseAnswer));
-        let shrunk = shrink(scenario(), |it| {
-            Some(it.choices.contains(&choice) && it.faults.contains(&fault))
+        let shrunk = shrink(scenario(), |candidate| {
+            Some(candidate.choices.contains(&choice) && candidate.faults.contains(&fault))
         });
         assert_eq!((shrunk.choices, shrunk.faults), (vec![choice], vec![fault]));
     }
@@ -109,11 +110,12 @@ mod tests {
     #[test]
     fn faults_and_choices_that_only_cause_a_retry_are_removed() {
         let (choice, throttle) = (scenario().choices[3], backup_fault(1, Fault::Throttle));
-        let shrunk = shrink(scenario(), |it| {
-            let retries =
-                u64::from(it.choices.contains(&choice)) + u64::from(it.faults.contains(&throttle));
+        let shrunk = shrink(scenario(), |candidate| {
+            let retries = u64::from(candidate.choices.contains(&choice))
+                + u64::from(candidate.faults.contains(&throttle));
             Some(
-                it.faults
+                candidate
+                    .faults
                     .contains(&backup_fault(1 + retries, Fault::LoseAnswer)),
             )
         });

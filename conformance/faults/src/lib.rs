@@ -1,4 +1,5 @@
-//! Fault injection between a client and the service, shared by the reference server, soak's proxy and `lookback-rehearsal`.
+//! Fault injection between a client and the service, shared by the reference server, the proxy of the soak test and
+//! `lookback-rehearsal`.
 //!
 //! A [`Plan`] selects a [`Fault`] for each call, and [`Fault::apply`] computes the response. Neither does I/O: the caller
 //! closes the connection or delays the response.

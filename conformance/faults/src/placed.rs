@@ -1,4 +1,4 @@
-//! Faults that are tied to one call: generating them from a seed, and describing them.
+//! Faults for one particular call, such as the third PutItem: generating them from a seed, and describing them.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use crate::Fault;
 
 /// Per-call fault probabilities. Each seed selects one.
 const RATES: [f64; 4] = [0.03, 0.1, 0.2, 0.4];
-/// After this many calls of an operation its rate falls, so that a bulk load does not spend its time in retries.
+/// After this many calls of an operation its fault rate falls, so that a bulk load does not spend its time in retries.
 const FULL_RATE_CALLS: f64 = 4.0;
 
 /// A fault in one particular call.
@@ -33,8 +33,8 @@ impl PlacedFault {
         }
     }
 
-    /// Picks the fault, if any, that `seed` assigns to a call. It does not depend on the calls of
-    /// other operations.
+    /// Picks the fault, if any, that `seed` assigns to a call. The result does not depend on the
+    /// calls of other operations.
     ///
     /// Delays are never chosen: they cost real time, and one that exceeds a timeout acts like a lost answer.
     pub fn draw(seed: u64, operation: &str, nth: u64) -> Option<Self> {
@@ -54,8 +54,8 @@ impl PlacedFault {
                 0 => Fault::LoseRequest,
                 1 => Fault::Throttle,
                 2 => Fault::ServerError,
-                // Losing this response would make the client repeat the request. The reference server rejects that, but real
-                // S3 is not known to, so the failure could be spurious.
+                // Losing this response would make the client repeat the request. The reference server rejects the repeat,
+                // but real S3 is not known to do so, so the failure could be spurious.
                 _ if operation == "CompleteMultipartUpload" => Fault::LoseRequest,
                 // A lost response is the most frequent fault, because an SDK's retry does not hide it.
                 _ => Fault::LoseAnswer,

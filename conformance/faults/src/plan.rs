@@ -20,9 +20,9 @@ pub struct Call<'a> {
     pub operation: &'a str,
     /// The calling account and region.
     pub caller: &'a Caller,
-    /// When it arrives, on the service's clock.
+    /// When the request arrives, on the service's clock.
     pub at: SystemTime,
-    /// The body: JSON.
+    /// The JSON request body.
     pub body: &'a [u8],
 }
 
@@ -43,7 +43,7 @@ pub enum When {
 /// A fault and the calls to inject it into.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Rule {
-    /// The operation's name, like `PutItem`; `None`: any.
+    /// The operation's name, like `PutItem`; `None` matches every operation.
     pub operation: Option<String>,
     /// Which calls trigger the rule.
     pub when: When,
@@ -195,8 +195,8 @@ mod tests {
         plan.add(rule(None, When::Nth(4), Fault::Throttle));
         let triggered = faults_for(&mut plan, &["PutItem", "GetItem", "PutItem"]);
         assert_eq!(triggered, [None, None, Some(Fault::LoseAnswer)]);
-        let left: Vec<Rule> = plan.rules().collect();
-        assert_eq!(left, [rule(None, When::Nth(1), Fault::Throttle)]);
+        let remaining: Vec<Rule> = plan.rules().collect();
+        assert_eq!(remaining, [rule(None, When::Nth(1), Fault::Throttle)]);
         assert_eq!(faults_for(&mut plan, &["Scan"]), [Some(Fault::Throttle)]);
         assert!(plan.is_empty());
     }

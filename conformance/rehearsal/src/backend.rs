@@ -1,4 +1,5 @@
-//! State shared by all clients of a rehearsal: the service, the clock, the faults and the transcript.
+//! State shared by all SDK clients of one in-process DynamoDB model: the service, the clock, the planned faults and the
+//! recorded calls.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -25,7 +26,7 @@ pub(crate) struct Backend {
 pub(crate) struct BackendState {
     pub service: Service,
     pub faults: Plan,
-    /// `None` if recording is off.
+    /// The recorded requests and responses; `None` if recording is off.
     pub transcript: Option<Vec<Exchange>>,
     pub calls: u64,
     /// How many times the SDK's random number generator has been seeded, so that each seeding differs.
@@ -73,6 +74,7 @@ impl Backend {
     pub fn seed_sdk_rng(&self) {
         let mut state = self.state();
         state.seedings += 1;
+        // The multiplier, 2^64 divided by the golden ratio, spreads consecutive counts over all bits.
         fastrand::seed(self.seed ^ state.seedings.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     }
 
@@ -81,12 +83,12 @@ impl Backend {
         let mut state = self.state();
         let now_us = self.time.advance(CALL_DURATION);
         state.calls += 1;
-        let call = state.calls;
+        let call_number = state.calls;
         let target_header = request.headers().get("x-amz-target");
         let (answer, fault) = state.handle(now_us, target_header, request);
         Reply {
             answer: answer.filter(|_| !fault.as_ref().is_some_and(Fault::breaks_connection)),
-            id: request_id(self.seed, call),
+            id: request_id(self.seed, call_number),
             now_us,
             delay: fault.as_ref().map_or(Duration::ZERO, Fault::delay),
         }

@@ -1,4 +1,4 @@
-//! Time sources for a rehearsal.
+//! Time sources for a [`Rehearsal`](crate::Rehearsal), the in-process DynamoDB model that SDK clients connect to.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -73,7 +73,7 @@ enum ClockState {
 struct Offset {
     /// The service's time minus the time elapsed on the source: the start time plus all explicit advances.
     ahead_us: i64,
-    /// The latest reading. No later reading is smaller.
+    /// The largest time returned so far, which keeps the clock monotonic.
     latest_us: i64,
 }
 

@@ -1,4 +1,4 @@
-//! An SDK HTTP connector that calls the model instead of the network.
+//! An SDK HTTP connector that calls the in-process DynamoDB model instead of the network.
 
 use std::sync::Arc;
 use std::time::Duration;

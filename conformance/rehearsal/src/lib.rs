@@ -1,4 +1,4 @@
-//! Rehearsals: the *real* AWS SDK for Rust on the reference model, in process.
+//! Tests recovery code by connecting the *real* AWS SDK for Rust to an in-process model of DynamoDB: a [`Rehearsal`].
 //!
 //! Recovery code often runs for the first time when it is needed. Here it runs in any test. The
 //! client is the SDK's own, with its signing, retries, waiters and time-outs. Its HTTP connector
@@ -43,17 +43,17 @@
 //!
 //! # Time
 //!
-//! Sleeps on the SDK's timer and on [`Rehearsal::sleep`] are in virtual time. The [`Clock`] decides how that passes:
+//! Sleeps on the SDK's timer and on [`Rehearsal::sleep`] are in virtual time. The [`Clock`] decides how it advances:
 //!
 //! - [`Clock::own`], the default, jumps to the next deadline when all tasks are sleeping. It works with any executor, but
 //!   ignores other timers.
-//! - [`Clock::tokio`] is tokio's: under `#[tokio::test(start_paused = true)]` the program's own `tokio::time::sleep`
+//! - [`Clock::tokio`] uses tokio's timer: under `#[tokio::test(start_paused = true)]` the program's own `tokio::time::sleep`
 //!   and the SDK's waiters share one virtual time.
 //! - [`Clock::of`] takes any other time source. With madsim's clock, a rehearsal becomes part of a
 //!   simulation; `tests/rehearsal/in_madsim.rs` has the ten-line adapter and runs the SDK on
 //!   several simulated nodes.
 //!
-//! Every call takes a millisecond, so that no two have the same instant.
+//! Every call takes a millisecond, so that no two calls have the same timestamp.
 //!
 //! # What is guaranteed
 //!

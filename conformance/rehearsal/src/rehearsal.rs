@@ -37,7 +37,7 @@ impl Default for Rehearsal {
 }
 
 impl Rehearsal {
-    /// A service with short delays, whose backups hold the exact state at their request ([`Choices::exact`]).
+    /// A service with short delays, whose backups hold the exact state at the time of the request ([`Choices::exact`]).
     pub fn new() -> Self {
         Setup::default().begin()
     }
@@ -64,10 +64,10 @@ impl Rehearsal {
     /// A client for an account and region. Each pair has separate tables and backups. If `account` is not twelve digits,
     /// it is treated as an access key and hashed to an account id.
     pub fn client_of(&self, account: &str, region: &str) -> Client {
-        let keys = Credentials::new(account, "rehearsal", None, None, "rehearsal");
+        let credentials = Credentials::new(account, "rehearsal", None, None, "rehearsal");
         let config = Config::builder()
             .behavior_version(BehaviorVersion::latest())
-            .credentials_provider(keys)
+            .credentials_provider(credentials)
             .region(Region::new(region.to_owned()));
         Client::from_conf(self.bind(config).build())
     }

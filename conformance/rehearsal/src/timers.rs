@@ -53,7 +53,7 @@ impl Timers {
         let mut state = self.state();
         state.activity_count += 1;
         let to_us = state.now_us.saturating_add(us);
-        let woken = state.jump(to_us);
+        let woken = state.jump_to(to_us);
         drop(state);
         wake(woken);
     }
@@ -63,7 +63,7 @@ impl Timers {
         state.activity_count += 1;
         let us = i64::try_from(duration.as_micros()).unwrap_or(i64::MAX);
         VirtualSleep {
-            due: (
+            deadline: (
                 state.now_us.saturating_add(us).min(END_US),
                 state.activity_count,
             ),
@@ -76,7 +76,7 @@ impl Timers {
 
 impl State {
     /// Moves the clock forward. Returns the wakers of all due tasks and of the next one, which takes over idle detection.
-    fn jump(&mut self, to_us: i64) -> Vec<Waker> {
+    fn jump_to(&mut self, to_us: i64) -> Vec<Waker> {
         self.now_us = self.now_us.max(to_us.min(END_US));
         let later = self.sleepers.split_off(&(self.now_us, u64::MAX));
         let due = std::mem::replace(&mut self.sleepers, later);
@@ -100,9 +100,10 @@ fn wake(wakers: impl IntoIterator<Item = Waker>) {
 #[must_use = "a sleep does nothing unless it is awaited"]
 pub(crate) struct VirtualSleep {
     timers: Arc<Timers>,
-    due: Deadline,
+    deadline: Deadline,
     /// The activity count at the previous poll.
     activity_count: u64,
+    /// The number of consecutive polls without activity.
     idle_polls: u32,
 }
 
@@ -112,11 +113,18 @@ impl Future for VirtualSleep {
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         let timers = Arc::clone(&self.timers);
         let mut state = timers.state();
-        if state.now_us >= self.due.0 {
+        if state.now_us >= self.deadline.0 {
             return Poll::Ready(());
         }
-        state.sleepers.insert(self.due, context.waker().clone());
-        if state.sleepers.first_key_value().map(|(due, _)| *due) != Some(self.due) {
+        state
+            .sleepers
+            .insert(self.deadline, context.waker().clone());
+        if state
+            .sleepers
+            .first_key_value()
+            .map(|(deadline, _)| *deadline)
+            != Some(self.deadline)
+        {
             // The earlier sleep wakes this one when it ends.
             return Poll::Pending;
         }
@@ -129,8 +137,8 @@ impl Future for VirtualSleep {
             context.waker().wake_by_ref();
             return Poll::Pending;
         }
-        state.sleepers.remove(&self.due);
-        let woken = state.jump(self.due.0);
+        state.sleepers.remove(&self.deadline);
+        let woken = state.jump_to(self.deadline.0);
         drop(state);
         wake(woken);
         Poll::Ready(())
@@ -140,7 +148,7 @@ impl Future for VirtualSleep {
 impl Drop for VirtualSleep {
     fn drop(&mut self) {
         let mut state = self.timers.state();
-        let removed = state.sleepers.remove(&self.due);
+        let removed = state.sleepers.remove(&self.deadline);
         let next = removed.is_some().then(|| state.earliest_waker()).flatten();
         drop(state);
         wake(next);

@@ -11,7 +11,7 @@ use lookback_reference::Caller;
 /// One call and its outcome. `Display` prints one line: time, account, region, operation, request, outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exchange {
-    /// When the request arrived, on the rehearsal's clock.
+    /// When the request arrived, on the service's clock.
     pub at: SystemTime,
     /// The calling account and region.
     pub caller: Caller,

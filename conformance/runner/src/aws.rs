@@ -1,4 +1,4 @@
-//! Runs on real DynamoDB, where resources cost money.
+//! Support for test runs against real DynamoDB, where resources cost money.
 //!
 //! - [`cost`] estimates the bill of a run, so that the user can agree to it; [`consent`] only counts resources.
 //! - [`shared_bucket`] keeps the files of a run under a prefix of an existing bucket.
@@ -7,7 +7,7 @@
 //!
 //! Credentials and rate limiting are re-exported from `lookback_client`.
 //!
-//! Not yet run on AWS: it is tested against the reference server in its place.
+//! This code has not yet been run on AWS. Its tests use the reference server instead.
 
 pub mod clean;
 pub mod consent;

@@ -1,4 +1,4 @@
-//! Bindings: `${name}` in any string, and values that a `let` computes.
+//! The variables of a test case: substitutes `${name}` in any string, and computes the values of `let` steps.
 //!
 //! - [`text`]: splits a string into literal text and names;
 //! - [`compute`]: `$add`, `$replace`, `$last`, `$first`; [`records`]: `$apply`, `$compose`.
@@ -19,7 +19,7 @@ use text::{Piece, pieces};
 /// The longest text that `${repeat:x:n}` makes, in bytes: above DynamoDB's request limit of 16 MB.
 const REPEAT_BYTES_MAX: usize = 40 << 20;
 
-/// Why a value cannot be bound.
+/// Why a substitution or a computation failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BindError {
     /// The name is not bound.
@@ -96,7 +96,7 @@ impl Bindings {
         Ok(Value::String(result))
     }
 
-    /// As [`Bindings::text`], always as text.
+    /// Like [`Bindings::text`], but formats a result that is not a string as JSON text.
     ///
     /// # Errors
     /// A name is not bound.
@@ -120,12 +120,15 @@ impl Bindings {
                     .map(|value| self.value(value))
                     .collect::<Result<_, _>>()?,
             ),
-            Value::Object(members) => Value::Object(self.members(members)?),
+            Value::Object(members) => Value::Object(self.substitute_members(members)?),
             other => other.clone(),
         })
     }
 
-    fn members(&self, members: &Map<String, Value>) -> Result<Map<String, Value>, BindError> {
+    fn substitute_members(
+        &self,
+        members: &Map<String, Value>,
+    ) -> Result<Map<String, Value>, BindError> {
         members
             .iter()
             .map(|(name, value)| Ok((self.string(name)?, self.value(value)?)))

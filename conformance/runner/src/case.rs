@@ -3,7 +3,7 @@
 //! - the types here define the format, and `corpus/case.schema.json` is generated from them;
 //! - [`load`]: parses and validates a [`Case`]; every error names the file, the line and the remedy;
 //! - [`check`]: validation beyond the types (patterns, pointers, unbound names);
-//! - [`lint`]: checks that need the whole corpus (unknown clauses, table names without the prefix).
+//! - [`lint`]: checks that need the whole test suite (unknown requirement ids, table names that clean-up would miss).
 
 pub mod check;
 mod datasets;

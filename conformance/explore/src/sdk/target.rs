@@ -20,6 +20,7 @@ use super::SdkCheck;
 use crate::campaign::TargetFactory;
 
 tokio::task_local! {
+    /// The service's response, which `ReplayConnector` hands to the SDK.
     static ANSWER: RawAnswer;
 }
 
@@ -71,7 +72,7 @@ struct SdkParsingTarget {
 
 /// Has the SDK parse the response in `ANSWER`. Returns the SDK's error if it yields neither an output nor a service error
 /// code.
-async fn parse_error(client: &Client, operation: &str) -> Option<String> {
+async fn sdk_parse_error(client: &Client, operation: &str) -> Option<String> {
     // The SDK resolves an endpoint only if the request names its resource.
     macro_rules! dispatch {
         ($($name:ident $method:ident $($required:ident)?),* $(,)?) => {
@@ -131,7 +132,7 @@ impl Target for SdkParsingTarget {
                 && let Some(error) = ANSWER
                     .scope(
                         answer.clone(),
-                        parse_error(&self.client, &request.operation),
+                        sdk_parse_error(&self.client, &request.operation),
                     )
                     .await
             {

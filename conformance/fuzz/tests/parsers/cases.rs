@@ -1,4 +1,4 @@
-//! Fuzzes case files: parsing, round trip, explanation and pattern matching.
+//! Fuzzes the JSON files of test cases: parsing, round trip, conversion to a script, and pattern matching.
 
 use lookback_runner::case::load::parse;
 use lookback_runner::{explain, pattern};

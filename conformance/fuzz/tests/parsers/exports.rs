@@ -24,29 +24,32 @@ pub fn check(input: &[u8]) {
         return;
     };
     let mut parts = input.split(SEPARATOR);
-    let (Some(summary), Some(list)) = (parts.next(), parts.next()) else {
+    let (Some(summary), Some(manifest_template)) = (parts.next(), parts.next()) else {
         return;
     };
     let folder = tempfile::tempdir().unwrap();
-    let put = |name: &str, bytes: &[u8]| fs::write(folder.path().join(name), bytes).unwrap();
+    let write_file = |name: &str, bytes: &[u8]| fs::write(folder.path().join(name), bytes).unwrap();
     fs::create_dir(folder.path().join("data")).unwrap();
-    let mut files = String::new();
-    for (number, line) in list.lines().enumerate() {
-        let stored = gzip_compress(parts.next().unwrap_or_default());
-        let md5 = Md5::of(&stored);
+    let mut file_manifest = String::new();
+    for (number, line) in manifest_template.lines().enumerate() {
+        let gzipped = gzip_compress(parts.next().unwrap_or_default());
+        let md5 = Md5::of(&gzipped);
         let line = line.replace("$MD5", &md5.to_base64());
-        files.push_str(&line.replace("$ETAG", &part_etag(md5)));
-        files.push('\n');
+        file_manifest.push_str(&line.replace("$ETAG", &part_etag(md5)));
+        file_manifest.push('\n');
         let format = if line.contains(".ion.gz") {
             "ion"
         } else {
             "json"
         };
-        put(&format!("data/{number}.{format}.gz"), &stored);
+        write_file(&format!("data/{number}.{format}.gz"), &gzipped);
     }
-    for (stem, bytes) in [("manifest-summary", summary), ("manifest-files", &files)] {
-        put(&format!("{stem}.json"), bytes.as_bytes());
-        put(
+    for (stem, bytes) in [
+        ("manifest-summary", summary),
+        ("manifest-files", &file_manifest),
+    ] {
+        write_file(&format!("{stem}.json"), bytes.as_bytes());
+        write_file(
             &format!("{stem}.md5"),
             Md5::of(bytes).to_base64().as_bytes(),
         );
@@ -59,7 +62,7 @@ pub fn check(input: &[u8]) {
     }
 }
 
-/// `None` if the verification could not run.
+/// Verifies an export, and compares it with the export `against`, if given. `None` if the verification could not run.
 fn verify_folder(export: &Path, against: Option<&Path>) -> Option<Report> {
     let options = Options {
         export: export.display().to_string(),

@@ -1,4 +1,5 @@
-//! Fuzzes the other JSON file formats: everything that parses must survive a round trip.
+//! Fuzzes the versioned JSON files (expectations, resume state, reports, traffic profiles, known differences): everything
+//! that parses must survive a round trip.
 
 use std::fmt::Debug;
 
@@ -29,9 +30,9 @@ fn round_trip<T: Serialize + DeserializeOwned + Debug>(
     text: &str,
     newest_version: u32,
 ) -> Option<T> {
-    let read: T = lookback_files::read(text, newest_version).ok()?;
+    let parsed: T = lookback_files::read(text, newest_version).ok()?;
     let written = serde_json::to_string(&read).unwrap();
     let reparsed: T = lookback_files::read(&written, newest_version).unwrap();
-    assert_eq!(format!("{reparsed:?}"), format!("{read:?}"), "{written}");
-    Some(read)
+    assert_eq!(format!("{reparsed:?}"), format!("{parsed:?}"), "{written}");
+    Some(parsed)
 }

@@ -19,6 +19,7 @@ use tower_service::Service as _;
 
 use crate::SEPARATOR;
 
+/// The server's start time, in microseconds since the Unix epoch: 20 November 2025.
 const START_US: i64 = 1_763_640_000_250_000;
 
 /// Requests that run before each input.
@@ -49,9 +50,10 @@ pub fn check(input: &[u8]) {
         for request in SETUP {
             assert_eq!(send(&mut server, request).await, Some(StatusCode::OK));
         }
-        // Injected faults and unknown encodings cause server errors on purpose.
-        let may_fail = ["/_lookback/faults", "ncoding"];
-        let may_fail = may_fail.iter().any(|word| text.contains(word));
+        // Injected faults and unknown encodings cause server errors on purpose. "ncoding" matches both "Encoding" and
+        // "encoding".
+        let error_triggers = ["/_lookback/faults", "ncoding"];
+        let may_fail = error_triggers.iter().any(|word| text.contains(word));
         for request in text.split(SEPARATOR) {
             let status = send(&mut server, request).await;
             // 501 is the correct response to an unsupported operation.
@@ -68,17 +70,17 @@ pub fn check(input: &[u8]) {
 async fn send(server: &mut Router, text: &str) -> Option<StatusCode> {
     let (head, body) = text.split_once("\n\n").unwrap_or((text, ""));
     let mut head = head.lines();
-    let mut line = head.next()?.split(' ');
-    let (first, path) = (line.next()?, line.next());
-    let service = line.next().unwrap_or("dynamodb");
+    let mut start_line = head.next()?.split(' ');
+    let (method_or_operation, path) = (start_line.next()?, start_line.next());
+    let service = start_line.next().unwrap_or("dynamodb");
     let credential = format!("111122223333/20260101/us-east-1/{service}/aws4_request");
     let signature =
         format!("AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders=host, Signature=0");
     let mut request = Request::builder().header("authorization", signature);
     request = match path {
-        Some(path) => request.method(first).uri(path),
+        Some(path) => request.method(method_or_operation).uri(path),
         None => {
-            let target = format!("DynamoDB_20120810.{first}");
+            let target = format!("DynamoDB_20120810.{method_or_operation}");
             request
                 .method("POST")
                 .uri("/")

@@ -8,7 +8,7 @@ use aws_sdk_dynamodb::client::Waiters;
 use aws_sdk_dynamodb::primitives::DateTime;
 use aws_sdk_dynamodb::types::{AttributeValue, PointInTimeRecoverySpecification, TableDescription};
 
-use crate::shop::{SETTINGS, seconds};
+use crate::shop::{SETTINGS_TABLE, seconds};
 
 /// The error of a failed step.
 pub type StepError = Box<dyn Error + Send + Sync>;
@@ -30,15 +30,15 @@ pub struct Report {
 /// Restores the table to a minute before the deploy, copies the newer orders, and switches the shop over.
 pub async fn recover(
     client: &Client,
-    damaged: &str,
-    deployed: SystemTime,
+    damaged_table: &str,
+    deployed_at: SystemTime,
 ) -> Result<Report, StepError> {
-    let table = format!("{damaged}-restored");
-    let restore_point = deployed - Duration::from_secs(60);
-    let source = describe(client, damaged).await?;
+    let table = format!("{damaged_table}-restored");
+    let restore_point = deployed_at - Duration::from_secs(60);
+    let source = describe(client, damaged_table).await?;
     client
         .restore_table_to_point_in_time()
-        .source_table_name(damaged)
+        .source_table_name(damaged_table)
         .target_table_name(&table)
         .restore_date_time(DateTime::from(restore_point))
         .send()
@@ -50,9 +50,9 @@ pub async fn recover(
         .await?;
     reapply_settings(client, &source, &table).await?;
     let (carried_over, needs_manual_repair) =
-        copy_newer_orders(client, damaged, &table, restore_point, deployed).await?;
-    switch_shop_to_table(client, damaged, &table).await?;
-    back_up_and_delete(client, damaged).await?;
+        copy_newer_orders(client, damaged_table, &table, restore_point, deployed_at).await?;
+    switch_shop_to_table(client, damaged_table, &table).await?;
+    back_up_and_delete(client, damaged_table).await?;
     Ok(Report {
         table,
         carried_over,
@@ -109,14 +109,14 @@ async fn reapply_settings(
 /// Copies the orders placed after the deploy, and lists those placed between the restore point and the deploy.
 async fn copy_newer_orders(
     client: &Client,
-    damaged: &str,
+    damaged_table: &str,
     table: &str,
     restore_point: SystemTime,
-    deployed: SystemTime,
+    deployed_at: SystemTime,
 ) -> Result<(usize, Vec<String>), StepError> {
     let mut items = client
         .scan()
-        .table_name(damaged)
+        .table_name(damaged_table)
         .filter_expression("placed >= :cut")
         .expression_attribute_values(
             ":cut",
@@ -132,7 +132,7 @@ async fn copy_newer_orders(
         let placed_s = item
             .get("placed")
             .and_then(|value| value.as_n().ok()?.parse::<u64>().ok());
-        if placed_s >= Some(seconds(deployed)) {
+        if placed_s >= Some(seconds(deployed_at)) {
             client
                 .put_item()
                 .table_name(table)
@@ -152,52 +152,56 @@ async fn copy_newer_orders(
 /// SDK retries after a lost response.
 async fn switch_shop_to_table(
     client: &Client,
-    damaged: &str,
+    damaged_table: &str,
     table: &str,
 ) -> Result<(), StepError> {
     client
         .update_item()
-        .table_name(SETTINGS)
+        .table_name(SETTINGS_TABLE)
         .key("id", text("orders"))
         .update_expression("SET #table = :restored")
         .condition_expression("#table IN (:damaged, :restored)")
         .expression_attribute_names("#table", "table")
         .expression_attribute_values(":restored", text(table))
-        .expression_attribute_values(":damaged", text(damaged))
+        .expression_attribute_values(":damaged", text(damaged_table))
         .send()
         .await?;
     Ok(())
 }
 
 /// Keeps the damaged table as evidence, in a backup, and deletes it.
-async fn back_up_and_delete(client: &Client, damaged: &str) -> Result<(), StepError> {
+async fn back_up_and_delete(client: &Client, damaged_table: &str) -> Result<(), StepError> {
     client
         .create_backup()
-        .table_name(damaged)
+        .table_name(damaged_table)
         .backup_name("evidence")
         .send()
         .await?;
     client
         .update_table()
-        .table_name(damaged)
+        .table_name(damaged_table)
         .deletion_protection_enabled(false)
         .send()
         .await?;
     client
         .wait_until_table_exists()
-        .table_name(damaged)
+        .table_name(damaged_table)
         .wait(RESTORE_TIMEOUT)
         .await?;
-    client.delete_table().table_name(damaged).send().await?;
+    client
+        .delete_table()
+        .table_name(damaged_table)
+        .send()
+        .await?;
     client
         .wait_until_table_not_exists()
-        .table_name(damaged)
+        .table_name(damaged_table)
         .wait(RESTORE_TIMEOUT)
         .await?;
     Ok(())
 }
 
-/// A string as an attribute.
+/// Wraps a string in an attribute value.
 pub fn text(value: &str) -> AttributeValue {
     AttributeValue::S(value.to_owned())
 }

@@ -8,7 +8,7 @@ use crate::runbook::{Report, StepError, recover};
 use crate::shop::{Order, Shop, seconds};
 
 const DAY: Duration = Duration::from_secs(86_400);
-const ORDERS_A_DAY: u32 = 10;
+const ORDERS_PER_DAY: u32 = 10;
 
 /// Runs the scenario with `noticed_after_days` between the deploy and the recovery.
 ///
@@ -25,16 +25,16 @@ pub async fn play(rehearsal: &Rehearsal, noticed_after_days: u32) -> Result<Repo
     acknowledged.push(place_order(rehearsal, &shop, acknowledged.len()).await?);
     rehearsal.advance(Duration::from_secs(20));
 
-    let deployed = rehearsal.now();
+    let deployed_at = rehearsal.now();
     shop.corrupting_deploy().await?;
     run_business_days(rehearsal, &shop, noticed_after_days, &mut acknowledged).await?;
 
-    let report = recover(&client, "orders", deployed).await?;
+    let report = recover(&client, "orders", deployed_at).await?;
     let recovered = shop.orders().await?;
     let is_correct = |order: &Order| {
         acknowledged
             .iter()
-            .any(|acknowledged| acknowledged.id == order.id && acknowledged.cents == order.cents)
+            .any(|original| original.id == order.id && original.cents == order.cents)
     };
     if !recovered.iter().all(is_correct)
         || recovered.len() + report.needs_manual_repair.len() != acknowledged.len()
@@ -57,8 +57,8 @@ async fn run_business_days(
     days: u32,
     acknowledged: &mut Vec<Order>,
 ) -> Result<(), StepError> {
-    for _ in 0..days * ORDERS_A_DAY {
-        rehearsal.advance(DAY / ORDERS_A_DAY);
+    for _ in 0..days * ORDERS_PER_DAY {
+        rehearsal.advance(DAY / ORDERS_PER_DAY);
         acknowledged.push(place_order(rehearsal, shop, acknowledged.len()).await?);
     }
     Ok(())

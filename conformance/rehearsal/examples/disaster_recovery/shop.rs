@@ -12,9 +12,9 @@ use aws_sdk_dynamodb::types::{
 use crate::runbook::{StepError, text};
 
 /// The table that stores the name of the orders table.
-pub const SETTINGS: &str = "settings";
+pub const SETTINGS_TABLE: &str = "settings";
 
-/// An order.
+/// An order: its id, its price, and when it was placed, in seconds since the Unix epoch.
 #[derive(Clone, Copy, Debug)]
 pub struct Order {
     pub id: u32,
@@ -28,8 +28,8 @@ pub struct Shop<'a>(pub &'a Client);
 impl Shop<'_> {
     /// Creates the tables. The orders table gets deletion protection and point-in-time recovery.
     pub async fn open(&self) -> Result<(), StepError> {
-        self.create(SETTINGS, false).await?;
-        self.create("orders", true).await?;
+        self.create_table(SETTINGS_TABLE, false).await?;
+        self.create_table("orders", true).await?;
         let pitr_enabled = PointInTimeRecoverySpecification::builder()
             .point_in_time_recovery_enabled(true)
             .build()?;
@@ -41,7 +41,7 @@ impl Shop<'_> {
             .await?;
         self.0
             .put_item()
-            .table_name(SETTINGS)
+            .table_name(SETTINGS_TABLE)
             .item("id", text("orders"))
             .item("table", text("orders"))
             .send()
@@ -49,7 +49,7 @@ impl Shop<'_> {
         Ok(())
     }
 
-    async fn create(&self, table: &str, is_protected: bool) -> Result<(), StepError> {
+    async fn create_table(&self, table: &str, is_protected: bool) -> Result<(), StepError> {
         self.0
             .create_table()
             .table_name(table)
@@ -79,11 +79,11 @@ impl Shop<'_> {
     }
 
     /// The table that holds the orders now.
-    pub async fn table(&self) -> Result<String, StepError> {
+    pub async fn orders_table_name(&self) -> Result<String, StepError> {
         let setting = self
             .0
             .get_item()
-            .table_name(SETTINGS)
+            .table_name(SETTINGS_TABLE)
             .key("id", text("orders"))
             .consistent_read(true)
             .send()
@@ -100,7 +100,7 @@ impl Shop<'_> {
     pub async fn order(&self, order: Order) -> Result<(), StepError> {
         self.0
             .put_item()
-            .table_name(self.table().await?)
+            .table_name(self.orders_table_name().await?)
             .item("id", text(&order.id.to_string()))
             .item("cents", number(order.cents))
             .item("placed", number(order.placed_s))
@@ -112,18 +112,18 @@ impl Shop<'_> {
 
     /// Every order.
     pub async fn orders(&self) -> Result<Vec<Order>, StepError> {
-        let mut pages = self
+        let mut items = self
             .0
             .scan()
-            .table_name(self.table().await?)
+            .table_name(self.orders_table_name().await?)
             .consistent_read(true)
             .into_paginator()
             .items()
             .send();
         let mut orders = Vec::new();
-        while let Some(item) = pages.next().await {
+        while let Some(item) = items.next().await {
             let item = item?;
-            let read = |name: &str| {
+            let read_number = |name: &str| {
                 item.get(name)
                     .and_then(|value| value.as_n().ok()?.parse().ok())
             };
@@ -132,8 +132,8 @@ impl Shop<'_> {
                 .and_then(|value| value.as_s().ok()?.parse().ok());
             orders.push(Order {
                 id: id.ok_or("no id")?,
-                cents: read("cents").ok_or("no price")?,
-                placed_s: read("placed").ok_or("no date")?,
+                cents: read_number("cents").ok_or("no price")?,
+                placed_s: read_number("placed").ok_or("no date")?,
             });
         }
         orders.sort_by_key(|order| order.id);
@@ -145,7 +145,7 @@ impl Shop<'_> {
         for order in self.orders().await? {
             self.0
                 .update_item()
-                .table_name(self.table().await?)
+                .table_name(self.orders_table_name().await?)
                 .key("id", text(&order.id.to_string()))
                 .update_expression("SET cents = :wrong")
                 .expression_attribute_values(":wrong", number(order.cents / 100))

@@ -1,4 +1,4 @@
-//! Accounts, regions and configurations.
+//! Clients with different accounts, regions and SDK configurations.
 
 use aws_sdk_dynamodb::config::{BehaviorVersion, Credentials, Region};
 use aws_sdk_dynamodb::{Client, Config};
@@ -6,7 +6,7 @@ use lookback_rehearsal::Rehearsal;
 
 use crate::notes;
 
-async fn tables(client: &Client) -> Vec<String> {
+async fn table_names(client: &Client) -> Vec<String> {
     client
         .list_tables()
         .send()
@@ -20,10 +20,10 @@ async fn tables(client: &Client) -> Vec<String> {
 async fn accounts_and_regions_are_isolated() {
     let rehearsal = Rehearsal::new();
     notes::create(&rehearsal.client()).await;
-    assert_eq!(tables(&rehearsal.client()).await, ["notes"]);
+    assert_eq!(table_names(&rehearsal.client()).await, ["notes"]);
     for (account, region) in [("111122223333", "eu-west-1"), ("444455556666", "us-east-1")] {
         assert!(
-            tables(&rehearsal.client_of(account, region))
+            table_names(&rehearsal.client_of(account, region))
                 .await
                 .is_empty()
         );
@@ -52,7 +52,7 @@ async fn the_account_is_in_the_arn() {
 #[tokio::test]
 async fn rehearsals_are_isolated() {
     notes::create(&Rehearsal::new().client()).await;
-    assert!(tables(&Rehearsal::new().client()).await.is_empty());
+    assert!(table_names(&Rehearsal::new().client()).await.is_empty());
 }
 
 #[tokio::test]
@@ -64,7 +64,7 @@ async fn a_custom_configuration_can_be_bound() {
         .credentials_provider(Credentials::new("999900001111", "s", None, None, "test"));
     notes::create(&Client::from_conf(rehearsal.bind(config).build())).await;
     assert_eq!(
-        tables(&rehearsal.client_of("999900001111", "us-west-2")).await,
+        table_names(&rehearsal.client_of("999900001111", "us-west-2")).await,
         ["notes"]
     );
 }
@@ -74,5 +74,6 @@ async fn responses_carry_a_request_id() {
     use aws_sdk_dynamodb::operation::RequestId;
     let client = Rehearsal::new().client();
     let answer = client.list_tables().send().await.unwrap();
+    // DynamoDB's request ids have 52 characters.
     assert_eq!(answer.request_id().unwrap().len(), 52);
 }

@@ -56,27 +56,28 @@ async fn the_start_time_is_configurable() {
     );
     let start = UNIX_EPOCH + Duration::from_secs(86_400 * 365);
     assert_eq!(Rehearsal::setup().starting_at(start).begin().now(), start);
-    let before = UNIX_EPOCH - Duration::from_secs(1);
+    let before_epoch = UNIX_EPOCH - Duration::from_secs(1);
     assert_eq!(
-        Rehearsal::setup().starting_at(before).begin().now(),
+        Rehearsal::setup().starting_at(before_epoch).begin().now(),
         SystemTime::UNIX_EPOCH
     );
 }
 
 #[tokio::test]
-async fn no_two_calls_share_an_instant() {
+async fn consecutive_calls_are_one_millisecond_apart() {
     let rehearsal = Rehearsal::setup().recorded().begin();
     for _ in 0..3 {
         rehearsal.client().list_tables().send().await.unwrap();
     }
-    let at: Vec<SystemTime> = rehearsal
+    let timestamps: Vec<SystemTime> = rehearsal
         .transcript()
         .iter()
         .map(|exchange| exchange.at)
         .collect();
     assert!(
-        at.windows(2)
+        timestamps
+            .windows(2)
             .all(|pair| pair[1] - Duration::from_millis(1) == pair[0]),
-        "{at:?}"
+        "{timestamps:?}"
     );
 }

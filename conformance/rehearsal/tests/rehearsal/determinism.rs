@@ -11,7 +11,9 @@ use crate::notes;
 /// One step of a generated program.
 #[derive(Clone, Debug)]
 enum Step {
+    /// Sends PutItem for the item with this id.
     Write(u8),
+    /// Puts the item with this id in a transaction.
     Transact(u8),
     BackUp,
     /// Sleeps for this many seconds.
@@ -109,7 +111,7 @@ fn retry_jitter_depends_on_the_seed() {
     let retry_delay = |seed| {
         let exchanges = run(seed, &steps);
         let [.., first, second] = exchanges.as_slice() else {
-            panic!("two attempts")
+            panic!("expected a failed attempt and its retry")
         };
         second.at.duration_since(first.at).unwrap()
     };
@@ -124,6 +126,7 @@ fn transactions_get_distinct_tokens() {
         .iter()
         .filter(|exchange| exchange.operation == "TransactWriteItems")
         .map(|exchange| {
+            // Skips `":"` after the member name, and takes the 36 characters of the UUID.
             String::from_utf8_lossy(&exchange.request)
                 .split("ClientRequestToken")
                 .nth(1)

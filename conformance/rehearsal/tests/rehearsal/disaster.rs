@@ -23,11 +23,12 @@ async fn recover_after_days(
 async fn all_orders_are_recovered_after_thirty_four_days() {
     let report = recover_after_days(34, Choices::exact()).await.unwrap();
     assert_eq!(report.table, "orders-restored");
+    // Ten orders were placed on each of the 34 days after the deploy.
     assert_eq!(report.carried_over, 340);
     assert_eq!(
         report.needs_manual_repair,
         ["20"],
-        "the order of the last minute"
+        "order 20 was placed between the restore point and the deploy"
     );
 }
 

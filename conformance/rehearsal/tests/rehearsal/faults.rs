@@ -11,7 +11,7 @@ use lookback_rehearsal::{Fault, Rehearsal};
 use crate::notes;
 
 /// A rehearsal with the `notes` table, and a client with retries disabled.
-async fn without_retries() -> (Rehearsal, Client) {
+async fn setup_without_retries() -> (Rehearsal, Client) {
     let rehearsal = Rehearsal::new();
     notes::create(&rehearsal.client()).await;
     let config = rehearsal
@@ -24,7 +24,7 @@ async fn without_retries() -> (Rehearsal, Client) {
 
 #[tokio::test]
 async fn a_lost_request_has_no_effect() {
-    let (rehearsal, client) = without_retries().await;
+    let (rehearsal, client) = setup_without_retries().await;
     rehearsal.fail_nth("PutItem", 1, Fault::LoseRequest);
     assert!(!notes::write(&client, "1", "a").await);
     assert_eq!(notes::read(&client, "1").await, None);
@@ -32,25 +32,25 @@ async fn a_lost_request_has_no_effect() {
 
 #[tokio::test]
 async fn a_write_with_a_lost_response_takes_effect() {
-    let (rehearsal, client) = without_retries().await;
+    let (rehearsal, client) = setup_without_retries().await;
     rehearsal.fail_nth("PutItem", 1, Fault::LoseAnswer);
     assert!(!notes::write(&client, "1", "a").await);
     assert_eq!(notes::read(&client, "1").await.as_deref(), Some("a"));
 }
 
 #[tokio::test]
-async fn the_sdk_tries_again_after_a_pause() {
+async fn the_sdk_retries_with_backoff() {
     let rehearsal = Rehearsal::new();
     let client = rehearsal.client();
     notes::create(&client).await;
     rehearsal.fail_nth("PutItem", 1, Fault::LoseAnswer);
     rehearsal.fail_nth("PutItem", 2, Fault::ServerError);
-    let (started, calls) = (rehearsal.now(), rehearsal.calls());
+    let (started, calls_before) = (rehearsal.now(), rehearsal.calls());
     assert!(notes::write(&client, "1", "a").await);
-    assert_eq!(rehearsal.calls() - calls, 3);
+    assert_eq!(rehearsal.calls() - calls_before, 3);
     assert!(
         rehearsal.now().duration_since(started).unwrap() > Duration::from_millis(3),
-        "more than the calls"
+        "the three calls take 3 ms, and the backoff must add to that"
     );
 }
 
@@ -78,7 +78,7 @@ async fn a_conditional_put_retried_after_a_lost_response_fails_its_condition() {
 
 #[tokio::test]
 async fn the_throttling_error_depends_on_the_operation() {
-    let (rehearsal, client) = without_retries().await;
+    let (rehearsal, client) = setup_without_retries().await;
     rehearsal.fail_nth("PutItem", 1, Fault::Throttle);
     let put = client
         .put_item()
@@ -98,7 +98,7 @@ async fn the_throttling_error_depends_on_the_operation() {
 
 #[tokio::test]
 async fn the_nth_call_is_counted_from_now() {
-    let (rehearsal, client) = without_retries().await;
+    let (rehearsal, client) = setup_without_retries().await;
     assert!(notes::write(&client, "0", "a").await);
     rehearsal.fail_nth("PutItem", 2, Fault::LoseRequest);
     let mut succeeded = Vec::new();
@@ -109,11 +109,11 @@ async fn the_nth_call_is_counted_from_now() {
 }
 
 #[tokio::test]
-async fn a_hook_sees_every_call() {
-    let (rehearsal, client) = without_retries().await;
+async fn a_hook_can_fail_every_second_put() {
+    let (rehearsal, client) = setup_without_retries().await;
     rehearsal.fail_when(|call| {
-        let odd = call.operation == "PutItem" && call.nth % 2 == 1;
-        odd.then_some(Fault::ServerError)
+        let is_odd_put = call.operation == "PutItem" && call.nth % 2 == 1;
+        is_odd_put.then_some(Fault::ServerError)
     });
     let mut succeeded = Vec::new();
     for id in ["1", "2", "3", "4"] {
@@ -124,7 +124,7 @@ async fn a_hook_sees_every_call() {
 
 #[tokio::test]
 async fn a_slow_response_advances_the_clock_by_its_delay() {
-    let (rehearsal, client) = without_retries().await;
+    let (rehearsal, client) = setup_without_retries().await;
     let started = rehearsal.now();
     rehearsal.fail_nth("PutItem", 1, Fault::Slow(Duration::from_secs(30)));
     assert!(notes::write(&client, "1", "a").await);
@@ -133,7 +133,7 @@ async fn a_slow_response_advances_the_clock_by_its_delay() {
 
 /// Makes a call whose response takes a minute, and returns whether it timed out.
 async fn slow_call_with_timeouts(timeouts: TimeoutConfig) -> (Rehearsal, bool) {
-    let (rehearsal, client) = without_retries().await;
+    let (rehearsal, client) = setup_without_retries().await;
     let client = Client::from_conf(
         client
             .config()

@@ -1,4 +1,4 @@
-//! A rehearsal as part of a simulation: the SDK waits on madsim's virtual clock.
+//! Runs the SDK and the in-process DynamoDB model inside a madsim simulation, on madsim's virtual clock.
 
 use std::future::Future;
 use std::sync::{Arc, Mutex};
@@ -60,12 +60,12 @@ fn the_sdk_runs_inside_a_simulation() {
 }
 
 #[test]
-fn simulated_time_is_the_services_time() {
+fn the_service_clock_follows_simulated_time() {
     let elapsed_time = simulate(1, || async {
         let rehearsal = rehearsal(1);
-        let begun = rehearsal.now();
+        let started = rehearsal.now();
         sleep(Duration::from_secs(86_400)).await;
-        rehearsal.now().duration_since(begun).unwrap()
+        rehearsal.now().duration_since(started).unwrap()
     });
     assert_eq!(elapsed_time.as_secs(), 86_400);
 }
@@ -74,16 +74,16 @@ fn simulated_time_is_the_services_time() {
 fn waiters_wait_in_simulated_time() {
     simulate(2, || async {
         let rehearsal = rehearsal(2);
-        let begun = TimeHandle::current().elapsed();
+        let started = TimeHandle::current().elapsed();
         let client = rehearsal.client();
         let waiter =
             aws_sdk_dynamodb::client::Waiters::wait_until_table_exists(&client).table_name("never");
         assert!(waiter.wait(10 * notes::MINUTE).await.is_err());
-        assert!(TimeHandle::current().elapsed() - begun >= 9 * notes::MINUTE);
+        assert!(TimeHandle::current().elapsed() - started >= 9 * notes::MINUTE);
     });
 }
 
-/// Clients on several simulated nodes, one of which dies, on a bad network.
+/// Runs writers on three simulated nodes, kills one node and loses every fifth response. Returns the transcript.
 fn run_clients(seed: u64) -> Vec<String> {
     simulate(seed, move || async move {
         let rehearsal = rehearsal(seed);
@@ -106,6 +106,7 @@ fn run_clients(seed: u64) -> Vec<String> {
         sleep(Duration::from_secs(2)).await;
         Handle::current().kill(nodes[0].id());
         sleep(notes::MINUTE).await;
+        // The two surviving nodes make ten writes each.
         assert!(*attempted_writes.lock().unwrap() >= 20);
         rehearsal
             .transcript()
@@ -127,5 +128,6 @@ fn the_runbook_works_inside_a_simulation() {
         let report = scenario::play(&rehearsal(3), 34).await;
         report.map_err(|error| error.to_string())
     });
+    // Ten orders were placed on each of the 34 days between the corrupting deploy and the recovery.
     assert_eq!(report.unwrap().carried_over, 340);
 }

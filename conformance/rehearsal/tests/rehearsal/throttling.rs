@@ -7,22 +7,25 @@ use lookback_rehearsal::{Rehearsal, Throttling};
 use crate::notes;
 
 #[tokio::test]
-async fn rates_are_enforced_on_the_rehearsals_clock() {
+async fn rate_limits_are_enforced_in_virtual_time() {
     let rehearsal = Rehearsal::setup()
         .throttling(Throttling::Documented)
         .begin();
     let client = rehearsal.client();
     notes::create(&client).await;
-    let (started, calls) = (rehearsal.now(), rehearsal.calls());
+    let (started, calls_before) = (rehearsal.now(), rehearsal.calls());
     for number in 0..120 {
         let name = format!("nightly-{number}");
         let request = client.create_backup().table_name("notes").backup_name(name);
         request.send().await.unwrap();
     }
     assert!(
-        rehearsal.calls() - calls > 120,
+        rehearsal.calls() - calls_before > 120,
         "some calls were throttled and retried"
     );
     let took = rehearsal.now().duration_since(started).unwrap();
-    assert!(took >= Duration::from_secs(1), "fifty a second: {took:?}");
+    assert!(
+        took >= Duration::from_secs(1),
+        "CreateBackup is limited to 50 calls per second, but 120 took {took:?}"
+    );
 }

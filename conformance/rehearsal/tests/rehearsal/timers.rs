@@ -40,12 +40,12 @@ async fn spawned_tasks_share_the_clock() {
             seconds_since(&rehearsal, started)
         })
     });
-    let woke: Vec<u64> = join_all(tasks)
+    let woke_after_s: Vec<u64> = join_all(tasks)
         .await
         .into_iter()
         .map(Result::unwrap)
         .collect();
-    assert_eq!(woke, [3_600, 60]);
+    assert_eq!(woke_after_s, [3_600, 60]);
 }
 
 #[tokio::test]
@@ -60,8 +60,11 @@ async fn the_clock_does_not_jump_while_a_task_is_busy() {
         }
         seconds_since(&rehearsal, started)
     };
-    let (_, worked_until) = tokio::join!(rehearsal.sleep(Duration::from_secs(3_600)), working);
-    assert_eq!(worked_until, 0, "two hundred calls of a millisecond each");
+    let (_, worked_s) = tokio::join!(rehearsal.sleep(Duration::from_secs(3_600)), working);
+    assert_eq!(
+        worked_s, 0,
+        "200 calls of 1 ms each take less than a second"
+    );
     assert_eq!(seconds_since(&rehearsal, started), 3_600);
 }
 
@@ -71,7 +74,7 @@ async fn a_cancelled_sleep_does_not_block_others() {
     let started = rehearsal.now();
     tokio::select! {
         () = rehearsal.sleep(Duration::from_secs(60)) => {}
-        () = rehearsal.sleep(Duration::from_secs(3_600)) => panic!("the longer one"),
+        () = rehearsal.sleep(Duration::from_secs(3_600)) => panic!("the longer sleep ended first"),
     }
     rehearsal.sleep(Duration::from_secs(60)).await;
     assert_eq!(seconds_since(&rehearsal, started), 120);
@@ -92,7 +95,7 @@ async fn advancing_wakes_sleepers() {
 }
 
 #[tokio::test]
-async fn the_clock_ends_with_the_year_9998() {
+async fn the_clock_saturates_at_the_end_of_the_year_9998() {
     let rehearsal = Rehearsal::new();
     rehearsal.advance(Duration::MAX);
     let end = rehearsal.now();

@@ -42,12 +42,12 @@ async fn a_waiter_waits_in_virtual_time() {
     let took = rehearsal.now().duration_since(started).unwrap();
     assert!(
         took >= Duration::from_secs(3),
-        "a table takes three seconds: {took:?}"
+        "creating a table takes three seconds: {took:?}"
     );
 }
 
 #[tokio::test]
-async fn a_waiter_outlasts_a_restore_that_takes_minutes() {
+async fn a_waiter_waits_for_a_restore_that_takes_minutes() {
     let rehearsal = Rehearsal::with(Choices::typical());
     let client = rehearsal.client();
     notes::create(&client).await;

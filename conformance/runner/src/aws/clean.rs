@@ -1,4 +1,4 @@
-//! Deletes the tables, backups and buckets that runs have left behind.
+//! Deletes the tables, backups and buckets that test runs have left behind.
 //!
 //! Resources are found through the service's listings, which are read until two consecutive listings are empty. No state of the
 //! run is needed, so this also works after a run was killed.
@@ -14,14 +14,14 @@ use crate::target::Target;
 #[allow(deprecated)]
 pub use crate::compat::client::{Cleaned, look};
 
-/// The first pause between two rounds, in seconds; it grows by half.
+/// The first pause between two rounds of deletions, in seconds. Each later pause is 50% longer.
 const FIRST_PAUSE_S: f64 = 1.0;
 /// The longest pause between two rounds, in seconds.
 const PAUSE_S_MAX: f64 = 10.0;
 /// How many consecutive listings must be empty. A single one may be stale.
-const EMPTY_LISTINGS: u32 = 2;
-/// How often a failed listing or a rejected deletion is attempted.
-const TRIES: u32 = 3;
+const EMPTY_LISTINGS_REQUIRED: u32 = 2;
+/// The maximum number of attempts at a listing that fails or a deletion that is rejected.
+const ATTEMPTS_MAX: u32 = 3;
 
 /// The result of a clean-up.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,9 +34,9 @@ pub struct CleanupReport {
     pub young: usize,
     /// How many resources were kept because a `--resume` run, which spans several invocations, may still need them.
     pub held: usize,
-    /// SYSTEM backups: they cannot be deleted and expire by themselves.
+    /// How many SYSTEM backups remain. They cannot be deleted and expire by themselves.
     pub system: usize,
-    /// Regions beside the run's own that could not be searched, and why.
+    /// A message for each listing that failed without ending the clean-up: of the second region, or of the buckets.
     pub unseen: Vec<String>,
 }
 
@@ -67,7 +67,7 @@ pub async fn dry_run(
         .map(ToString::to_string)
         .collect();
     let mut report = CleanupReport::default();
-    report.record(inventory);
+    report.update_kept_counts(inventory);
     Ok((resources, report))
 }
 
@@ -86,24 +86,24 @@ pub async fn clean(
     let mut states: BTreeMap<Resource, DeletionState> = BTreeMap::new();
     let mut empty_listings = 0;
     loop {
-        let mut inventory = timer.list(target, filter).await?;
+        let mut inventory = timer.list_with_retries(target, filter).await?;
         let resources = std::mem::take(&mut inventory.resources);
-        report.record(inventory);
+        report.update_kept_counts(inventory);
         empty_listings = if resources.is_empty() {
             empty_listings + 1
         } else {
             0
         };
-        if empty_listings >= EMPTY_LISTINGS {
+        if empty_listings >= EMPTY_LISTINGS_REQUIRED {
             break;
         }
         let mut all_rejected = !resources.is_empty();
         for resource in &resources {
             let state = states.entry(resource.clone()).or_default();
-            if state.rejections < TRIES {
+            if state.rejections < ATTEMPTS_MAX {
                 state.record(resource, remove(target, resource).await, &mut on_progress);
             }
-            all_rejected &= state.rejections >= TRIES;
+            all_rejected &= state.rejections >= ATTEMPTS_MAX;
         }
         if all_rejected || timer.is_expired() {
             let reason_left = |resource: &Resource| {
@@ -126,7 +126,7 @@ pub async fn clean(
 
 impl CleanupReport {
     /// Copies the counts of kept resources from the latest listing.
-    fn record(&mut self, inventory: Inventory) {
+    fn update_kept_counts(&mut self, inventory: Inventory) {
         self.young = inventory.young;
         self.held = inventory.held;
         self.system = inventory.system.max(self.system);
@@ -198,7 +198,7 @@ impl RoundTimer {
         }
     }
 
-    /// Checks both the sum of the pauses and real time, since pauses on a movable clock take no real time.
+    /// Checks both the sum of the pauses and real time, since pauses on a virtual clock take no real time.
     fn is_expired(&self) -> bool {
         self.paused_s.max(self.started.elapsed().as_secs_f64()) >= self.limit.as_secs_f64()
     }
@@ -210,16 +210,16 @@ impl RoundTimer {
         target.wait(pause).await.map_err(|error| error.to_string())
     }
 
-    async fn list(
+    async fn list_with_retries(
         &mut self,
         target: &dyn Target,
         filter: &ResourceFilter,
     ) -> Result<Inventory, String> {
-        let mut tries = 0;
+        let mut attempts = 0;
         loop {
-            tries += 1;
+            attempts += 1;
             match list(target, filter).await {
-                Err(_) if tries < TRIES => self.pause(target).await?,
+                Err(_) if attempts < ATTEMPTS_MAX => self.pause(target).await?,
                 listed => return listed,
             }
         }

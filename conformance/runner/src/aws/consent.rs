@@ -1,4 +1,5 @@
-//! Nothing is created in an account before the user has agreed to the costs.
+//! Counts the resources that a test run would create on AWS, for the message that asks the user to accept the costs.
+//! Nothing is created before the user has agreed.
 
 use serde_json::Value;
 

@@ -18,7 +18,7 @@ use crate::target::buckets::Buckets;
 use crate::target::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// The S3 requests of one export or import, apart from its source objects: manifests, data files, listings and the bucket.
-const S3_REQUESTS_PER_TRANSFER: f64 = 20.0;
+const S3_REQUESTS_PER_EXPORT_OR_IMPORT: f64 = 20.0;
 
 /// A line of the bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,6 +32,7 @@ enum Charge {
     Exports,
     Imports,
     S3,
+    /// Data transfer out of AWS.
     Transfer,
 }
 
@@ -52,7 +53,7 @@ impl Charge {
     }
 }
 
-/// Quantities and their prices. Clones add to the same estimate.
+/// An estimated bill: the quantity and the dollars of each charge. Clones add to the same estimate.
 #[derive(Clone, Debug, Default)]
 pub struct Estimate(Arc<Mutex<BTreeMap<Charge, (f64, f64)>>>);
 
@@ -79,8 +80,8 @@ impl Estimate {
         })
     }
 
-    /// Extrapolates from the estimate of a short trial workload: adds `sample` with every charge except its tables multiplied by
-    /// `factor`.
+    /// Extrapolates from the estimate of a short trial workload: adds the charges of `sample`, each multiplied by
+    /// `factor`, except the charge for tables, which is added once.
     pub fn add_sample(&self, sample: &Self, factor: f64) {
         let lines = sample.lines().clone();
         for (charge, (count, dollars)) in lines {
@@ -93,7 +94,8 @@ impl Estimate {
         }
     }
 
-    /// Adds `count` times the most expensive check of a table of this size: a backup, a restore and a Scan, with the S3 requests of an export.
+    /// Adds the cost of verifying a table of `bytes` bytes `count` times. Each verification is priced as the worst case: a
+    /// backup, a restore and a Scan, plus the S3 requests of an export.
     pub fn add_restores(&self, count: f64, bytes: u64) {
         let units = count * bytes.div_ceil(prices::READ_UNIT_BYTES) as f64;
         self.add(
@@ -104,7 +106,7 @@ impl Estimate {
                 * (prices::RESTORE_GB + prices::BACKUP_GB_MONTH / prices::MONTH_HOURS),
         );
         self.add(Charge::Reads, units, units * prices::READ_REQUEST_UNIT);
-        self.add_s3_requests(count * S3_REQUESTS_PER_TRANSFER);
+        self.add_s3_requests(count * S3_REQUESTS_PER_EXPORT_OR_IMPORT);
         self.add_download((count * bytes as f64) as u64);
     }
 
@@ -167,16 +169,18 @@ struct Meter {
 /// What is billed by the hour. All of it is assumed to exist from the start of the case to its end.
 #[derive(Default)]
 struct HourlyUsage {
+    /// An upper bound on the data that the case has written or imported.
     bytes: u64,
     /// The number of tables that were created, restored or imported.
     table_count: f64,
     backups: f64,
     capacity_units: f64,
     capacity_dollars_per_hour: f64,
+    /// The sum of the case's waits, which is taken as its duration.
     waited: Duration,
 }
 
-/// The sum of all numbers of this name, at any depth.
+/// The sum of all numeric JSON members called `name`, at any depth.
 fn sum_members_named(value: &Value, name: &str) -> f64 {
     match value {
         Value::Array(values) => values.iter().map(|it| sum_members_named(it, name)).sum(),
@@ -193,8 +197,8 @@ impl Meter {
         self.hourly.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Forwards a read or write and charges for it. Adds ReturnConsumedCapacity to the request if it is missing, and then removes
-    /// the result from the response.
+    /// Forwards a read or write and charges for it. If the request has no ReturnConsumedCapacity, adds it, and removes
+    /// ConsumedCapacity from the response.
     async fn call_item_operation(
         &self,
         request: &Request,
@@ -231,7 +235,7 @@ impl Meter {
     }
 
     async fn charge_resources(&self, request: &Request, answer: &RawAnswer) {
-        let (charge, price_gb) = match request.operation.as_str() {
+        let (charge, price_per_gb) = match request.operation.as_str() {
             "CreateTable" => (Charge::Tables, 0.0),
             "UpdateTable" => (Charge::Capacity, 0.0),
             "CreateBackup" => (Charge::Backups, 0.0),
@@ -259,7 +263,7 @@ impl Meter {
                 .await
                 .unwrap_or_default();
             self.estimate
-                .add_s3_requests(S3_REQUESTS_PER_TRANSFER + sources.len() as f64);
+                .add_s3_requests(S3_REQUESTS_PER_EXPORT_OR_IMPORT + sources.len() as f64);
             self.hourly().bytes += sources.iter().map(|it| it.size).sum::<u64>();
         }
         let mut hourly = self.hourly();
@@ -272,7 +276,8 @@ impl Meter {
             Charge::Capacity => return,
             Charge::Backups => hourly.backups += 1.0,
             Charge::Exports => {
-                self.estimate.add_s3_requests(S3_REQUESTS_PER_TRANSFER);
+                self.estimate
+                    .add_s3_requests(S3_REQUESTS_PER_EXPORT_OR_IMPORT);
                 self.estimate.add_download(hourly.bytes);
             }
             _ => hourly.table_count += 1.0,
@@ -282,13 +287,14 @@ impl Meter {
                 gigabytes(hourly.bytes.max(prices::INCREMENTAL_EXPORT_BYTES_MIN))
                     * prices::INCREMENTAL_EXPORT_GB
             }
-            _ => gigabytes(hourly.bytes) * price_gb,
+            _ => gigabytes(hourly.bytes) * price_per_gb,
         };
         self.estimate.add(charge, 1.0, dollars);
     }
 }
 
 impl Drop for Meter {
+    /// Adds the hourly charges, now that the duration of the case is known.
     fn drop(&mut self) {
         let hourly = self.hourly();
         let hours = (hourly.waited.as_secs_f64() / 3600.0).ceil().max(1.0);
@@ -378,6 +384,7 @@ mod tests {
         )
         .await;
         assert_eq!(run.unwrap().verdict, Verdict::Pass);
+        // Two items of 2.5 kB cost three write units each.
         assert_eq!(estimate.lines()[&Charge::Writes].0, 6.0);
         // Two billed hours, each at $0.65 for the write capacity and $0.013 for the read capacity.
         assert_eq!(estimate.total().to_string(), "$1.33");

@@ -1,4 +1,4 @@
-//! Runs cases in a real account and deletes their resources, however the run ends.
+//! Runs test cases in a real AWS account and deletes their resources, however the run ends.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,8 +29,8 @@ pub enum RunEnd {
     Lost(String),
 }
 
-/// Runs the cases until the last one, the first signal, or the loss of the target or its credentials. Cases that were not run
-/// to their end are *indeterminate*.
+/// Runs the cases until all have finished, a signal arrives, the target becomes unreachable or its credentials expire.
+/// Unfinished cases get the verdict [`Verdict::Indeterminate`].
 pub async fn run(
     target: &Arc<RateLimitedTarget>,
     cases: &[&Case],
@@ -93,12 +93,12 @@ pub async fn clean_up(
     on_progress: impl FnMut(&str),
 ) -> Option<Result<CleanupReport, String>> {
     // With `--resume`, cases that are suspended in its state file (`keeper`) still need their resources.
-    let held = options
+    let suspended_prefixes = options
         .keeper
         .as_ref()
         .map(|store| store.suspended_prefixes());
     let filter = ResourceFilter {
-        held: held.unwrap_or_default(),
+        held: suspended_prefixes.unwrap_or_default(),
         ..ResourceFilter::of_run(&options.prefix)
     };
     let cleaning = async {

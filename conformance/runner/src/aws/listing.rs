@@ -8,7 +8,7 @@ use crate::target::buckets::S3Error;
 use crate::target::{Caller, Request, Target, retry};
 use lookback_client::pagination::Cursors;
 
-/// The resources of runs that the listings show.
+/// The listed resources that test runs have created.
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
     /// Tables, USER backups and buckets to delete; backups first.
@@ -19,7 +19,7 @@ pub(super) struct Inventory {
     pub held: usize,
     /// The number of SYSTEM backups of selected tables. They cannot be deleted.
     pub system: usize,
-    /// Regions that could not be listed, and why.
+    /// A message for each listing that failed without ending the clean-up: of the second region, or of the buckets.
     pub unseen: Vec<String>,
 }
 
@@ -69,7 +69,7 @@ async fn list_running_exports(
     filter: &ResourceFilter,
     inventory: &mut Inventory,
 ) -> Result<(), String> {
-    for export in read_all_pages(target, Caller::Own, &EXPORTS).await? {
+    for export in read_all_pages(target, Caller::Own, &LIST_EXPORTS).await? {
         let text = |member: &str| {
             export
                 .get(member)
@@ -86,7 +86,7 @@ async fn list_running_exports(
     Ok(())
 }
 
-/// Adds the buckets of runs. A target without S3 has none.
+/// Adds the buckets that test runs have created. A target without S3 has none.
 async fn list_buckets(
     target: &dyn Target,
     filter: &ResourceFilter,
@@ -116,7 +116,7 @@ async fn list_tables_and_backups(
     filter: &ResourceFilter,
     inventory: &mut Inventory,
 ) -> Result<(), String> {
-    for name in read_all_pages(target, caller, &TABLES).await? {
+    for name in read_all_pages(target, caller, &LIST_TABLES).await? {
         let Some(name) = name.as_str() else { continue };
         match filter.classify(name) {
             Disposition::Wanted => inventory
@@ -127,7 +127,7 @@ async fn list_tables_and_backups(
             Disposition::Foreign => {}
         }
     }
-    for backup in read_all_pages(target, caller, &BACKUPS).await? {
+    for backup in read_all_pages(target, caller, &LIST_BACKUPS).await? {
         let text = |member: &str| backup.get(member).and_then(Value::as_str);
         let (Some(table), Some(arn)) = (text("TableName"), text("BackupArn")) else {
             continue;
@@ -146,11 +146,11 @@ async fn list_tables_and_backups(
     Ok(())
 }
 
-/// The ARNs of a table's USER backups; none where they cannot be listed.
+/// The ARNs of a table's USER backups; empty if the listing fails.
 pub(crate) async fn backups_of(target: &dyn Target, caller: Caller, table: &str) -> Vec<String> {
     let listing = Listing {
         filter_member: Some(("TableName", table)),
-        ..BACKUPS
+        ..LIST_BACKUPS
     };
     let listed = read_all_pages(target, caller, &listing)
         .await
@@ -164,7 +164,7 @@ pub(crate) async fn backups_of(target: &dyn Target, caller: Caller, table: &str)
     listed.iter().filter_map(arn).collect()
 }
 
-/// A paged operation.
+/// The request and response members of a paginated List operation.
 struct Listing<'a> {
     operation: &'static str,
     /// The response member that holds the list.
@@ -177,7 +177,7 @@ struct Listing<'a> {
     filter_member: Option<(&'static str, &'a str)>,
 }
 
-const TABLES: Listing<'static> = Listing {
+const LIST_TABLES: Listing<'static> = Listing {
     operation: "ListTables",
     elements: "TableNames",
     cursor: "LastEvaluatedTableName",
@@ -185,7 +185,7 @@ const TABLES: Listing<'static> = Listing {
     filter_member: None,
 };
 
-const BACKUPS: Listing<'static> = Listing {
+const LIST_BACKUPS: Listing<'static> = Listing {
     operation: "ListBackups",
     elements: "BackupSummaries",
     cursor: "LastEvaluatedBackupArn",
@@ -193,7 +193,7 @@ const BACKUPS: Listing<'static> = Listing {
     filter_member: Some(("BackupType", "ALL")),
 };
 
-const EXPORTS: Listing<'static> = Listing {
+const LIST_EXPORTS: Listing<'static> = Listing {
     operation: "ListExports",
     elements: "ExportSummaries",
     cursor: "NextToken",
@@ -210,7 +210,7 @@ async fn read_all_pages(
     let mut cursor: Option<Value> = None;
     let mut cursors = Cursors::default();
     loop {
-        let mut body = if listing.operation == EXPORTS.operation {
+        let mut body = if listing.operation == LIST_EXPORTS.operation {
             json!({ "MaxResults": 25 })
         } else {
             json!({ "Limit": 100 })

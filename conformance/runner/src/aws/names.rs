@@ -1,4 +1,4 @@
-//! Which names belong to a run of Lookback: `lb-<run id>-<number of the case>...`.
+//! Recognises the names of the resources that Lookback's test runs create: `lb-<run id>-<number of the case>...`.
 //!
 //! The run id is the run's start time in milliseconds, in base 36, which distinguishes leftovers from the resources of a run in
 //! progress. Deleting by name must be conservative, so a name only matches if its id is a plausible time since 2026. The ids of
@@ -40,20 +40,20 @@ pub fn started_ms(name: &str, now_ms: u64) -> Option<u64> {
         .strip_prefix(RESUMABLE_MARKER)
         .unwrap_or(rest)
         .split_once('-')?;
-    let after_number = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
-    let is_numbered = after_number.len() < rest.len()
-        && !after_number.starts_with(|letter: char| letter.is_ascii_alphanumeric());
-    let in_base_36 = id
+    let after_case_number = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
+    let has_case_number = after_case_number.len() < rest.len()
+        && !after_case_number.starts_with(|letter: char| letter.is_ascii_alphanumeric());
+    let is_base_36 = id
         .bytes()
         .all(|byte| byte.is_ascii_digit() || byte.is_ascii_lowercase());
-    // The ids of released versions have eight characters and no suffix.
+    // Some releases create ids of eight characters without the suffix; such an id may end in `0q` by chance.
     let time = id
         .strip_suffix(ID_SUFFIX)
         .filter(|_| id.len() > 8)
         .unwrap_or(id);
     let started = u64::from_str_radix(time, 36)
         .ok()
-        .filter(|_| in_base_36 && is_numbered)?;
+        .filter(|_| is_base_36 && has_case_number)?;
     (EARLIEST_RUN_MS..=now_ms.saturating_add(CLOCK_SKEW_MS_MAX))
         .contains(&started)
         .then_some(started)
@@ -103,7 +103,7 @@ impl ResourceFilter {
         match started_ms(name, self.now_ms).filter(|_| name.starts_with(&self.prefix)) {
             None => Disposition::Foreign,
             Some(_) if self.is_held(name) => Disposition::Held,
-            Some(_) if self.may_be_chosen_by_a_person(name) => Disposition::Foreign,
+            Some(_) if self.looks_hand_picked(name) => Disposition::Foreign,
             Some(started) => {
                 let age = Duration::from_millis(self.now_ms.saturating_sub(started));
                 if age >= self.older_than {
@@ -118,7 +118,8 @@ impl ResourceFilter {
 
 impl ResourceFilter {
     /// Whether a person could have chosen the run id, as in `lb-monitor2-1`, and the run is not selected explicitly.
-    fn may_be_chosen_by_a_person(&self, name: &str) -> bool {
+    /// An id looks hand-picked if it has no digits, or has them only at its end.
+    fn looks_hand_picked(&self, name: &str) -> bool {
         let id = name.split('-').nth(1).unwrap_or_default();
         let run = format!("{PREFIX}{id}");
         let is_digit = |letter: char| letter.is_ascii_digit();
@@ -144,7 +145,7 @@ fn belongs_to_case(name: &str, case: &str) -> bool {
         .is_some_and(|rest| !rest.starts_with(|letter: char| letter.is_ascii_alphanumeric()))
 }
 
-/// The run with `--resume` that a name begins with: `lb-r<run id>`.
+/// The `lb-r<run id>` prefix of a name, if the name belongs to a `--resume` run.
 fn resumable_run(name: &str) -> Option<&str> {
     let id = name.strip_prefix(PREFIX)?.strip_prefix(RESUMABLE_MARKER)?;
     let (id, _) = id.split_once('-')?;
@@ -160,11 +161,11 @@ mod tests {
 
     /// A resource name of a run that started `age_ms` ago, ending in `rest`.
     fn name(age_ms: u64, rest: &str) -> String {
-        let mut rest_of_id = NOW_MS - age_ms;
+        let mut remaining_ms = NOW_MS - age_ms;
         let mut id = Vec::new();
-        while rest_of_id > 0 {
-            id.push(char::from_digit((rest_of_id % 36) as u32, 36).unwrap());
-            rest_of_id /= 36;
+        while remaining_ms > 0 {
+            id.push(char::from_digit((remaining_ms % 36) as u32, 36).unwrap());
+            remaining_ms /= 36;
         }
         format!(
             "lb-{}{ID_SUFFIX}-{rest}",
@@ -287,11 +288,11 @@ mod tests {
             ..filter.clone()
         };
         assert_eq!(by_prefix.classify(&table_name), Disposition::Wanted);
-        let by_file = ResourceFilter {
+        let by_resumable_set = ResourceFilter {
             resumable: [run].into(),
             ..filter
         };
-        assert_eq!(by_file.classify(&table_name), Disposition::Wanted);
+        assert_eq!(by_resumable_set.classify(&table_name), Disposition::Wanted);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::target::{Caller, Request, Target, retry};
 
-/// A resource to delete. Tables and backups carry the caller whose region they are in.
+/// A resource to delete. Tables and backups carry the [`Caller`], which selects the region that they are in.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Resource {
     /// A backup's ARN.
@@ -36,7 +36,7 @@ impl fmt::Display for Resource {
 pub(super) enum Outcome {
     /// The deletion has started.
     Accepted,
-    /// It was gone already.
+    /// The resource no longer exists.
     Gone,
     /// Retry later: the resource is CREATING or in use by a restore, or a limit is reached.
     Busy(String),

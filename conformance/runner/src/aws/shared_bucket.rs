@@ -1,7 +1,8 @@
-//! `--bucket`: each bucket of a run becomes a folder in an existing bucket.
+//! Implements `--bucket`: each bucket that a test run would create becomes a folder in an existing bucket.
 //!
-//! Locations are translated in requests, and translated back in answers and manifests, so cases and programs need no changes.
-//! Data files pass through untouched. A request that cannot be confined to a folder never names the real bucket.
+//! Locations are translated in requests, and translated back in answers and manifests, so the tests need no changes.
+//! Data files pass through untouched. A request that cannot be confined to a folder is sent untranslated, so it never
+//! reaches the real bucket.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -17,7 +18,7 @@ use super::names::PREFIX;
 use crate::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
 use crate::target::{Description, RawAnswer, Request, Target, Unreachable, adapt_headers};
 
-/// The empty object that makes a folder exist, also for a later invocation.
+/// The key of the empty object that marks a folder as created. It is stored in S3, so a later invocation finds it too.
 const FOLDER_MARKER: &str = ".lookback";
 /// The longest prefix of `--bucket`. It leaves room for the longest valid prefix that a case sends.
 const ROOT_BYTES_MAX: usize = 200;
@@ -28,7 +29,7 @@ const EXPORT_PREFIX_CHARS_MIN: usize = 3;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BucketLocation {
     name: String,
-    /// Empty, or ends with a slash.
+    /// The key prefix under which the folders are created. Empty, or ends with a slash.
     root: String,
 }
 
@@ -72,7 +73,7 @@ impl fmt::Display for BucketLocation {
     }
 }
 
-/// The pointers to the bucket and the prefix in a request.
+/// The JSON pointers to the bucket name and the key prefix in a request of this operation.
 fn location_pointers(operation: &str) -> Option<(&'static str, &'static str)> {
     match operation {
         "ExportTableToPointInTime" => Some(("/S3Bucket", "/S3Prefix")),
@@ -81,7 +82,8 @@ fn location_pointers(operation: &str) -> Option<(&'static str, &'static str)> {
     }
 }
 
-/// Whether a request has no prefix, or one that would mean something else inside a folder.
+/// Whether an export or import cannot be redirected to a folder: its key prefix is missing, is too short, or would mean
+/// something else inside a folder.
 pub(crate) fn needs_own_bucket(request: &Request) -> bool {
     let Some((bucket, prefix)) = location_pointers(&request.operation) else {
         return false;
@@ -100,11 +102,11 @@ pub(crate) fn needs_own_bucket(request: &Request) -> bool {
     text(bucket).starts_with(PREFIX)
         && (text(prefix).chars().count() < chars_min
             || text(prefix).starts_with(['/', '.'])
-            || leaves_folder(text(prefix)))
+            || escapes_folder(text(prefix)))
 }
 
-/// URL normalisation would resolve `..` to an object that is not the run's.
-fn leaves_folder(key: &str) -> bool {
+/// Whether a key has a `..` segment, which URL normalisation could resolve to an object outside the run's folder.
+fn escapes_folder(key: &str) -> bool {
     key.split(['/', '\\']).any(|part| part == "..")
 }
 
@@ -127,8 +129,8 @@ impl SharedBucket {
     }
 
     /// The key in the real bucket for an object of one of the run's buckets.
-    fn key(&self, bucket: &str, key: &str) -> Result<String, S3Error> {
-        if !bucket.starts_with(PREFIX) || bucket.contains('/') || leaves_folder(key) {
+    fn real_key(&self, bucket: &str, key: &str) -> Result<String, S3Error> {
+        if !bucket.starts_with(PREFIX) || bucket.contains('/') || escapes_folder(key) {
             return Err(S3Error::Refused(format!(
                 "{bucket}/{key} is outside the run's folders in {}",
                 self.location
@@ -139,10 +141,10 @@ impl SharedBucket {
 
     /// Lists a folder, including its marker, with keys relative to it.
     async fn list_folder(&self, bucket: &str, prefix: &str) -> Result<Vec<ListedObject>, S3Error> {
-        let folder = self.key(bucket, "")?;
+        let folder = self.real_key(bucket, "")?;
         let listed = self
             .s3()?
-            .list(&self.location.name, &self.key(bucket, prefix)?)
+            .list(&self.location.name, &self.real_key(bucket, prefix)?)
             .await?;
         let relative = |object: ListedObject| {
             Some(ListedObject {
@@ -153,7 +155,8 @@ impl SharedBucket {
         Ok(listed.into_iter().filter_map(relative).collect())
     }
 
-    /// The request with the real location, if it names a folder that exists.
+    /// Rewrites an export or import to use the real bucket and prefix. `None` unless the request can be confined to a folder
+    /// that exists.
     async fn translate(&self, request: &Request) -> Result<Option<Request>, S3Error> {
         let Some((bucket_pointer, prefix_pointer)) = location_pointers(&request.operation) else {
             return Ok(None);
@@ -164,7 +167,7 @@ impl SharedBucket {
                 .and_then(Value::as_str)
                 .unwrap_or_default()
         };
-        let Ok(prefix) = self.key(text(bucket_pointer), text(prefix_pointer)) else {
+        let Ok(prefix) = self.real_key(text(bucket_pointer), text(prefix_pointer)) else {
             return Ok(None);
         };
         if needs_own_bucket(request)
@@ -189,7 +192,7 @@ impl SharedBucket {
         }))
     }
 
-    /// Translates each description of an export or import back.
+    /// Replaces the real bucket and prefix by the requested ones in each export or import description in `value`.
     fn translate_locations_back(&self, value: &mut Value) {
         let prefix = value.get("S3Prefix").or_else(|| value.get("S3KeyPrefix"));
         let folder = prefix.and_then(|it| {
@@ -213,9 +216,11 @@ impl SharedBucket {
         }
     }
 
-    /// Translates the real bucket and prefix back. Works on the text, because cases also check the layout of manifests.
+    /// Replaces the real bucket name by `bucket`, and removes the folder from keys. Edits the JSON as text, because test
+    /// cases also check the formatting of manifests.
     fn translate_text_back(&self, bucket: &str, text: &str) -> String {
         let BucketLocation { name, root } = &self.location;
+        // "3Bucket" matches both `S3Bucket` in responses and `s3Bucket` in manifests.
         ["3Bucket\":", "3Bucket\": "].iter().fold(
             text.replace(&format!("\"{root}{bucket}/"), "\""),
             |text, member| {
@@ -236,7 +241,7 @@ impl SharedBucket {
 
     /// Downloads an object. Manifests and their checksum files are translated back.
     async fn fetch(&self, bucket: &str, key: &str) -> Result<FetchedObject, S3Error> {
-        let (s3, name, key) = (self.s3()?, &self.location.name, self.key(bucket, key)?);
+        let (s3, name, key) = (self.s3()?, &self.location.name, self.real_key(bucket, key)?);
         let mut object = s3.get(name, &key).await?;
         match key.rsplit_once('.').filter(|(stem, _)| {
             stem.ends_with("/manifest-summary") || stem.ends_with("/manifest-files")
@@ -247,7 +252,7 @@ impl SharedBucket {
                     Err(S3Error::Missing(_)) => return Ok(object),
                     other => other?.bytes,
                 };
-                // Only a checksum that is right for the real manifest becomes right for the translated one.
+                // The checksum is replaced only if it matches the real manifest, so a wrong checksum stays wrong.
                 let (real, translated) = (
                     Md5::of(&manifest),
                     Md5::of(self.translate_manifest_back(bucket, manifest)),
@@ -344,7 +349,7 @@ impl Buckets for SharedBucket {
     ) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
             self.s3()?
-                .put(&self.location.name, &self.key(bucket, key)?, bytes)
+                .put(&self.location.name, &self.real_key(bucket, key)?, bytes)
                 .await
         })
     }
@@ -360,7 +365,7 @@ impl Buckets for SharedBucket {
     fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
             self.s3()?
-                .delete(&self.location.name, &self.key(bucket, key)?)
+                .delete(&self.location.name, &self.real_key(bucket, key)?)
                 .await
         })
     }
@@ -424,7 +429,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nothing_outside_the_folders_can_be_named() {
+    async fn locations_outside_the_runs_folders_are_rejected() {
         let shared = shared().await;
         shared.create("lb-1").await.unwrap();
         for (bucket, key) in [("lb-1", "../payroll"), ("payroll", "x"), ("lb-1/..", "x")] {

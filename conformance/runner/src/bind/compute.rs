@@ -4,7 +4,7 @@ use serde_json::{Map, Number, Value};
 
 use super::{BindError, Bindings, records};
 
-/// Whether every function in `value` exists and has as many arguments as it needs.
+/// Checks that every function in `value` exists and has as many arguments as it needs.
 ///
 /// # Errors
 /// The JSON pointer inside the value, and what is wrong there.
@@ -25,17 +25,17 @@ pub fn check(value: &Value) -> Result<(), (String, String)> {
                 }
             }
             members.iter().try_for_each(|(name, inner)| {
-                check(inner).map_err(|(at, text)| (format!("/{name}{at}"), text))
+                check(inner).map_err(|(pointer, message)| (format!("/{name}{pointer}"), message))
             })
         }
         Value::Array(values) => values.iter().enumerate().try_for_each(|(index, inner)| {
-            check(inner).map_err(|(at, text)| (format!("/{index}{at}"), text))
+            check(inner).map_err(|(pointer, message)| (format!("/{index}{pointer}"), message))
         }),
         _ => Ok(()),
     }
 }
 
-/// The value of an expression: names replaced, functions applied from the inside out.
+/// Evaluates an expression: substitutes variables, and applies functions from the inside out.
 ///
 /// # Errors
 /// A name is not bound, or an argument is invalid.
@@ -77,20 +77,29 @@ fn apply(name: &str, arguments: &Value) -> Result<Value, BindError> {
             Ok(records::compose(first, second))
         }
         ("$replace", [input, pattern, replacement]) => {
-            let (input, pattern) = (text(name, input)?, text(name, pattern)?);
+            let (input, pattern) = (
+                string_argument(name, input)?,
+                string_argument(name, pattern)?,
+            );
             Ok(Value::String(
-                input.replace(pattern, text(name, replacement)?),
+                input.replace(pattern, string_argument(name, replacement)?),
             ))
         }
         ("$last", [input, separator]) => {
-            let (input, separator) = (text(name, input)?, text(name, separator)?);
+            let (input, separator) = (
+                string_argument(name, input)?,
+                string_argument(name, separator)?,
+            );
             input
                 .rsplit_once(separator)
                 .map(|(_, after)| Value::from(after))
                 .ok_or_else(|| missing_separator(name, input, separator))
         }
         ("$first", [input, separator]) => {
-            let (input, separator) = (text(name, input)?, text(name, separator)?);
+            let (input, separator) = (
+                string_argument(name, input)?,
+                string_argument(name, separator)?,
+            );
             input
                 .split_once(separator)
                 .map(|(before, _)| Value::from(before))
@@ -120,7 +129,7 @@ fn add(left: &Value, right: &Value) -> Result<Value, BindError> {
         .ok_or_else(|| BindError::Compute(format!("$add adds numbers, not {left} and {right}")))
 }
 
-fn text<'a>(name: &str, value: &'a Value) -> Result<&'a str, BindError> {
+fn string_argument<'a>(name: &str, value: &'a Value) -> Result<&'a str, BindError> {
     value
         .as_str()
         .ok_or_else(|| BindError::Compute(format!("{name} works on text, not on {value}")))
@@ -186,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_function_is_located() {
+    fn check_reports_the_pointer_and_problem_of_an_invalid_function() {
         assert_eq!(
             check(&json!({ "a": { "$sub": [1, 2] } })).unwrap_err().0,
             "/a/$sub"

@@ -1,4 +1,5 @@
-//! Records of incremental exports in cases: `{"keys", "old", "new"}`, where both images are optional.
+//! Applies, merges and compares the change records of incremental exports. A test case writes one as
+//! `{"keys", "old", "new"}`: an item's key, and its optional images before and after the export period.
 
 use lookback_protocol::export::apply_changes;
 use serde_json::{Map, Value, json};
@@ -74,11 +75,12 @@ pub(crate) fn unmatched(expected: &Value, found: Option<&Value>) -> (Vec<Value>,
     item::unmatched(
         effective_records(Some(expected)),
         effective_records(found),
-        equal,
+        records_equal,
     )
 }
 
-/// The difference for an expected record that is absent. Expectation files hold a checksum of its text, so that must not change.
+/// The difference for an expected record that is absent. Its wording must not change, because
+/// the files of expected failures hold a checksum of it.
 pub(crate) fn missing_record(record: &Value, found: Option<&Value>) -> Difference {
     Difference::words(
         "/records",
@@ -87,7 +89,8 @@ pub(crate) fn missing_record(record: &Value, found: Option<&Value>) -> Differenc
     )
 }
 
-/// The difference for an unexpected record. Expectation files hold a checksum of its text, so that must not change.
+/// The difference for an unexpected record. Its wording must not change, because
+/// the files of expected failures hold a checksum of it.
 pub(crate) fn extra_record(record: &Value) -> Difference {
     Difference::new("/records", "no further record", Some(record))
 }
@@ -103,7 +106,7 @@ fn effective_records(records: Option<&Value>) -> Vec<Value> {
     list.filter(changes_item).cloned().collect()
 }
 
-fn equal(left: &Value, right: &Value) -> bool {
+fn records_equal(left: &Value, right: &Value) -> bool {
     let member = |record: &Value, name: &str| record.get(name).cloned().unwrap_or(json!(false));
     ["keys", "old", "new"]
         .iter()

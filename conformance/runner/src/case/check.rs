@@ -1,6 +1,6 @@
 //! Validates the rules of the case format that its types cannot express.
 //!
-//! Each `check_*` function appends problems to `found`. `at` and `step_pointer` are JSON pointers into the case file.
+//! Each `check_*` function appends to `problems`. `at` and `step_pointer` are JSON pointers into the case file.
 
 use std::collections::BTreeMap;
 
@@ -16,44 +16,44 @@ use crate::{bind, pattern};
 
 /// All problems of a case, roughly in file order.
 pub fn problems(case: &Case) -> Vec<Problem> {
-    let mut found = Vec::new();
+    let mut problems = Vec::new();
     if case.title.trim().is_empty() {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             "/title",
             "the title is empty",
             "say the behaviour in one sentence",
         ));
     }
     if case.clauses.is_empty() {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             "/clauses",
             "this case cites no clause",
             "cite at least one id of corpus/clauses",
         ));
     }
     if case.steps.is_empty() {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             "/steps",
             "this case does nothing",
             "add at least one step",
         ));
     }
     for (name, spec) in &case.tables {
-        check_table(&format!("/tables/{name}"), spec, &mut found);
+        check_table(&format!("/tables/{name}"), spec, &mut problems);
     }
-    check_steps("/steps", &case.steps, &mut found);
-    found.extend(names::unbound(case));
-    found
+    check_steps("/steps", &case.steps, &mut problems);
+    problems.extend(names::unbound(case));
+    problems
 }
 
-fn check_table(at: &str, spec: &TableSpec, found: &mut Vec<Problem>) {
+fn check_table(at: &str, spec: &TableSpec, problems: &mut Vec<Problem>) {
     for (member, key) in [("hash", Some(&spec.hash)), ("range", spec.range.as_ref())] {
         let is_valid_key = |key: &String| {
             key.rsplit_once(':')
                 .is_some_and(|(name, kind)| !name.is_empty() && ["S", "N", "B"].contains(&kind))
         };
         if key.is_some_and(|key| !is_valid_key(key)) {
-            found.push(Problem::new(
+            problems.push(Problem::new(
                 format!("{at}/{member}"),
                 "this is not a key",
                 "write attribute:type, such as pk:S",
@@ -62,34 +62,36 @@ fn check_table(at: &str, spec: &TableSpec, found: &mut Vec<Problem>) {
     }
 }
 
-fn check_steps(at: &str, list: &[Step], found: &mut Vec<Problem>) {
-    for (index, step) in list.iter().enumerate() {
+fn check_steps(at: &str, steps: &[Step], problems: &mut Vec<Problem>) {
+    for (index, step) in steps.iter().enumerate() {
         let step_pointer = format!("{at}/{index}");
-        found.extend(generated::check(&step_pointer, step).err());
+        problems.extend(generated::check(&step_pointer, step).err());
         match step {
-            Step::Call(step) => check_call(&step_pointer, step, found),
-            Step::Wait(step) => check_duration(&step_pointer, "wait_s", Some(&step.wait_s), found),
-            Step::Table(step) => {
-                check_duration(&step_pointer, "within_s", step.within_s.as_ref(), found)
+            Step::Call(step) => check_call(&step_pointer, step, problems),
+            Step::Wait(step) => {
+                check_duration(&step_pointer, "wait_s", Some(&step.wait_s), problems)
             }
-            Step::Items(step) => check_items(&step_pointer, step, found),
-            Step::Pages(step) => check_pages(&step_pointer, step, found),
-            Step::Put(step) => check_put(&step_pointer, step, found),
+            Step::Table(step) => {
+                check_duration(&step_pointer, "within_s", step.within_s.as_ref(), problems)
+            }
+            Step::Items(step) => check_items(&step_pointer, step, problems),
+            Step::Pages(step) => check_pages(&step_pointer, step, problems),
+            Step::Put(step) => check_put(&step_pointer, step, problems),
             Step::Objects(step) => {
-                check_s3_read(&step_pointer, step.expect.as_ref(), &step.bind, found)
+                check_s3_read(&step_pointer, step.expect.as_ref(), &step.bind, problems)
             }
             Step::Object(step) => {
-                check_s3_read(&step_pointer, step.expect.as_ref(), &step.bind, found)
+                check_s3_read(&step_pointer, step.expect.as_ref(), &step.bind, problems)
             }
             Step::Export(step) => {
-                check_s3_read(&step_pointer, step.expect.as_ref(), &step.bind, found);
-                check_duration(&step_pointer, "within_s", step.within_s.as_ref(), found);
-                check_export(&step_pointer, step, found);
+                check_s3_read(&step_pointer, step.expect.as_ref(), &step.bind, problems);
+                check_duration(&step_pointer, "within_s", step.within_s.as_ref(), problems);
+                check_export(&step_pointer, step, problems);
             }
             Step::Let(step) => {
                 for (name, value) in &step.values {
                     if let Err((subpath, message)) = bind::compute::check(value) {
-                        found.push(Problem::new(
+                        problems.push(Problem::new(
                             format!("{step_pointer}/let/{name}{subpath}"),
                             message,
                             "the functions are $add, $replace, $last, $first, $apply and $compose",
@@ -97,14 +99,15 @@ fn check_steps(at: &str, list: &[Step], found: &mut Vec<Problem>) {
                     }
                 }
             }
-            Step::Each(step) => check_each(&step_pointer, step, found),
+            Step::Each(step) => check_each(&step_pointer, step, problems),
         }
     }
 }
 
-fn check_operation(step_pointer: &str, verb: &str, name: &str, found: &mut Vec<Problem>) {
+/// Checks that `name` is a known operation. `verb` is the step's member that holds the name: `call` or `pages`.
+fn check_operation(step_pointer: &str, verb: &str, name: &str, problems: &mut Vec<Problem>) {
     if !operations::is_known(name) {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{step_pointer}/{verb}"),
             format!("there is no operation {name}"),
             format!(
@@ -115,32 +118,36 @@ fn check_operation(step_pointer: &str, verb: &str, name: &str, found: &mut Vec<P
     }
 }
 
-fn check_call(step_pointer: &str, step: &CallStep, found: &mut Vec<Problem>) {
+fn check_call(step_pointer: &str, step: &CallStep, problems: &mut Vec<Problem>) {
     if step.call != generated::WRITE {
-        check_operation(step_pointer, "call", &step.call, found);
+        check_operation(step_pointer, "call", &step.call, problems);
     }
     check_expectation(
         &format!("{step_pointer}/expect"),
         step.expect.as_ref(),
-        found,
+        problems,
     );
-    check_expectation(&format!("{step_pointer}/until"), step.until.as_ref(), found);
+    check_expectation(
+        &format!("{step_pointer}/until"),
+        step.until.as_ref(),
+        problems,
+    );
     check_expectation(
         &format!("{step_pointer}/always"),
         step.always.as_ref(),
-        found,
+        problems,
     );
-    check_pointers(step_pointer, "bind", step.bind.values(), found);
-    check_duration(step_pointer, "within_s", step.within_s.as_ref(), found);
-    check_duration(step_pointer, "every_s", step.every_s.as_ref(), found);
+    check_pointers(step_pointer, "bind", step.bind.values(), problems);
+    check_duration(step_pointer, "within_s", step.within_s.as_ref(), problems);
+    check_duration(step_pointer, "every_s", step.every_s.as_ref(), problems);
     if let Some(raw) = &step.raw {
-        check_raw_request(&format!("{step_pointer}/raw"), raw, found);
+        check_raw_request(&format!("{step_pointer}/raw"), raw, problems);
     }
     let problem = |member: &str, message: &str, help: &str| {
         Problem::new(format!("{step_pointer}/{member}"), message, help)
     };
     if step.until.is_some() && step.expect.is_some() {
-        found.push(problem(
+        problems.push(problem(
             "expect",
             "`expect` and `until` exclude each other",
             "keep `until`: it is judged too",
@@ -152,8 +159,11 @@ fn check_call(step_pointer: &str, step: &CallStep, found: &mut Vec<Problem>) {
             ("within_s", step.within_s.is_some()),
             ("every_s", step.every_s.is_some()),
         ];
-        for (member, _) in poll_members.into_iter().filter(|(_, given)| *given) {
-            found.push(problem(
+        for (member, _) in poll_members
+            .into_iter()
+            .filter(|(_, is_present)| *is_present)
+        {
+            problems.push(problem(
                 member,
                 "this has no meaning without `until`",
                 "add `until`, or leave this out",
@@ -161,7 +171,7 @@ fn check_call(step_pointer: &str, step: &CallStep, found: &mut Vec<Problem>) {
         }
     }
     if step.observe && (step.expect.is_some() || step.until.is_some()) {
-        found.push(problem(
+        problems.push(problem(
             "observe",
             "an observed answer is not judged",
             "leave out `observe` or the expectation",
@@ -169,7 +179,7 @@ fn check_call(step_pointer: &str, step: &CallStep, found: &mut Vec<Problem>) {
     }
 }
 
-fn check_raw_request(at: &str, raw: &Raw, found: &mut Vec<Problem>) {
+fn check_raw_request(at: &str, raw: &Raw, problems: &mut Vec<Problem>) {
     let is_header_name = |text: &str| {
         !text.is_empty()
             && text
@@ -177,14 +187,14 @@ fn check_raw_request(at: &str, raw: &Raw, found: &mut Vec<Problem>) {
                 .all(|byte| byte.is_ascii_graphic() && byte != b':')
     };
     for name in raw.headers.keys().filter(|name| !is_header_name(name)) {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{at}/headers/{name}"),
             "this is not a header name",
             "use letters, digits, `-`",
         ));
     }
     if raw.path.as_ref().is_some_and(|path| !path.starts_with('/')) {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{at}/path"),
             "a path starts with /",
             "add the slash",
@@ -192,11 +202,11 @@ fn check_raw_request(at: &str, raw: &Raw, found: &mut Vec<Problem>) {
     }
 }
 
-fn check_items(step_pointer: &str, step: &ItemsStep, found: &mut Vec<Problem>) {
-    check_duration(step_pointer, "within_s", step.within_s.as_ref(), found);
+fn check_items(step_pointer: &str, step: &ItemsStep, problems: &mut Vec<Problem>) {
+    check_duration(step_pointer, "within_s", step.within_s.as_ref(), problems);
     let has_partial_lists = step.contain.is_some() || step.lack.is_some();
     if step.are.is_some() == has_partial_lists {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             step_pointer,
             "an `items` step compares with `are`, or with `contain` and `lack`",
             "give one or the other",
@@ -204,9 +214,9 @@ fn check_items(step_pointer: &str, step: &ItemsStep, found: &mut Vec<Problem>) {
     }
 }
 
-fn check_put(step_pointer: &str, step: &PutStep, found: &mut Vec<Problem>) {
+fn check_put(step_pointer: &str, step: &PutStep, problems: &mut Vec<Problem>) {
     if step.lines.is_some() == step.text.is_some() {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             step_pointer,
             "a `put` step puts `lines` or `text`",
             "give one or the other; \"text\": \"\" puts an empty object",
@@ -217,15 +227,16 @@ fn check_put(step_pointer: &str, step: &PutStep, found: &mut Vec<Problem>) {
 /// Validates `expect` and `bind` of a step that reads from S3.
 fn check_s3_read(
     step_pointer: &str,
-    given: Option<&Expectation>,
+    expectation: Option<&Expectation>,
     bind: &BTreeMap<String, String>,
-    found: &mut Vec<Problem>,
+    problems: &mut Vec<Problem>,
 ) {
-    check_expectation(&format!("{step_pointer}/expect"), given, found);
-    check_pointers(step_pointer, "bind", bind.values(), found);
-    let expects_http = given.is_some_and(|given| given.looks_at_http() || given.wants_error());
+    check_expectation(&format!("{step_pointer}/expect"), expectation, problems);
+    check_pointers(step_pointer, "bind", bind.values(), problems);
+    let expects_http = expectation
+        .is_some_and(|expectation| expectation.looks_at_http() || expectation.wants_error());
     if expects_http {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{step_pointer}/expect"),
             "what is read from a bucket has no status, error or headers",
             "expect a `body`, and `absent` pointers",
@@ -233,11 +244,11 @@ fn check_s3_read(
     }
 }
 
-fn check_export(step_pointer: &str, step: &ExportStep, found: &mut Vec<Problem>) {
+fn check_export(step_pointer: &str, step: &ExportStep, problems: &mut Vec<Problem>) {
     for (name, list) in step.lists() {
         let is_binding = list.as_str().is_some_and(|text| text.starts_with("${"));
         if !list.is_array() && !is_binding {
-            found.push(Problem::new(
+            problems.push(Problem::new(
                 format!("{step_pointer}/{name}"),
                 "this is not a list",
                 "give a list, or the name of one",
@@ -246,22 +257,22 @@ fn check_export(step_pointer: &str, step: &ExportStep, found: &mut Vec<Problem>)
     }
 }
 
-fn check_pages(step_pointer: &str, step: &PagesStep, found: &mut Vec<Problem>) {
-    check_operation(step_pointer, "pages", &step.pages, found);
+fn check_pages(step_pointer: &str, step: &PagesStep, problems: &mut Vec<Problem>) {
+    check_operation(step_pointer, "pages", &step.pages, problems);
     check_expectation(
         &format!("{step_pointer}/expect"),
         step.expect.as_ref(),
-        found,
+        problems,
     );
-    check_pointers(step_pointer, "bind", step.bind.values(), found);
-    check_pointers(step_pointer, "collect", [&step.collect], found);
-    check_pointers(step_pointer, "cursor", [&step.cursor], found);
+    check_pointers(step_pointer, "bind", step.bind.values(), problems);
+    check_pointers(step_pointer, "collect", [&step.collect], problems);
+    check_pointers(step_pointer, "cursor", [&step.cursor], problems);
 }
 
-fn check_each(step_pointer: &str, step: &EachStep, found: &mut Vec<Problem>) {
-    let rounds = step.rounds();
-    if rounds == 0 {
-        found.push(Problem::new(
+fn check_each(step_pointer: &str, step: &EachStep, problems: &mut Vec<Problem>) {
+    let iterations = step.rounds();
+    if iterations == 0 {
+        problems.push(Problem::new(
             format!("{step_pointer}/each"),
             "`each` has no values",
             "list at least one value",
@@ -270,30 +281,30 @@ fn check_each(step_pointer: &str, step: &EachStep, found: &mut Vec<Problem>) {
     for name in step
         .each
         .iter()
-        .filter(|(_, values)| values.len() != rounds)
+        .filter(|(_, values)| values.len() != iterations)
         .map(|(name, _)| name)
     {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{step_pointer}/each/{name}"),
             "the lists of one `each` have different lengths",
             "the lists advance together: give each list the same number of values",
         ));
     }
     if step.steps.is_empty() {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{step_pointer}/do"),
             "`each` does nothing",
             "add at least one step to `do`",
         ));
     }
-    check_steps(&format!("{step_pointer}/do"), &step.steps, found);
+    check_steps(&format!("{step_pointer}/do"), &step.steps, problems);
 }
 
 fn check_duration(
     step_pointer: &str,
     member: &str,
     quantity: Option<&Quantity>,
-    found: &mut Vec<Problem>,
+    problems: &mut Vec<Problem>,
 ) {
     let is_invalid = match quantity {
         Some(Quantity::Number(number)) => !number.is_finite() || *number < 0.0,
@@ -301,7 +312,7 @@ fn check_duration(
         None => false,
     };
     if is_invalid {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{step_pointer}/{member}"),
             "this is not a time",
             "give seconds, 0 or more",
@@ -313,13 +324,13 @@ fn check_pointers<'a>(
     step_pointer: &str,
     member: &str,
     list: impl IntoIterator<Item = &'a String>,
-    found: &mut Vec<Problem>,
+    problems: &mut Vec<Problem>,
 ) {
     for pointer in list
         .into_iter()
         .filter(|pointer| !pointer.is_empty() && !pointer.starts_with('/'))
     {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{step_pointer}/{member}"),
             format!("{pointer} is not a JSON pointer"),
             "a pointer starts with /, as in /BackupDetails/BackupArn",
@@ -327,55 +338,59 @@ fn check_pointers<'a>(
     }
 }
 
-fn check_expectation(at: &str, expectation_given: Option<&Expectation>, found: &mut Vec<Problem>) {
-    let Some(given) = expectation_given else {
+fn check_expectation(at: &str, expectation: Option<&Expectation>, problems: &mut Vec<Problem>) {
+    let Some(expectation) = expectation else {
         return;
     };
-    check_pointers(at, "absent", &given.absent, found);
+    check_pointers(at, "absent", &expectation.absent, problems);
     // A quoted "400" would be parsed as a `${name}` variable reference, and the status would not be checked.
-    if matches!(&given.status, Some(Quantity::Binding(text)) if !text.starts_with("${")) {
-        found.push(Problem::new(
+    if matches!(&expectation.status, Some(Quantity::Binding(text)) if !text.starts_with("${")) {
+        problems.push(Problem::new(
             format!("{at}/status"),
             "this is not an HTTP status",
             "write a number without quotes",
         ));
     }
     let mut check = |subpath: String, pattern: &Value| {
-        if let Err((inside, message)) = pattern::check(pattern) {
-            found.push(Problem::new(
-                format!("{at}{subpath}{inside}"),
+        if let Err((pointer_in_pattern, message)) = pattern::check(pattern) {
+            problems.push(Problem::new(
+                format!("{at}{subpath}{pointer_in_pattern}"),
                 message,
                 "the operators are in docs/cases.md under `Expectations`",
             ));
         }
     };
-    if let Some(body) = &given.body {
+    if let Some(body) = &expectation.body {
         check("/body".to_owned(), body);
     }
-    for (name, pattern) in &given.headers {
+    for (name, pattern) in &expectation.headers {
         check(format!("/headers/{name}"), pattern);
     }
-    for name in given
+    for name in expectation
         .headers
         .keys()
         .filter(|name| name.bytes().any(|byte| byte.is_ascii_uppercase()))
     {
-        found.push(Problem::new(
+        problems.push(Problem::new(
             format!("{at}/headers/{name}"),
             "header names are in lower case",
             "write the name in lower case",
         ));
     }
-    for text in given.message.iter().flat_map(|message| message.texts()) {
+    for text in expectation
+        .message
+        .iter()
+        .flat_map(|message| message.texts())
+    {
         if let Err(message) = pattern::check_regex(text) {
-            found.push(Problem::new(
+            problems.push(Problem::new(
                 format!("{at}/message"),
                 message,
                 "escape what is meant literally with \\\\",
             ));
         }
     }
-    for (index, variant) in given.any_of.iter().enumerate() {
-        check_expectation(&format!("{at}/any_of/{index}"), Some(variant), found);
+    for (index, variant) in expectation.any_of.iter().enumerate() {
+        check_expectation(&format!("{at}/any_of/{index}"), Some(variant), problems);
     }
 }

@@ -71,6 +71,9 @@ pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
 }
 
 /// Replaces the `${data...}` placeholders and `$definition` members in `value`, which is at the JSON pointer `at`.
+///
+/// `${data}` is the dataset, `${data.loaded}` is its state after the first batch of writes, and `${data.other}` is the
+/// same kind of data from another seed.
 fn substitute(at: &str, value: &mut Value, dataset: &Dataset) -> Result<(), Problem> {
     match value {
         Value::String(name) => match name.as_str() {

@@ -28,7 +28,7 @@ impl CaseError {
     /// The error for a problem at a JSON pointer.
     pub fn at_pointer(file: &str, text: &str, problem: &Problem) -> Self {
         let (offset, length) = JsonSpans::of(text).find(&problem.pointer).unwrap_or((0, 1));
-        // A long value is marked at its start only: a screen of underlining hides the text.
+        // Only the start of a long value is underlined, to keep the diagnostic readable.
         Self::at_offset(
             file,
             text,
@@ -41,12 +41,12 @@ impl CaseError {
 
     /// The error for a text that is not JSON.
     pub fn not_json(file: &str, text: &str, error: &serde_json::Error) -> Self {
-        let before: usize = text
+        let line_start: usize = text
             .split_inclusive('\n')
             .take(error.line().saturating_sub(1))
             .map(str::len)
             .sum();
-        let offset = (before + error.column().saturating_sub(1)).min(text.len());
+        let offset = (line_start + error.column().saturating_sub(1)).min(text.len());
         Self::at_offset(
             file,
             text,

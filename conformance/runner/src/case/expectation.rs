@@ -78,7 +78,7 @@ pub enum OneOrMany {
 }
 
 impl OneOrMany {
-    /// Each text.
+    /// Iterates over the one or more strings.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         match self {
             Self::One(text) => std::slice::from_ref(text).iter(),

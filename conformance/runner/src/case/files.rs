@@ -1,4 +1,6 @@
-//! The steps that write the sources of imports and read the files of exports.
+//! The steps of a test case that use S3: they write the source objects of imports and read the files of exports.
+//!
+//! A step's `bind` member defines variables for later steps, each from a JSON pointer into the step's result.
 
 use std::collections::BTreeMap;
 
@@ -96,7 +98,7 @@ pub struct ExportStep {
 }
 
 impl ExportStep {
-    /// The lists that were given, by name.
+    /// The lists of expected items or records that the step has, each with the name of its JSON member.
     pub fn lists(&self) -> impl Iterator<Item = (&'static str, &Value)> {
         let lists = [
             ("are", &self.are),
@@ -136,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_in_s3_steps_are_located() {
+    fn errors_in_s3_steps_name_the_file_and_line() {
         for (step, message) in [
             (
                 r#"{ "put": "a", "bucket": "${files}" }"#,

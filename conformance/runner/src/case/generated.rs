@@ -1,7 +1,7 @@
 //! Generated data in steps: the call `$write`, and `{"$data": ...}` in place of a list of items.
 //!
-//! A dataset is a seeded generator of test items, together with the rounds (batches) of writes that it has made so far. It is a
-//! JSON value here, because it may be a variable that is bound only when the step runs.
+//! A dataset is a seeded generator of test items, together with the rounds (batches) of writes that it has made so far. The
+//! `data` fields hold a dataset as untyped JSON, because it may be a variable that is bound only when the step runs.
 
 use std::num::NonZeroU16;
 
@@ -23,7 +23,7 @@ pub(super) const HELP: &str = "see docs/generated-data.md";
 pub struct WriteInput {
     pub table: String,
     pub data: Value,
-    /// Puts items that expire at this epoch second, instead of the next round.
+    /// If set, the step puts items whose TTL is this Unix time in seconds, instead of sending the next batch of writes.
     pub expiring_at: Option<Value>,
 }
 
@@ -109,7 +109,7 @@ pub enum SourceFormat {
     Csv,
 }
 
-/// The error for a dataset with values that CSV cannot hold; only a "flat" dataset has none.
+/// The error for a CSV import of a dataset that is not "flat", that is, not limited to values that CSV can hold.
 pub const CSV_NEEDS_FLAT_DATASET: &str =
     r#"CSV holds only the first round of a dataset with "flat": true"#;
 
@@ -150,16 +150,16 @@ impl Case {
 
     /// Whether the case writes or compares generated data.
     pub fn has_generated_data(&self) -> bool {
-        fn mentions(value: &Value) -> bool {
+        fn uses_generated_data(value: &Value) -> bool {
             match value {
-                Value::Array(values) => values.iter().any(mentions),
+                Value::Array(values) => values.iter().any(uses_generated_data),
                 Value::Object(members) => {
-                    members.contains_key("$data") || members.values().any(mentions)
+                    members.contains_key("$data") || members.values().any(uses_generated_data)
                 }
                 other => other == WRITE,
             }
         }
-        self.source.get("steps").is_some_and(mentions)
+        self.source.get("steps").is_some_and(uses_generated_data)
     }
 }
 
@@ -174,9 +174,12 @@ pub(super) fn check(step_pointer: &str, step: &Step) -> Result<(), Problem> {
                 &lists,
                 step.are.as_ref().filter(|_| step.index.is_none()),
             )?;
-            check_list(step_pointer, "are", step.are.as_ref(), |it: TableData| {
-                literal_dataset(&it.data).map(drop)
-            })
+            check_list(
+                step_pointer,
+                "are",
+                step.are.as_ref(),
+                |table: TableData| literal_dataset(&table.data).map(drop),
+            )
         }
         Step::Export(step) => {
             let members = [&step.are, &step.changes, &step.contain, &step.lack];
@@ -186,12 +189,12 @@ pub(super) fn check(step_pointer: &str, step: &Step) -> Result<(), Problem> {
                 &lists,
                 are.or(changes).filter(|_| step.lists().count() == 1),
             )?;
-            check_list(step_pointer, "are", are, |it: ExportData| {
-                literal_dataset(&it.data).map(drop)
+            check_list(step_pointer, "are", are, |export: ExportData| {
+                literal_dataset(&export.data).map(drop)
             })?;
-            check_list(step_pointer, "changes", changes, |it: ChangeData| {
-                literal_dataset(&it.data)
-                    .and(literal_dataset(&it.since))
+            check_list(step_pointer, "changes", changes, |period: ChangeData| {
+                literal_dataset(&period.data)
+                    .and(literal_dataset(&period.since))
                     .map(drop)
             })
         }
@@ -199,8 +202,8 @@ pub(super) fn check(step_pointer: &str, step: &Step) -> Result<(), Problem> {
             step_pointer,
             "lines",
             step.lines.as_ref(),
-            |it: SourceData| match literal_dataset(&it.data)? {
-                Some(dataset) if it.format == SourceFormat::Csv && !dataset.is_flat() => {
+            |source: SourceData| match literal_dataset(&source.data)? {
+                Some(dataset) if source.format == SourceFormat::Csv && !dataset.is_flat() => {
                     Err(CSV_NEEDS_FLAT_DATASET.to_owned())
                 }
                 _ => Ok(()),
@@ -264,6 +267,7 @@ fn check_exact_comparison(
     Ok(())
 }
 
+/// If `list` has a `{"$data": ...}` element, checks that it is the only element, parses it as `T` and passes it to `check`.
 fn check_list<T: DeserializeOwned>(
     step_pointer: &str,
     member: &str,

@@ -30,16 +30,16 @@ impl Finding {
     }
 }
 
-/// Finds unknown citations, attribute values without a type, and table names that clean-up would miss.
+/// Finds citations of unknown clauses or records, attribute values without a type, and table names that clean-up would miss.
 pub fn cases(corpus: &Corpus) -> Vec<Finding> {
-    let mut found = Vec::new();
+    let mut findings = Vec::new();
     for case in &corpus.cases {
         for clause in case
             .clauses
             .iter()
             .filter(|id| !corpus.clauses.contains_key(*id))
         {
-            found.push(Finding::new(
+            findings.push(Finding::new(
                 &case.id,
                 format!("cites {clause}, which is no clause of corpus/clauses"),
             ));
@@ -49,13 +49,13 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
             .iter()
             .filter(|id| !corpus.records.contains_key(*id) && !corpus.conflicts.contains_key(*id))
         {
-            found.push(Finding::new(
+            findings.push(Finding::new(
                 &case.id,
                 format!("cites {record}, which is neither record nor conflict of corpus/records"),
             ));
         }
         for name in untyped(case) {
-            found.push(Finding::new(
+            findings.push(Finding::new(
                 &case.id,
                 format!(
                     "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
@@ -63,9 +63,9 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
             ));
         }
         let mut prefixed_bindings = BTreeSet::new();
-        check_table_names(case, &case.steps, &mut prefixed_bindings, &mut found);
+        check_table_names(case, &case.steps, &mut prefixed_bindings, &mut findings);
     }
-    found
+    findings
 }
 
 /// Finds observable clauses (requirements) that have neither a case nor an exemption, in the groups marked as complete.
@@ -91,7 +91,7 @@ pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
         .collect()
 }
 
-/// Finds records (observations of DynamoDB) that no case cites and that give no reason for it in `later`.
+/// Finds records (observations of DynamoDB) that no case cites and whose `later` field does not explain why.
 pub fn uncited_records(corpus: &Corpus) -> Vec<Finding> {
     let cited: BTreeSet<&str> = corpus
         .cases
@@ -112,7 +112,7 @@ fn check_table_names(
     case: &Case,
     steps: &[Step],
     prefixed_bindings: &mut BTreeSet<String>,
-    found: &mut Vec<Finding>,
+    findings: &mut Vec<Finding>,
 ) {
     for step in steps {
         match step {
@@ -124,7 +124,7 @@ fn check_table_names(
                         "{} makes the table {name}; its name must start with ${{case}}",
                         call.call
                     );
-                    found.push(Finding::new(&case.id, text));
+                    findings.push(Finding::new(&case.id, text));
                 }
             }
             Step::Let(values) => {
@@ -147,7 +147,7 @@ fn check_table_names(
                         prefixed_bindings.insert(name.clone());
                     }
                 }
-                check_table_names(case, &each.steps, prefixed_bindings, found);
+                check_table_names(case, &each.steps, prefixed_bindings, findings);
             }
             _ => {}
         }

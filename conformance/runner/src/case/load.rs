@@ -14,7 +14,7 @@ pub const VERSION: u32 = 1;
 /// Reads and checks the case `id` from the text of its file.
 ///
 /// # Errors
-/// The first thing that is wrong, located in the file. A file with several `datasets` needs [`parse_all`].
+/// The first problem, with its position in the file. A file with several `datasets` needs [`parse_all`].
 pub fn parse(id: &str, file: &str, text: &str) -> Result<Case, Box<CaseError>> {
     let [case] = <[Case; 1]>::try_from(parse_all(id, file, text)?).map_err(|_| {
         let problem = Problem::new(
@@ -30,13 +30,13 @@ pub fn parse(id: &str, file: &str, text: &str) -> Result<Case, Box<CaseError>> {
 /// Reads and checks the cases of a file: the case `id`, or `<id>-<kind>` for each of its `datasets`.
 ///
 /// # Errors
-/// The first thing that is wrong, located in the file.
+/// The first problem, with its position in the file.
 pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<CaseError>> {
-    let located = |problem: Problem| Box::new(CaseError::at_pointer(file, text, &problem));
+    let to_case_error = |problem: Problem| Box::new(CaseError::at_pointer(file, text, &problem));
     let mut value: Value =
         lookback_files::read(text, VERSION).map_err(|error| match error.classify() {
             // Any JSON fits `Value`, so a data error can only concern the version.
-            Category::Data => located(Problem::new(
+            Category::Data => to_case_error(Problem::new(
                 "/version",
                 error.to_string(),
                 "`version` is that of the format, not of the case",
@@ -46,7 +46,7 @@ pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<Case
     if has_duplicates(text, &value)
         && let Some(pointer) = JsonSpans::of(text).duplicates.first()
     {
-        return Err(located(Problem::new(
+        return Err(to_case_error(Problem::new(
             pointer,
             "this member is written twice in one object",
             "keep one; to send a body with a doubled member, write it as text in raw.body",
@@ -55,9 +55,11 @@ pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<Case
     if let Value::Object(members) = &mut value {
         members.remove("version");
     }
-    let expanded = datasets::expand(value).map_err(located)?.into_iter();
+    let expanded = datasets::expand(value).map_err(to_case_error)?.into_iter();
     expanded
-        .map(|(suffix, value)| validated_case(format!("{id}{suffix}"), value).map_err(located))
+        .map(|(suffix, value)| {
+            validated_case(format!("{id}{suffix}"), value).map_err(to_case_error)
+        })
         .collect()
 }
 
@@ -110,10 +112,11 @@ mod tests {
         parse("g/n", "g/n.json", text).unwrap_err().to_string()
     }
 
-    const HEAD: &str = "{\"title\": \"t\", \"clauses\": [\"WIRE-001\"],\n\"steps\": [\n";
+    /// The first two lines of a case file, up to its first step.
+    const FILE_START: &str = "{\"title\": \"t\", \"clauses\": [\"WIRE-001\"],\n\"steps\": [\n";
 
     #[test]
-    fn the_example_of_the_documentation_is_read() {
+    fn the_example_in_the_documentation_parses() {
         let document = include_str!("../../../../docs/cases.md");
         let example = document
             .split("```json\n")
@@ -126,15 +129,16 @@ mod tests {
     }
 
     #[test]
-    fn a_step_without_a_verb_is_located() {
-        let text = format!("{HEAD}{{\"call\": \"ListTables\"}},\n  {{\"cal\": \"ListTables\"}}]}}");
+    fn a_step_without_a_verb_is_reported_with_its_position() {
+        let text =
+            format!("{FILE_START}{{\"call\": \"ListTables\"}},\n  {{\"cal\": \"ListTables\"}}]}}");
         assert_eq!(error(&text), "g/n.json:4:3: this step has no verb");
     }
 
     #[test]
-    fn a_misspelt_member_is_located() {
+    fn a_misspelt_member_is_reported_with_its_position() {
         let text =
-            format!("{HEAD}{{\"call\": \"ListTables\",\n \"expect\": {{\"bodyy\": 1}} }}]}}");
+            format!("{FILE_START}{{\"call\": \"ListTables\",\n \"expect\": {{\"bodyy\": 1}} }}]}}");
         assert!(
             error(&text).starts_with("g/n.json:4:22: unknown field `bodyy`"),
             "{}",
@@ -143,8 +147,8 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelt_operation_is_located() {
-        let text = format!("{HEAD}{{\"call\": \"CreateBakcup\"}}]}}");
+    fn a_misspelt_operation_is_reported_with_its_position() {
+        let text = format!("{FILE_START}{{\"call\": \"CreateBakcup\"}}]}}");
         assert!(
             error(&text).starts_with("g/n.json:3:10: there is no operation CreateBakcup"),
             "{}",
@@ -153,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn text_that_is_not_json_is_located() {
+    fn text_that_is_not_json_is_reported_with_its_position() {
         assert!(
             error("{\n \"title\": nope }").starts_with("g/n.json:2:"),
             "{}",
@@ -162,15 +166,16 @@ mod tests {
     }
 
     #[test]
-    fn a_status_in_quotes_is_located() {
-        let text =
-            format!("{HEAD}{{\"call\": \"ListTables\",\n \"expect\": {{\"status\": \"400\"}}}}]}}");
+    fn a_status_in_quotes_is_reported_with_its_position() {
+        let text = format!(
+            "{FILE_START}{{\"call\": \"ListTables\",\n \"expect\": {{\"status\": \"400\"}}}}]}}"
+        );
         assert_eq!(error(&text), "g/n.json:4:23: this is not an HTTP status");
     }
 
     #[test]
     fn a_newer_format_version_gets_its_own_error() {
-        let text = format!("{HEAD}{{\"call\": \"ListTables\"}}],\n \"version\": 2}}");
+        let text = format!("{FILE_START}{{\"call\": \"ListTables\"}}],\n \"version\": 2}}");
         let error = error(&text);
         assert!(
             error.starts_with("g/n.json:4:13: this file has version 2 of its format")
@@ -183,14 +188,14 @@ mod tests {
 
     #[test]
     fn a_duplicate_member_is_rejected() {
-        let text = format!("{HEAD}{{\"call\": \"ListTables\", \"call\": \"ListTables\"}}]}}");
+        let text = format!("{FILE_START}{{\"call\": \"ListTables\", \"call\": \"ListTables\"}}]}}");
         assert!(error(&text).contains("written twice"));
     }
 
     #[test]
-    fn an_unbound_name_is_located() {
+    fn an_unbound_name_is_reported_with_its_position() {
         let text = format!(
-            "{HEAD}{{\"call\": \"DescribeBackup\",\n\"in\": {{\"BackupArn\": \"${{arn}}\"}}}}]}}"
+            "{FILE_START}{{\"call\": \"DescribeBackup\",\n\"in\": {{\"BackupArn\": \"${{arn}}\"}}}}]}}"
         );
         assert!(
             error(&text).starts_with("g/n.json:4:21: nothing binds ${arn}"),
@@ -200,9 +205,9 @@ mod tests {
     }
 
     #[test]
-    fn a_raw_body_may_end_in_the_middle_of_a_name() {
+    fn a_raw_body_may_end_in_an_unclosed_placeholder() {
         let call = r#"{"call": "ListTables", "raw": {"body": "{\"Limit\": \"${t"}}]}"#;
-        let case = parse("g/n", "g/n.json", &format!("{HEAD}{call}")).unwrap();
+        let case = parse("g/n", "g/n.json", &format!("{FILE_START}{call}")).unwrap();
         assert_eq!(case.steps.len(), 1);
     }
 }

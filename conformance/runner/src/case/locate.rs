@@ -48,6 +48,7 @@ impl JsonSpans {
     }
 
     /// Offset and length of the value at `pointer`. `a//b` means the first member `b` anywhere below `a`.
+    /// Any other pointer to a missing value falls back to its nearest ancestor.
     pub fn find(&self, pointer: &str) -> Option<(usize, usize)> {
         if let Some((parent, name)) = pointer.rsplit_once("//") {
             let ending = format!("/{name}");
@@ -71,22 +72,23 @@ impl JsonSpans {
     }
 }
 
-/// Whether any object has a duplicate member. `value` was parsed from `text`, and kept only the last one.
+/// Whether any object has a duplicate member. `value` was parsed from `text`; parsing drops duplicates, so `text`
+/// then has more members than `value`.
 pub(super) fn has_duplicates(text: &str, value: &Value) -> bool {
-    fn members(value: &Value) -> usize {
+    fn count_members(value: &Value) -> usize {
         match value {
             Value::Object(children) => {
-                children.len() + children.values().map(members).sum::<usize>()
+                children.len() + children.values().map(count_members).sum::<usize>()
             }
-            Value::Array(children) => children.iter().map(members).sum(),
+            Value::Array(children) => children.iter().map(count_members).sum(),
             _ => 0,
         }
     }
     // Each member has one colon outside strings, that is, in every second piece between unescaped quotes.
     let without_escapes = text.replace(r"\\", "").replace(r#"\""#, "");
-    let outside = without_escapes.split('"').step_by(2);
-    let colons = outside.map(|piece| piece.bytes().filter(|byte| *byte == b':').count());
-    colons.sum::<usize>() > members(value)
+    let outside_strings = without_escapes.split('"').step_by(2);
+    let colons = outside_strings.map(|piece| piece.bytes().filter(|byte| *byte == b':').count());
+    colons.sum::<usize>() > count_members(value)
 }
 
 /// The members of an object or the elements of a list, as they are written.

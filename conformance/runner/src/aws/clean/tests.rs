@@ -9,7 +9,7 @@ use crate::run::{Answer, Options};
 use crate::target::model::Model;
 use crate::target::{Caller, Request, Target};
 
-const LIMIT: Duration = Duration::from_secs(1_800);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 
 fn model() -> Model {
     Model::new(Settings {
@@ -32,7 +32,7 @@ async fn call_ok(model: &Model, operation: &str, body: Value) -> Value {
     answer.json.unwrap()
 }
 
-fn table(name: &str) -> Value {
+fn create_table_request(name: &str) -> Value {
     json!({
         "TableName": name,
         "BillingMode": "PAY_PER_REQUEST",
@@ -46,7 +46,7 @@ async fn create_active_table(model: &Model, body: Value) {
     model.wait(Duration::from_secs(60)).await.unwrap();
 }
 
-async fn backup(model: &Model, table: &str) -> String {
+async fn create_backup(model: &Model, table: &str) -> String {
     let response = call_ok(
         model,
         "CreateBackup",
@@ -79,8 +79,8 @@ fn new_run_prefix_and_filter() -> (String, ResourceFilter) {
 async fn cleanup_waits_for_a_restore_and_then_deletes_its_backup() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let source = format!("{prefix}-0-music");
-    create_active_table(&model, table(&source)).await;
-    let arn = backup(&model, &source).await;
+    create_active_table(&model, create_table_request(&source)).await;
+    let arn = create_backup(&model, &source).await;
     model.wait(Duration::from_secs(60)).await.unwrap();
     let restored = format!("{prefix}-0-restored");
     call_ok(
@@ -90,7 +90,7 @@ async fn cleanup_waits_for_a_restore_and_then_deletes_its_backup() {
     )
     .await;
     let mut messages = Vec::new();
-    let report = clean(&model, &filter, LIMIT, |line| {
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |line| {
         messages.push(line.to_owned())
     })
     .await
@@ -115,10 +115,12 @@ async fn cleanup_waits_for_a_restore_and_then_deletes_its_backup() {
 #[tokio::test]
 async fn cleanup_disables_deletion_protection_before_deleting() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
-    let mut body = table(&format!("{prefix}-0-music"));
+    let mut body = create_table_request(&format!("{prefix}-0-music"));
     body["DeletionProtectionEnabled"] = json!(true);
     create_active_table(&model, body).await;
-    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
+        .await
+        .unwrap();
     assert_eq!(
         (report.deleted.len(), report.left.len()),
         (1, 0),
@@ -128,14 +130,16 @@ async fn cleanup_disables_deletion_protection_before_deleting() {
 }
 
 #[tokio::test]
-async fn resources_of_others_are_kept() {
+async fn resources_that_do_not_belong_to_the_run_are_kept() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     for name in ["music", "lb-production", "lb-mlz5s0ao-1-music"] {
-        create_active_table(&model, table(name)).await;
-        backup(&model, name).await;
+        create_active_table(&model, create_table_request(name)).await;
+        create_backup(&model, name).await;
     }
-    create_active_table(&model, table(&format!("{prefix}-0-music"))).await;
-    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    create_active_table(&model, create_table_request(&format!("{prefix}-0-music"))).await;
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
+        .await
+        .unwrap();
     assert_eq!(report.deleted, [format!("table {prefix}-0-music")]);
     assert_eq!(
         (table_names(&model).await.len(), backup_count(&model).await),
@@ -144,15 +148,22 @@ async fn resources_of_others_are_kept() {
 }
 
 #[tokio::test]
-async fn the_other_region_is_cleaned_too() {
+async fn the_second_region_is_cleaned_too() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let name = format!("{prefix}-0-elsewhere");
     assert!(
-        call(&model, Caller::OtherRegion, "CreateTable", table(&name))
-            .await
-            .is_ok()
+        call(
+            &model,
+            Caller::OtherRegion,
+            "CreateTable",
+            create_table_request(&name)
+        )
+        .await
+        .is_ok()
     );
-    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
+        .await
+        .unwrap();
     assert_eq!(
         report.deleted,
         [format!("table {name} in the other region")]
@@ -165,7 +176,7 @@ async fn the_other_region_is_cleaned_too() {
 async fn system_backups_are_counted_and_stay() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let name = format!("{prefix}-0-music");
-    create_active_table(&model, table(&name)).await;
+    create_active_table(&model, create_table_request(&name)).await;
     let pitr = json!({ "PointInTimeRecoveryEnabled": true });
     call_ok(
         &model,
@@ -173,7 +184,9 @@ async fn system_backups_are_counted_and_stay() {
         json!({ "TableName": name, "PointInTimeRecoverySpecification": pitr }),
     )
     .await;
-    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
+        .await
+        .unwrap();
     assert_eq!((report.left.len(), report.system), (0, 1));
     assert!(
         report
@@ -188,15 +201,22 @@ async fn system_backups_are_counted_and_stay() {
 async fn cleanup_reads_every_page_of_the_listings() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     for number in 0..230 {
-        call_ok(&model, "CreateTable", table(&format!("{prefix}-{number}"))).await;
+        call_ok(
+            &model,
+            "CreateTable",
+            create_table_request(&format!("{prefix}-{number}")),
+        )
+        .await;
     }
     model.wait(Duration::from_secs(60)).await.unwrap();
     for _ in 0..130 {
-        backup(&model, &format!("{prefix}-0")).await;
+        create_backup(&model, &format!("{prefix}-0")).await;
     }
     let (resources, _) = dry_run(&model, &filter).await.unwrap();
     assert_eq!(resources.len(), 360);
-    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
+        .await
+        .unwrap();
     assert_eq!((report.deleted.len(), report.left.len()), (360, 0));
     assert_eq!(
         (table_names(&model).await.len(), backup_count(&model).await),
@@ -207,12 +227,14 @@ async fn cleanup_reads_every_page_of_the_listings() {
 #[tokio::test]
 async fn recent_resources_are_counted_and_kept() {
     let (model, (prefix, _)) = (model(), new_run_prefix_and_filter());
-    create_active_table(&model, table(&format!("{prefix}-0-music"))).await;
+    create_active_table(&model, create_table_request(&format!("{prefix}-0-music"))).await;
     let filter = ResourceFilter {
         older_than: Duration::from_secs(3_600),
         ..ResourceFilter::of_run(&prefix)
     };
-    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
+        .await
+        .unwrap();
     assert_eq!((report.deleted.len(), report.young), (0, 1));
     assert_eq!(table_names(&model).await.len(), 1);
 }
@@ -221,8 +243,8 @@ async fn recent_resources_are_counted_and_kept() {
 async fn resources_remaining_at_the_timeout_are_reported() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let source = format!("{prefix}-0-music");
-    create_active_table(&model, table(&source)).await;
-    let arn = backup(&model, &source).await;
+    create_active_table(&model, create_table_request(&source)).await;
+    let arn = create_backup(&model, &source).await;
     model.wait(Duration::from_secs(60)).await.unwrap();
     call_ok(
         &model,
@@ -245,14 +267,20 @@ async fn only_the_buckets_of_the_run_are_emptied_and_deleted() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let buckets = model.buckets().unwrap();
     let own_buckets = [format!("{prefix}-0-exports"), format!("{prefix}-12-files")];
-    let others = ["exports", "lb-production-exports", "lb-1-0-exports"];
-    for name in own_buckets.iter().map(String::as_str).chain(others) {
+    let foreign_buckets = ["exports", "lb-production-exports", "lb-1-0-exports"];
+    for name in own_buckets
+        .iter()
+        .map(String::as_str)
+        .chain(foreign_buckets)
+    {
         buckets.create(name).await.unwrap();
         buckets.put(name, "a/b", vec![1]).await.unwrap();
     }
     let (listed, _) = dry_run(&model, &filter).await.unwrap();
     assert_eq!(listed.len(), 2, "{listed:?}");
-    let report = clean(&model, &filter, LIMIT, |_| {}).await.unwrap();
+    let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
+        .await
+        .unwrap();
     assert_eq!(
         (report.deleted.len(), report.left.len()),
         (2, 0),
@@ -260,7 +288,7 @@ async fn only_the_buckets_of_the_run_are_emptied_and_deleted() {
     );
     let mut left = buckets.names().await.unwrap();
     left.sort();
-    let mut expected = others.map(str::to_owned);
+    let mut expected = foreign_buckets.map(str::to_owned);
     expected.sort();
     assert_eq!(left, expected);
 }
