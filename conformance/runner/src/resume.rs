@@ -2,12 +2,12 @@
 //!
 //! The state file is locked by one process at a time, and replaced atomically on each change.
 //!
-//! A case moves from *open* to *begun* before its first mutating request, to *waiting* at a wait longer than `--max-wait`, back
-//! to *begun*, and finally to *judged*. These invariants hold even after a crash:
+//! A case starts as *open*. It becomes *begun* before its first mutating request, *waiting* (suspended) at a wait longer than
+//! `--max-wait`, *begun* again after it is resumed, and *judged* once it has a verdict. These invariants hold even after a crash:
 //!
-//! - a table is saved in the file before the request that creates it is sent;
+//! - a table's name is saved in the file before the request that creates it is sent;
 //! - a resumed case stays *waiting*, and can be resumed again, until it sends a mutating request;
-//! - a case that was *begun* when the program ended is cleaned up and restarted under a new prefix;
+//! - a case that was *begun* when the program ended is cleaned up and restarted with new resource names;
 //! - a verdict is saved before clean-up begins.
 //!
 //! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the

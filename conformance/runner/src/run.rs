@@ -77,12 +77,13 @@ pub use crate::compat::{Expecting, Lost, Made, instant};
 pub struct Options {
     /// The prefix of this run's resource names: letters, digits and `-`.
     pub prefix: String,
-    /// The longest real wait of a case; waits on a movable clock take no time and have no bound.
+    /// The longest wait of a case in real time, in seconds. It does not apply if the target's clock is simulated and can be
+    /// moved forward.
     pub wait_s_max: f64,
     /// The time limit of a poll, if it differs from `wait_s_max`.
     pub poll_s_max: Option<f64>,
-    /// The first of five doubling pauses before an unreachable target is given up: 15.5 s in all by default. The backoff after
-    /// HTTP 500 and throttles scales with it.
+    /// The initial pause before reconnecting. It doubles each time, and an unreachable target is given up after five pauses
+    /// (15.5 s in all by default). The backoff after HTTP 500 and throttles scales with this value.
     pub reconnect_pause: Duration,
     /// State that all cases of a run share.
     pub shared: Arc<Shared>,
@@ -127,8 +128,8 @@ impl Shared {
         Self { recorder, ..self }
     }
 
-    /// Numbers all cases under this prefix, whatever their options say, so that one clean-up by prefix covers many calls of
-    /// [`run_many`].
+    /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one
+    /// clean-up by prefix covers many calls of [`run_many`].
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
         Self {
@@ -175,7 +176,7 @@ impl Options {
         self.poll_s_max.unwrap_or(self.wait_s_max)
     }
 
-    /// Options for a resumable run. Its distinct prefix protects its resources from an ordinary `lookback sweep`.
+    /// Options for a resumable run. The distinct prefix keeps a plain `lookback sweep` from deleting its resources as leftovers.
     pub fn resumable(store: Arc<ResumeStore>, wait_s_max: f64) -> Self {
         Self {
             prefix: format!("lb-r{}", run_id()),

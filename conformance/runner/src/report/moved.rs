@@ -16,13 +16,13 @@ pub use crate::compat::Move;
 /// A case whose verdict changed, that still fails but has a new data difference, or that only one run has.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CaseChange {
-    /// The case.
+    /// The id of the case.
     pub id: String,
     /// The title of the case.
     pub title: String,
-    /// The verdict before.
+    /// The verdict in the earlier run; `None` if that run did not include the case.
     pub from: Option<Verdict>,
-    /// The verdict now.
+    /// The verdict in the later run; `None` if that run did not include the case.
     pub to: Option<Verdict>,
 }
 
@@ -79,11 +79,13 @@ pub fn moves(before: &Report, now: &Report) -> Vec<CaseChange> {
 
 /// Whether a failing case has a difference in its data that it did not have before.
 fn has_new_data_difference(before: &CaseReport, now: &CaseReport) -> bool {
-    let known = |case: &CaseReport| case.failure.as_ref().map(KnownDifferences::of);
-    known(before).zip(known(now)).is_some_and(|(before, now)| {
-        now.not_covered_by(&before)
-            .any(|it| it.tier == Some(Tier::Data))
-    })
+    let differences = |case: &CaseReport| case.failure.as_ref().map(KnownDifferences::of);
+    differences(before)
+        .zip(differences(now))
+        .is_some_and(|(before, now)| {
+            now.not_covered_by(&before)
+                .any(|it| it.tier == Some(Tier::Data))
+        })
 }
 
 /// The cases that both runs have, as they were and as they are.
@@ -95,7 +97,7 @@ fn common_cases<'a>(before: &'a Report, now: &'a Report) -> Vec<(&'a CaseReport,
         .collect()
 }
 
-/// The figures of both runs over the cases that they have in common.
+/// The verdict counts of both runs over the cases that they have in common.
 pub(super) fn common_figures(before: &Report, now: &Report) -> (Figures, Figures) {
     let (before, now): (Vec<_>, Vec<_>) = common_cases(before, now).into_iter().unzip();
     (Figures::of(before), Figures::of(now))
@@ -103,9 +105,9 @@ pub(super) fn common_figures(before: &Report, now: &Report) -> (Figures, Figures
 
 /// The outcome of a comparison. It passes only if something was compared and every earlier pass was checked again.
 pub fn outcome(before: &Report, now: &Report) -> Outcome {
-    let moves = moves(before, now);
-    let regressions = moves.iter().filter(|change| change.is_loss()).count();
-    let now_indeterminate = moves
+    let changes = moves(before, now);
+    let regressions = changes.iter().filter(|change| change.is_loss()).count();
+    let now_indeterminate = changes
         .iter()
         .filter(|change| {
             (change.from, change.to) == (Some(Verdict::Pass), Some(Verdict::Indeterminate))
@@ -157,44 +159,47 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
 
 /// The changes as text: regressions, new passes, other changes, and totals.
 pub fn text(before: &Report, now: &Report) -> String {
-    let moves = moves(before, now);
+    let changes = moves(before, now);
     let mut lines = Vec::new();
-    let mut section = |name: &str, chosen: Vec<&CaseChange>| {
-        if !chosen.is_empty() {
-            lines.push(format!("{name} ({})", chosen.len()));
-            lines.extend(chosen.iter().map(|change| {
-                let word = |verdict: Option<Verdict>| verdict.map_or("not run", Verdict::word);
+    let mut section = |name: &str, entries: Vec<&CaseChange>| {
+        if !entries.is_empty() {
+            lines.push(format!("{name} ({})", entries.len()));
+            lines.extend(entries.iter().map(|change| {
+                let verdict_name =
+                    |verdict: Option<Verdict>| verdict.map_or("not run", Verdict::word);
                 format!(
                     "  {}: {} -> {}  {}",
                     change.id,
-                    word(change.from),
-                    word(change.to),
+                    verdict_name(change.from),
+                    verdict_name(change.to),
                     change.title
                 )
             }));
         }
     };
-    let (worse, regressions) = moves
+    let (still_failing, regressions) = changes
         .iter()
         .filter(|change| change.is_loss())
         .partition(|change| change.from == change.to);
-    section("new difference in the data", worse);
+    section("new difference in the data", still_failing);
     section("no longer passes", regressions);
     section(
         "passes now",
-        moves.iter().filter(|change| change.is_gain()).collect(),
+        changes.iter().filter(|change| change.is_gain()).collect(),
     );
-    let others: Vec<&CaseChange> = moves
+    let others: Vec<&CaseChange> = changes
         .iter()
         .filter(|change| !change.is_loss() && !change.is_gain())
         .collect();
     let is_in_both_runs = |change: &&&CaseChange| change.from.is_some() && change.to.is_some();
     let changed: Vec<&CaseChange> = others.iter().filter(is_in_both_runs).copied().collect();
     section("another verdict", changed);
-    let count_only_in = |now: bool| {
+    let count_only_in = |in_later_run: bool| {
         others
             .iter()
-            .filter(|change| change.to.is_some() == now && change.from.is_some() != now)
+            .filter(|change| {
+                change.to.is_some() == in_later_run && change.from.is_some() != in_later_run
+            })
             .count()
     };
     for (count, label) in [

@@ -1,6 +1,7 @@
-//! The one outcome of a run, which the exit status, the terminal and every report share.
+//! The overall outcome of a run, from which its exit status and the result line of every report are taken.
 //!
-//! The `data-*` cases send generated edge-case items through backups, exports and imports.
+//! A run is inconclusive if all its `data-*` cases, which send generated items through backups, exports and imports, are
+//! unsupported.
 
 use lookback_command::{EXIT_ERROR, INTERRUPTED};
 use schemars::JsonSchema;
@@ -41,11 +42,11 @@ impl Outcome {
                 .iter()
                 .filter(move |case| case.standing == standing)
         };
-        let known = cases_with(Standing::Expected)
+        let known_deviations = cases_with(Standing::Expected)
             .filter(|case| case.expected.is_some() && case.verdict != Verdict::Pass);
         // An unfinished `--resume` run exits with 0, so that scripts continue it.
         let pending = report.figures.pending;
-        let mut outcome = Self::success(&match known.count() {
+        let mut outcome = Self::success(&match known_deviations.count() {
             _ if pending > 0 => format!(
                 "{PENDING}: {} to be judged by a later start; nothing unexpected so far",
                 counted(pending, "case")
@@ -58,8 +59,9 @@ impl Outcome {
             cases_with(Standing::Unexpected).count(),
             cases_with(Standing::Unsettled).count(),
         );
-        let is_judged = |case: &CaseReport| matches!(case.verdict, Verdict::Pass | Verdict::Fail);
-        let judged_nothing = pending == 0 && !report.cases.iter().any(is_judged);
+        let passed_or_failed =
+            |case: &CaseReport| matches!(case.verdict, Verdict::Pass | Verdict::Fail);
+        let none_passed_or_failed = pending == 0 && !report.cases.iter().any(passed_or_failed);
         let mut data_cases = report
             .cases
             .iter()
@@ -83,12 +85,12 @@ impl Outcome {
                 ),
             )
             .and_if(
-                judged_nothing,
+                none_passed_or_failed,
                 NOT_JUDGED,
                 "nothing was judged: no case passed or failed",
             )
             .and_if(
-                all_data_cases_unsupported && !judged_nothing,
+                all_data_cases_unsupported && !none_passed_or_failed,
                 NOT_JUDGED,
                 "no data was judged: every backup, export and import is unsupported",
             )
@@ -102,8 +104,8 @@ impl Outcome {
         }
     }
 
-    /// Adds another part of the run, such as its soak test, unless that part has status 0. A failure takes precedence over a
-    /// missing verdict.
+    /// Merges in the exit status and message of another phase of the run, such as its soak test. Status 0 changes nothing; of
+    /// two other statuses the more severe one is kept.
     #[must_use]
     pub fn and(self, status: u8, text: &str) -> Self {
         let precedence = |status: &u8| {
@@ -160,7 +162,7 @@ impl Outcome {
         self.status == 0 && !self.is_pending
     }
 
-    /// The status in a word or two.
+    /// A short label for the status, such as `failed`.
     pub(super) fn word(&self) -> &'static str {
         match self.status {
             0 if !self.is_complete_success() => PENDING,

@@ -2,7 +2,7 @@
 //!
 //! All content is in the markup. The script adds filters and copy buttons, and detaches hidden cases from the document.
 //!
-//! - [`head`]: target, figures, levels and changes; [`matrix`]: capabilities by verdict;
+//! - [`head`]: target, totals, conformance levels and changes; [`matrix`]: capabilities by verdict;
 //! - [`cases`]: every case with its evidence; [`answer`]: an answer with its differences marked.
 
 mod answer;
@@ -20,7 +20,7 @@ use crate::corpus::Corpus;
 /// The style sheet that all HTML reports share.
 const STYLE: &str = include_str!("page/page.css");
 
-/// The page; `before` is an earlier report of the same target.
+/// Renders the page. `before` is an earlier report of the same target.
 pub fn text(report: &Report, corpus: &Corpus, before: Option<&Report>) -> String {
     with_outcome(report, corpus, before, &Outcome::of(report))
 }
@@ -33,13 +33,13 @@ pub fn with_outcome(
     outcome: &Outcome,
 ) -> String {
     let causes = causes::group_failures(&report.cases);
-    let moved = before.map(|before| moves(before, report));
+    let changes = before.map(|before| moves(before, report));
     let body = html! {
         a.skip href="#cases" { "Skip to the cases" }
         main {
-            (head::header(report, outcome, before, moved.as_deref()))
+            (head::header(report, outcome, before, changes.as_deref()))
             (head::levels(&report.levels))
-            @if let Some(moved) = &moved { (head::moved(moved)) }
+            @if let Some(changes) = &changes { (head::baseline_changes(changes)) }
             (head::causes(&causes))
             div.split {
                 (matrix::render(report))
@@ -59,7 +59,7 @@ pub fn document(title: &str, style: &str, body: &Markup) -> String {
     picture::document(title, &format!("{STYLE}{style}"), &body).into_string()
 }
 
-/// A share in percent.
+/// Formats a fraction between 0 and 1 as a percentage.
 fn percent(share: f64) -> String {
     format!("{:.1} %", share * 100.0)
 }

@@ -17,18 +17,19 @@ use crate::tier::finding::{self, NOT_COMPARED, NOT_RETURNED};
 use crate::tier::path::{RecoveryPath, is_data_case_id};
 use crate::tier::strength::CaseEvidence;
 
-/// The markers around the generated table in a Markdown file.
+/// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
 
-/// What one case shows about its path.
+/// What one case shows about the data that its recovery path returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PathResult {
-    Right,
-    Wrong,
+    RightData,
+    WrongData,
     NotOffered,
     /// The items were not compared.
     NotCompared,
-    /// The case was skipped, lacked a clock, region, account or S3, or never reached the state under test.
+    /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), or never reached the
+    /// state under test.
     NotRun,
 }
 
@@ -66,25 +67,25 @@ impl Row {
             corpus,
             |case| {
                 runs.get(&case.id).map_or(PathResult::NotRun, |run| {
-                    let known = run.failure.as_ref().map(KnownDifferences::of);
+                    let known_differences = run.failure.as_ref().map(KnownDifferences::of);
                     path_result(
                         corpus,
                         case,
                         run.verdict,
                         run.reason.as_deref().unwrap_or_default(),
-                        known.as_ref(),
+                        known_differences.as_ref(),
                     )
                 })
             },
         )
     }
 
-    /// The row for an expectation file. Unlisted cases count as passes.
+    /// The row for a file of expected verdicts. Unlisted cases count as passes.
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
         Self::new(title(&file.target, &file.versions), corpus, |case| {
             file.expectations
                 .get(&case.id)
-                .map_or(PathResult::Right, |listed| {
+                .map_or(PathResult::RightData, |listed| {
                     path_result(
                         corpus,
                         case,
@@ -102,16 +103,16 @@ impl Row {
                 .cases
                 .iter()
                 .filter(|case| case.unspecified.is_none() && belongs_to_column(case, column));
-            let data = cases.filter(|case| Tier::of_case(case) == Tier::Data);
+            let data_tier_cases = cases.filter(|case| Tier::of_case(case) == Tier::Data);
             cell(
-                &data
+                &data_tier_cases
                     .map(|case| (is_data_case_id(&case.id), path_result(case)))
                     .collect::<Vec<_>>(),
             )
         });
         let mut cells: Vec<_> = cells.collect();
-        // Cases of incremental exports are skipped without a simulated clock. They use the same operation as full exports, so if
-        // those are not offered, neither are they.
+        // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation, so a
+        // service without full exports has no incremental ones either.
         if cells.get(RecoveryPath::Export as usize) == Some(&NOT_OFFERED)
             && let Some(cell) = cells
                 .get_mut(RecoveryPath::Incremental as usize)
@@ -126,15 +127,16 @@ impl Row {
 const NOT_OFFERED: &str = "not offered";
 const NOT_JUDGED: &str = "not judged";
 
+/// Classifies the result of one case. `reason` explains the verdict; `known_differences` are present if the case failed.
 fn path_result(
     corpus: &Corpus,
     case: &Case,
     verdict: Verdict,
     reason: &str,
-    known: Option<&KnownDifferences>,
+    known_differences: Option<&KnownDifferences>,
 ) -> PathResult {
-    let known = match (verdict, known) {
-        (Verdict::Pass, _) => return PathResult::Right,
+    let known_differences = match (verdict, known_differences) {
+        (Verdict::Pass, _) => return PathResult::RightData,
         (Verdict::Unsupported, _)
             if [
                 NOT_SHOWN,
@@ -149,48 +151,55 @@ fn path_result(
             return PathResult::NotRun;
         }
         (Verdict::Unsupported, _) => return PathResult::NotOffered,
-        (Verdict::Fail, Some(known)) => known,
+        (Verdict::Fail, Some(known_differences)) => known_differences,
         _ => return PathResult::NotCompared,
     };
     let case_evidence = CaseEvidence::of(corpus, case);
-    let data: Vec<_> = known
+    let data_differences: Vec<_> = known_differences
         .entries()
         .filter(|it| it.tier == Some(Tier::Data))
         .collect();
-    let is_well_supported = !case_evidence.case_strength.is_weak()
-        || data.iter().any(|it| {
+    let has_strong_evidence = !case_evidence.case_strength.is_weak()
+        || data_differences.iter().any(|it| {
             case_evidence
                 .stronger_clause_for_wrong_data(it.recovery_path(), it.location != NOT_RETURNED)
                 .is_some()
         });
     // Items that were already wrong in the source table show nothing about the path.
-    let is_caused_by_recovery =
-        !data.is_empty() && data.iter().all(|it| it.recovery_path().is_some());
-    let has_entry_at = |location: &str| known.entries().any(|it| it.location == location);
-    if is_caused_by_recovery && is_well_supported {
-        PathResult::Wrong
+    let is_caused_by_recovery = !data_differences.is_empty()
+        && data_differences
+            .iter()
+            .all(|it| it.recovery_path().is_some());
+    let has_entry_at = |location: &str| {
+        known_differences
+            .entries()
+            .any(|it| it.location == location)
+    };
+    if is_caused_by_recovery && has_strong_evidence {
+        PathResult::WrongData
     } else if has_entry_at(NOT_COMPARED)
         && has_entry_at(&finding::early_end_location(Verdict::Unsupported))
     {
         PathResult::NotOffered
-    } else if has_entry_at(NOT_COMPARED) || !data.is_empty() {
+    } else if has_entry_at(NOT_COMPARED) || !data_differences.is_empty() {
         PathResult::NotCompared
     } else {
-        PathResult::Right
+        PathResult::RightData
     }
 }
 
-/// Combines the results of a path's cases into the text of its cell. The flag is true for `data-*` cases; if there are any,
-/// "right data" depends on them.
+/// Combines the results of a path's cases into the text of its cell. The flag is true for `data-*` cases. If the path has
+/// such cases, only they can establish "right data".
 fn cell(cases: &[(bool, PathResult)]) -> &'static str {
     let any = |result| cases.iter().any(|(_, path_result)| *path_result == result);
     let has_data_case = cases.iter().any(|(is_data_case, _)| *is_data_case);
     let deciding_case_is = |result| cases.contains(&(has_data_case, result));
-    if any(PathResult::Wrong) {
+    if any(PathResult::WrongData) {
         "**wrong data**"
-    } else if deciding_case_is(PathResult::Right) && !deciding_case_is(PathResult::NotCompared) {
+    } else if deciding_case_is(PathResult::RightData) && !deciding_case_is(PathResult::NotCompared)
+    {
         "right data"
-    } else if any(PathResult::NotOffered) && !any(PathResult::Right) {
+    } else if any(PathResult::NotOffered) && !any(PathResult::RightData) {
         NOT_OFFERED
     } else {
         NOT_JUDGED

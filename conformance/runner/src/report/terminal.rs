@@ -30,7 +30,7 @@ pub struct Layout {
     pub verbose: bool,
     /// The width at which lines wrap, if any. Commands never wrap, so that they can be copied.
     pub columns: Option<usize>,
-    /// Each case is a group that GitHub Actions folds.
+    /// Whether each case is printed as a collapsible group of the GitHub Actions log.
     pub groups: bool,
 }
 
@@ -72,7 +72,7 @@ pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> Strin
     parts.join("\n") + &sanitised(&list_failing_ids(report))
 }
 
-/// One case, with long requests and answers truncated.
+/// Renders the headline and details of a single case, wrapped at `columns`. Long requests and answers are truncated.
 pub fn one(case: &CaseReport, columns: Option<usize>) -> String {
     let rendered = case::render(case, SHOWN_CHARS_MAX, columns);
     lines::wrapped(&headline(case), 6, columns) + &rendered

@@ -8,7 +8,7 @@ use crate::expectations::{Expectations, Expected};
 use crate::pattern::Difference;
 use crate::run::{CaseRun, Failure, Verdict};
 
-/// A small test suite: seven cases, and one strongly and one weakly supported requirement.
+/// A small test suite: seven cases, and two requirements, one with strong evidence and one with weak evidence.
 pub(super) fn corpus() -> Corpus {
     let clause = |id: &str, strength: &str| {
         let text = format!(
@@ -167,7 +167,7 @@ fn divergence_and_coverage_share_a_denominator() {
 }
 
 #[test]
-fn exit_status_distinguishes_unexpected_unsettled_and_expected_verdicts() {
+fn exit_status_is_1_for_an_unexpected_verdict_3_for_a_missing_one_and_else_0() {
     assert_eq!(report(&rules_with_known_failures()).exit_status(), 1);
     let mut filtered = report(&rules_with_known_failures());
     filtered.cases.retain(|case| case.id != "restore/passes");

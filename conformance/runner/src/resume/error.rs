@@ -5,17 +5,17 @@ use std::path::PathBuf;
 /// Why a state file cannot be used. The file is left unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum ResumeError {
-    /// Another process holds its lock.
+    /// Another process holds the file's lock.
     #[error(
         "{path} is in use by another lookback process{who}; wait for its end, or give another FILE"
     )]
     InUse {
         /// The file.
         path: PathBuf,
-        /// ` (process 12)`, if that is known.
+        /// The lock holder as a message fragment, such as ` (process 12)`; empty if unknown.
         who: String,
     },
-    /// It cannot be read, locked or written.
+    /// The file cannot be read, locked or written.
     #[error("{path}: {reason}; fix that, or give another FILE")]
     Io {
         /// The file that could not be used.
@@ -23,7 +23,7 @@ pub enum ResumeError {
         /// The operating system's error.
         reason: String,
     },
-    /// It is a state file, but truncated or corrupted.
+    /// The state file is truncated or corrupted.
     #[error(
         "{path}:{place}: damaged: {reason}; it was left as it is: put a copy of it back, or give another FILE and delete what \
          the run has made (lookback sweep --prefix lb-r)"
@@ -31,18 +31,18 @@ pub enum ResumeError {
     Damaged {
         /// The file.
         path: PathBuf,
-        /// Line, or line and column.
+        /// The position of the damage: a line, or a line and a column.
         place: String,
         /// What is wrong there.
         reason: String,
     },
-    /// It is not a state file.
+    /// The file is not a state file.
     #[error("{path}:1: this is no file of --resume; it was left as it is: give another FILE")]
     NotOurs {
         /// The file.
         path: PathBuf,
     },
-    /// A later version of this program wrote it.
+    /// A later version of this program wrote the file.
     #[error(
         "{path}:3: version {version} of the format, written by {tool}, and this program knows version {known}; use that program, \
          or give another FILE"
@@ -57,7 +57,7 @@ pub enum ResumeError {
         /// The newest version that this program reads.
         known: u64,
     },
-    /// It belongs to another target.
+    /// The file belongs to another target.
     #[error(
         "{path}: /state/about/{member} is {theirs}, and this run's is {ours}; give the options of the run that began it, or \
          another FILE"
@@ -65,7 +65,7 @@ pub enum ResumeError {
     Foreign {
         /// The file.
         path: PathBuf,
-        /// The member that differs.
+        /// The field of the target's identity that differs, such as `region`.
         member: &'static str,
         /// The value in the file.
         theirs: String,
@@ -80,11 +80,11 @@ pub enum ResumeError {
     Changed {
         /// The file.
         path: PathBuf,
-        /// The case, as a part of a JSON pointer.
+        /// The id of the case, escaped for use in a JSON pointer.
         id: String,
         /// How the case differs now: edited or removed.
         what: &'static str,
-        /// The name prefix of its run.
+        /// The resource name prefix of the invocation that started the case.
         prefix: String,
     },
 }

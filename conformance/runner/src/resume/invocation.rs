@@ -63,7 +63,8 @@ pub fn completion_notice(store: &ResumeStore, remaining: &[&Case]) -> Option<Str
 /// Registers this invocation, and deletes the resources of interrupted cases. `warn` receives messages for the user.
 ///
 /// # Errors
-/// The target's clock is movable, all suspended cases have lost their tables, or the file cannot be written.
+/// The target has a simulated clock (so that no case needs to be suspended), all suspended cases have lost their tables, or
+/// the file cannot be written.
 pub async fn prepare(
     store: &ResumeStore,
     target: &dyn Target,
@@ -108,6 +109,7 @@ async fn cases_with_lost_tables(
 ) -> Result<Vec<(String, String)>, CommandError> {
     let (mut lost, mut cases_with_tables) = (Vec::new(), 0);
     for (id, waiting) in suspended_cases(&store.state()) {
+        // `stands` lists the tables that existed when the case was suspended.
         cases_with_tables += usize::from(!waiting.stands.is_empty());
         for existing in &waiting.stands {
             if is_gone(target, existing).await {

@@ -86,24 +86,27 @@ impl ResumeStore {
                 Some(case) if !is_unchanged(case, &entry.hash) => "has changed",
                 Some(_) => continue,
             };
-            let run = entry.prefix.rsplit_once('-').map_or("lb-r", |(run, _)| run);
+            let run_prefix = entry
+                .prefix
+                .rsplit_once('-')
+                .map_or("lb-r", |(run_prefix, _)| run_prefix);
             return Err(ResumeError::Changed {
                 path: self.path().to_owned(),
                 id: id.replace('~', "~0").replace('/', "~1"),
                 what,
-                prefix: run.to_owned(),
+                prefix: run_prefix.to_owned(),
             });
         }
         Ok(())
     }
 
-    /// Registers the cases of this invocation and its name prefix `run`. This is the first write.
+    /// Registers this invocation: its cases and the prefix of its resource names. This is its first write to the file.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn begin_run(&self, run: &str, cases: &[&Case]) -> Result<(), String> {
+    pub fn begin_run(&self, run_prefix: &str, cases: &[&Case]) -> Result<(), String> {
         self.update(|state| {
-            state.runs.push(run.to_owned());
+            state.runs.push(run_prefix.to_owned());
             for case in cases {
                 let entry = state.cases.entry(case.id.clone()).or_default();
                 if matches!(entry.stage, Stage::Open | Stage::Begun) {
@@ -124,7 +127,7 @@ impl ResumeStore {
         self.inner().failure.clone()
     }
 
-    /// The prefix, resources and saved position of a suspended case.
+    /// The resource name prefix, created resources and saved state of a case; `None` unless the case is suspended.
     pub fn waiting(&self, id: &str) -> Option<(String, CreatedResources, Waiting)> {
         let inner = self.inner();
         let entry = inner.state.cases.get(id)?;
@@ -141,13 +144,13 @@ impl ResumeStore {
         self.inner().resumed_ids.insert(id.to_owned());
     }
 
-    /// Whether this process has resumed the case, which is then too slow to rerun.
+    /// Whether this process has resumed the case. Such a case includes a long wait, so this process cannot rerun it.
     pub fn was_continued(&self, id: &str) -> bool {
         self.inner().resumed_ids.contains(id)
     }
 
-    /// Call before sending a request. A mutating request marks the case as [`Stage::Begun`], and the table that it may create is
-    /// saved.
+    /// Call before sending a request. A mutating request marks the case as [`Stage::Begun`], and the name of the table that it
+    /// may create is saved.
     ///
     /// # Errors
     /// The file cannot be written; the request must not be sent.
@@ -205,7 +208,7 @@ impl ResumeStore {
         })
     }
 
-    /// Marks a suspended case that has lost a table for clean-up and restart.
+    /// Schedules a suspended case for clean-up and restart, because one of its tables no longer exists.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -216,7 +219,7 @@ impl ResumeStore {
     /// The resources that finished or interrupted cases have left, by case id.
     pub fn leftovers(&self) -> Vec<(String, CreatedResources)> {
         let inner = self.inner();
-        let left = inner
+        let with_leftovers = inner
             .state
             .cases
             .iter()
@@ -225,7 +228,8 @@ impl ResumeStore {
                 Stage::Begun => true,
                 Stage::Open | Stage::Judged(_) => !entry.made.is_empty(),
             });
-        left.map(|(id, entry)| (id.clone(), entry.made.clone()))
+        with_leftovers
+            .map(|(id, entry)| (id.clone(), entry.made.clone()))
             .collect()
     }
 
@@ -245,7 +249,7 @@ impl ResumeStore {
     /// The verdicts so far.
     pub fn verdicts(&self) -> Vec<CaseRun> {
         let inner = self.inner();
-        let judged = inner
+        let verdicts = inner
             .state
             .cases
             .values()
@@ -253,7 +257,7 @@ impl ResumeStore {
                 Stage::Judged(run) => Some(run.clone()),
                 _ => None,
             });
-        judged.collect()
+        verdicts.collect()
     }
 
     /// The name prefixes of suspended cases, whose resources must not be deleted.

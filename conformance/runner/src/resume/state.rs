@@ -18,7 +18,7 @@ pub use crate::compat::{Stands, resume::About};
 pub struct State {
     /// The service under test.
     pub about: TargetIdentity,
-    /// The name prefix of each invocation: `lb-r<run id>`.
+    /// The resource name prefix of each invocation: `lb-r<run id>`.
     pub runs: Vec<String>,
     /// Whether every case has a verdict, and the results were reported.
     pub finished: bool,
@@ -31,7 +31,7 @@ pub struct State {
 pub struct TargetIdentity {
     /// The value of `--target`, or else the kind of connection.
     pub target: String,
-    /// `--endpoint`; empty where the SDK finds it.
+    /// `--endpoint`; empty if the AWS SDK resolves the endpoint.
     pub endpoint: String,
     /// `--region`.
     pub region: String,
@@ -40,7 +40,7 @@ pub struct TargetIdentity {
 }
 
 impl TargetIdentity {
-    /// Its members by name.
+    /// The name and value of each field.
     pub fn members(&self) -> [(&'static str, &str); 4] {
         [
             ("target", &self.target),
@@ -51,7 +51,7 @@ impl TargetIdentity {
     }
 }
 
-/// A case of the run.
+/// The saved progress of one case.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
     /// The [`hash`] of the case when it started.
@@ -59,7 +59,7 @@ pub struct Entry {
     /// The prefix of the case's resource names (`${case}`); empty before the case starts.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub prefix: String,
-    /// The resources that it may have created and has not deleted.
+    /// The resources that the case may have created and has not deleted.
     #[serde(default, skip_serializing_if = "CreatedResources::is_empty")]
     pub made: CreatedResources,
     /// How far the case has got.
@@ -73,11 +73,11 @@ pub enum Stage {
     /// No mutating request was sent.
     #[default]
     Open,
-    /// It is running, or was when the program ended.
+    /// The case is running, or was when the program ended.
     Begun,
-    /// It is suspended.
+    /// The case is suspended.
     Waiting(Waiting),
-    /// It has its verdict.
+    /// The case has finished with this result.
     Judged(CaseRun),
 }
 
@@ -92,9 +92,9 @@ pub struct Waiting {
     pub since_s: f64,
     /// The end of the wait, or the earliest time to poll again.
     pub due_s: f64,
-    /// The deadline for resuming. A later failure may be caused by the delay.
+    /// The deadline for resuming. If the case is resumed after it, a failure may be caused by the delay and does not count.
     pub until_s: f64,
-    /// The largest delay of an earlier resumption, in seconds.
+    /// The most by which an earlier resumption of this case missed its deadline, in seconds.
     pub late_s: f64,
     /// How long a poll has lasted already, in seconds.
     pub polled_s: f64,
@@ -110,9 +110,9 @@ pub struct Waiting {
 /// A table that existed when its case was suspended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExistingTable {
-    /// Its owner.
+    /// The account and region that own the table.
     pub caller: Caller,
-    /// Its name.
+    /// The table name.
     pub table: String,
     /// Its ARN, which identifies region and account.
     pub arn: String,
@@ -156,7 +156,7 @@ mod tests {
         let saved = hash(&case("one", "ListTables"));
         assert!(is_unchanged(&case("another", "ListTables"), &saved));
         assert!(!is_unchanged(&case("one", "ListBackups"), &saved));
-        let whole = checksum(&case("one", "ListTables").source);
-        assert!(is_unchanged(&case("one", "ListTables"), &whole));
+        let version_1_hash = checksum(&case("one", "ListTables").source);
+        assert!(is_unchanged(&case("one", "ListTables"), &version_1_hash));
     }
 }

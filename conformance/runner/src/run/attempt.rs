@@ -1,9 +1,10 @@
 //! Restarts a case under new resource names when its result is unreliable.
 //!
-//! - A write that gets HTTP 500 may have taken effect, and its repetition is then rejected or applied twice. Only a pass counts
-//!   after that. A step that gets HTTP 500 in several consecutive attempts fails.
-//! - A request may destroy the evidence that it arrived during a [`transient`](super::transient) status. A control attempt
-//!   leaves the request out and measures whether the status lasts long enough.
+//! - A write that gets HTTP 500 may have taken effect, so its retry may be rejected or applied twice. The attempt then counts
+//!   only if it passes. A step that gets HTTP 500 in several consecutive attempts fails.
+//! - Some steps must send a request while a resource has a [`transient`](super::transient) status such as CREATING. If the
+//!   request may itself end that status, nothing shows afterwards that it arrived in time. A control attempt then leaves the
+//!   request out and measures whether the status lasts long enough.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -51,7 +52,7 @@ pub(super) struct Attempt<'a> {
     /// Records or replays every input that the verdict depends on, apart from the case and the target.
     pub tape: &'a Tape,
     /// Set to ask for another attempt.
-    next: &'a OnceLock<AttemptPlan>,
+    next_plan: &'a OnceLock<AttemptPlan>,
     /// The first write that may have been applied twice.
     pub ambiguous_write: Option<AmbiguousWrite>,
     /// Tables that may have backups whose ARN was never returned.
@@ -62,7 +63,7 @@ pub(super) struct Attempt<'a> {
     pub next_probe: Option<Probe>,
 }
 
-/// Runs a single case, while `target` records its requests and answers in `tape` or replays them from it.
+/// Runs a single case for recording or replay. `target` writes its requests and answers to `tape`, or reads them from it.
 #[cfg(feature = "embedded")]
 pub(crate) async fn run_on_tape(
     target: &dyn Target,
@@ -85,12 +86,12 @@ pub(super) async fn run(
     let (mut plan, mut leftovers, mut took_s) = (AttemptPlan::default(), Vec::new(), 0.0);
     let mut attempts = 0;
     loop {
-        let next = OnceLock::new();
+        let next_plan = OnceLock::new();
         tape.mark(|| Event::Attempt);
         let attempt = Attempt {
             plan: tape.input("plan", plan),
             tape,
-            next: &next,
+            next_plan: &next_plan,
             ambiguous_write: None,
             tables_with_unknown_backups: BTreeSet::new(),
             transient: None,
@@ -105,9 +106,9 @@ pub(super) async fn run(
         // A case that was resumed from the `--resume` state file (`keeper`) has taken days, so it is not retried here: the next
         // run starts it again.
         let store = options.keeper.as_ref();
-        let was_continued = store.is_some_and(|store| store.was_continued(&case.id));
-        match next.into_inner() {
-            Some(next) if attempts < ATTEMPTS_MAX && !was_continued && !tape.is_replay() => {
+        let was_resumed = store.is_some_and(|store| store.was_continued(&case.id));
+        match next_plan.into_inner() {
+            Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !tape.is_replay() => {
                 plan = next
             }
             _ => {
@@ -142,7 +143,7 @@ impl Session<'_> {
         }) = attempt.ambiguous_write.take()
         else {
             if let probe @ Some(_) = attempt.next_probe.take() {
-                attempt.next.get_or_init(|| AttemptPlan {
+                attempt.next_plan.get_or_init(|| AttemptPlan {
                     strikes: None,
                     probe,
                 });
@@ -164,7 +165,7 @@ impl Session<'_> {
         }
         if consecutive_500s < CONSECUTIVE_500S_MAX {
             let probe = attempt.plan.probe.take();
-            attempt.next.get_or_init(|| AttemptPlan {
+            attempt.next_plan.get_or_init(|| AttemptPlan {
                 strikes: Some((path, consecutive_500s)),
                 probe,
             });

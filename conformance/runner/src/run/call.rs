@@ -1,4 +1,4 @@
-//! `call`: sends one request exactly as written, and checks, polls or records the answer.
+//! The `call` step: sends one request exactly as written, and checks, polls or records the answer.
 
 use serde_json::Value;
 
@@ -32,12 +32,12 @@ impl Session<'_> {
             None => self.call_once(step, &request, transient.as_ref()).await,
         };
         // Track a short-lived status, such as CREATING, even after a mismatch, because the case may continue.
-        let last = self
+        let last_answer = self
             .last_exchange
             .as_ref()
             .and_then(|(_, answer)| answer.as_ref());
         let triggered =
-            last.and_then(|answer| Transient::triggered_by(&request, answer, sent_at_s));
+            last_answer.and_then(|answer| Transient::triggered_by(&request, answer, sent_at_s));
         self.attempt.transient = triggered
             .or(transient)
             .and_then(|transient| transient.after_step(step));
@@ -51,7 +51,7 @@ impl Session<'_> {
         self.bind(&step.bind, &answer, step.observe)
     }
 
-    /// Sends the request of a step. A throttle, a quota or an HTTP 500 that the step expects is its answer.
+    /// Sends the request of a step. A throttle, a quota error or an HTTP 5xx is returned without a retry if the step expects it.
     async fn send_step_request(
         &mut self,
         request: &Request,
@@ -65,6 +65,7 @@ impl Session<'_> {
                 .is_some_and(|error| expectation.allows_error(error)),
             false => answer.is_server_error() && judge::differences(expectation, answer).is_empty(),
         };
+        // `false`: the request is not known to be idempotent.
         self.exchange(request, false, is_expected).await
     }
 
@@ -98,7 +99,7 @@ impl Session<'_> {
         if let Some(transient) = unverified_status {
             self.run_control_attempt(transient, step).await?;
         }
-        let mut delay = None;
+        let mut propagation_poll = None;
         loop {
             let answer = self.send_step_request(request, &expectation).await?;
             if step.observe {
@@ -123,7 +124,9 @@ impl Session<'_> {
                 self.verify_status_held(transient, step, request, &answer)
                     .await?;
             }
-            let should_retry = self.wait_for_propagation(&expectation, &mut delay).await;
+            let should_retry = self
+                .wait_for_propagation(&expectation, &mut propagation_poll)
+                .await;
             if !matches!(should_retry, Ok(true)) {
                 self.note_unexpected_rejection(request, &expectation, &answer);
             }
@@ -170,7 +173,7 @@ impl Session<'_> {
         // Such a step cannot fail, so more time would not produce a verdict.
         let cannot_fail = step.else_unspecified.is_some() || step.not_promised.is_some();
         if cannot_fail {
-            poll = poll.without_verdict();
+            poll = poll.without_failure_on_timeout();
         }
         loop {
             let answer = self.send_step_request(request, &expectation).await?;

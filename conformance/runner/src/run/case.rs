@@ -59,9 +59,11 @@ pub(super) async fn run_attempt(
     let outcome = match store.and_then(|store| Some((store, store.waiting(&case.id)?))) {
         None => prepare_and_run_steps(&mut session).await,
         Some((store, suspended)) => {
+            // The tuple holds the resource name prefix, the created resources and the saved state.
             let waiting = suspended.2.clone();
             match session.resume(store, suspended).await {
                 Ok(Some(())) => run_remaining_steps(&mut session).await,
+                // The case is not due yet.
                 Ok(None) => return Ok(suspend::pending(&case.id, &waiting, started)),
                 Err(stop) => Err(stop),
             }
@@ -96,7 +98,8 @@ pub(super) async fn run_attempt(
         .await)
 }
 
-/// Saves the verdict, then deletes the case's resources. The verdict comes first because it may have taken days.
+/// Saves the verdict, then deletes the case's resources. The verdict is saved first because it may have taken days to
+/// reach.
 async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseRun) -> CaseRun {
     let (target, options, id) = (session.target, session.options, &session.case.id);
     let Some(store) = options.keeper.as_deref() else {
@@ -177,7 +180,8 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.run_steps(&case.steps).await
 }
 
-/// Maps the way in which a case ended to its verdict, reason and failure. `late_s` is the delay of its resumption.
+/// Maps the way in which a case ended to its verdict, reason and failure. `late_s` is by how many seconds a suspended case
+/// missed its deadline for resuming.
 fn verdict(
     case: &Case,
     outcome: Result<(), Stop>,
@@ -198,7 +202,8 @@ fn verdict(
             (Verdict::Unspecified, Some(why), None)
         }
         (Err(Stop::Unsupported(why)), _) => (Verdict::Unsupported, Some(why), None),
-        // The target never reached the state under test. The right answer is known, so this reduces the reported coverage.
+        // The target never reached the state under test. The case has a known right answer, so it counts as unsupported, which
+        // reduces the reported coverage.
         (Err(Stop::StateNotReached(why)), None) => (Verdict::Unsupported, Some(why), None),
         (Err(Stop::StateNotReached(why) | Stop::NotPromised(why)), _) => {
             (Verdict::Unspecified, Some(why), None)

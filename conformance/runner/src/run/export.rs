@@ -1,4 +1,4 @@
-//! `export`: waits for an export, reads all its files, and checks them.
+//! The `export` step: waits for an export, reads all its files, and checks them.
 //!
 //! A missing file does not stop the other checks: a service that writes no manifests may still export the right items.
 
@@ -48,7 +48,7 @@ impl Session<'_> {
             .await
     }
 
-    /// Compares an export with the items and records that the step lists.
+    /// Compares an export with the items and change records that the step lists explicitly.
     async fn listed_differences(
         &mut self,
         step: &ExportStep,
@@ -120,6 +120,7 @@ impl Session<'_> {
         };
         let summary = reader.manifest(&folder, "manifest-summary").await?;
         let files = reader.manifest(&folder, "manifest-files").await?;
+        // `summary` and `files` each hold the S3 key and the text of a manifest.
         let entries = files.as_ref().map(|files| {
             files
                 .1
@@ -143,14 +144,14 @@ impl Session<'_> {
                 .map(|object| object.key.clone())
                 .collect();
         }
-        let mut data = Vec::new();
+        let mut data_files = Vec::new();
         for key in keys {
             let expected = entries
                 .iter()
                 .flatten()
                 .find(|entry| entry.get("dataFileS3Key").and_then(Value::as_str) == Some(&key));
             if let Some(object) = reader.data_file(&key, expected, content).await? {
-                data.push(object);
+                data_files.push(object);
             }
         }
         let inconsistencies = reader.inconsistencies.to_json();
@@ -169,12 +170,13 @@ impl Session<'_> {
             "keys": listed.iter().map(|object| normalise_key(&object.key)).collect::<Vec<_>>(),
             "summary": parsed, "summary_text": summary.map(|(_, text)| text),
             "files": entries, "files_text": files.map(|(_, text)| text),
-            "data": data, "items": content.items, "records": content.records, "lines": content.lines,
+            "data": data_files, "items": content.items, "records": content.records, "lines": content.lines,
+            // The item count according to DescribeExport, the summary, the file manifest, and the data files themselves.
             "sums": {
                 "described": description.get("ItemCount"),
                 "summary": parsed.as_ref().and_then(|parsed| parsed.get("itemCount")),
                 "files": entries.as_ref().map(|entries| sum(entries, "itemCount")),
-                "data": sum(&data, "items"),
+                "data": sum(&data_files, "items"),
             },
             "wrong": inconsistencies,
         }))
@@ -341,14 +343,17 @@ fn parse_line(key: &str, line: &str, content: &mut ExportContent) -> Result<(), 
         return Ok(());
     }
     let keys = record.get("Keys").ok_or("neither Item nor Keys")?;
-    let at = record.pointer("/Metadata/WriteTimestampMicros/N");
-    let at = at
+    let timestamp_us = record.pointer("/Metadata/WriteTimestampMicros/N");
+    let timestamp_us = timestamp_us
         .and_then(Value::as_str)
         .and_then(|text| text.parse::<i64>().ok());
     let mut change = Map::new();
     change.insert("keys".to_owned(), keys.clone());
-    change.insert("at_us".to_owned(), json!(at));
-    change.insert("at_s".to_owned(), json!(at.map(|at| at as f64 / 1e6)));
+    change.insert("at_us".to_owned(), json!(timestamp_us));
+    change.insert(
+        "at_s".to_owned(),
+        json!(timestamp_us.map(|timestamp_us| timestamp_us as f64 / 1e6)),
+    );
     for (name, member) in [("old", "OldImage"), ("new", "NewImage")] {
         if let Some(image) = record.get(member) {
             change.insert(name.to_owned(), image.clone());
@@ -368,8 +373,8 @@ fn ion_to_json(record: ExportRecord) -> Value {
     match record {
         ExportRecord::Item(item) => json!({ "Item": to_wire_json(&item) }),
         ExportRecord::Change(change) => {
-            let at = change.write_timestamp_us.to_string();
-            let mut record = json!({ "Metadata": { "WriteTimestampMicros": { "N": at } }, "Keys": to_wire_json(&change.keys) });
+            let timestamp_us = change.write_timestamp_us.to_string();
+            let mut record = json!({ "Metadata": { "WriteTimestampMicros": { "N": timestamp_us } }, "Keys": to_wire_json(&change.keys) });
             let images = [
                 ("OldImage", &change.old_image),
                 ("NewImage", &change.new_image),
@@ -415,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_has_its_images_and_its_time() {
+    fn an_incremental_record_parses_to_its_keys_images_and_timestamp() {
         let line = "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1700000000123456\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}},\"NewImage\":{\"pk\":{\"S\":\"a\"}}}\n";
         let content = parse("x.json.gz", line).unwrap();
         let image = json!({ "pk": { "S": "a" } });

@@ -17,7 +17,7 @@ use crate::pattern::Difference;
 use crate::target::RawAnswer;
 use crate::target::buckets::{Buckets, FetchedObject, S3Error};
 
-/// The reason for an unsupported case if no S3 endpoint is known.
+/// The reason that is reported for an unsupported case if no S3 endpoint is configured.
 pub(super) const NO_S3: &str = "needs S3: --s3-endpoint";
 /// The largest object after decompression, in MiB.
 const DECOMPRESSED_MIB_MAX: u64 = 256;
@@ -31,7 +31,7 @@ impl<'a> Session<'a> {
             .ok_or_else(|| Stop::Unsupported(NO_S3.to_owned()))
     }
 
-    /// Maps an S3 error to the end of the case. Only a missing bucket or object is a failure.
+    /// Converts an S3 error to the reason for ending the case. Only a missing bucket or object is a failure.
     pub(super) fn s3_error(&self, error: S3Error) -> Stop {
         match error {
             S3Error::NoS3(endpoint) => {
@@ -45,7 +45,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Creates the buckets of the case and binds their names.
+    /// Creates the buckets of the case and stores their names in `${name}` variables.
     pub(super) async fn prepare_buckets(&mut self) -> Result<(), Stop> {
         let case: &Case = self.case;
         for name in &case.buckets {

@@ -11,7 +11,7 @@ use super::{CaseRun, Options, Verdict};
 use crate::case::{Case, Step};
 use crate::target::{Request, Target, Unreachable, retry};
 
-/// The prefix of the reason of cases that have no verdict because the target is broken.
+/// The start of the reason that is reported for cases that get no verdict because the target is broken.
 const BROKEN_REASON_PREFIX: &str = "the target is broken";
 
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
@@ -37,7 +37,7 @@ pub(super) fn may_break_target(steps: &[Step]) -> bool {
     })
 }
 
-/// Tracks whether the target still answers the listings that it answered before the first case.
+/// Tracks whether the target still answers the `List*` requests that it answered before the first case.
 #[derive(Default)]
 pub(super) struct Health {
     /// The listing requests that serve as health checks.
@@ -55,8 +55,8 @@ struct Suspects {
 }
 
 impl Health {
-    /// Finds the listing operations that succeed, for use as health probes. A target in this process is not shared by cases, and
-    /// is not monitored.
+    /// Finds the listing operations that succeed, for use as health probes. An in-process target is not monitored, because
+    /// each case has its own.
     pub async fn of(target: &dyn Target) -> Self {
         let mut health = Self::default();
         if target.describe().url.is_none() {
@@ -107,18 +107,18 @@ impl Health {
             || may_break_target(&case.steps);
         let mut is_only_suspect = false;
         if (may_be_victim || may_be_culprit) && !self.is_broken() && !options.is_interrupted() {
-            let cleared = self.suspects().ended.clone();
-            // The first listing is cheap everywhere; ListBackups has a low rate limit.
-            let probes = if may_be_victim || may_break_target(&case.steps) {
+            let ended_before_probe = self.suspects().ended.clone();
+            // Usually only the first probe (ListTables) is sent, because ListBackups has a low rate limit.
+            let probe_count = if may_be_victim || may_break_target(&case.steps) {
                 self.probes.len()
             } else {
                 1
             };
-            match self.detect_malfunction(target, options, probes).await {
+            match self.detect_malfunction(target, options, probe_count).await {
                 Some(symptom) => is_only_suspect = self.mark_broken(&symptom) == 1,
                 None => {
                     let mut suspects = self.suspects();
-                    suspects.ended.retain(|id| !cleared.contains(id));
+                    suspects.ended.retain(|id| !ended_before_probe.contains(id));
                     suspects.running.remove(&case.id);
                     return run;
                 }
@@ -182,14 +182,15 @@ impl Health {
         ids.len()
     }
 
-    /// Describes the target's malfunction, unless it recovers within the time allowed for a restart.
+    /// Sends the first `probe_count` probes, and describes the target's malfunction. `None` if the target works, or recovers
+    /// within the time allowed for a restart.
     async fn detect_malfunction(
         &self,
         target: &dyn Target,
         options: &Options,
-        probes: usize,
+        probe_count: usize,
     ) -> Option<String> {
-        for request in self.probes.iter().take(probes) {
+        for request in self.probes.iter().take(probe_count) {
             let (mut tries, mut timeouts) = (0, 0);
             loop {
                 let got = match target.call(request).await.map(super::Answer::new) {

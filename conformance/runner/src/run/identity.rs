@@ -16,7 +16,7 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    /// `arn:<partition>:dynamodb:<region>:<account>:table/...`.
+    /// Parses `arn:<partition>:dynamodb:<region>:<account>:table/...`.
     pub fn of_arn(arn: &str) -> Option<Self> {
         let parts: Vec<&str> = arn.splitn(6, ':').collect();
         match parts.as_slice() {
@@ -31,8 +31,8 @@ impl Identity {
 }
 
 impl Session<'_> {
-    /// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is none and the case needs these names, a probe
-    /// table is created, once per run.
+    /// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables, a
+    /// table is created just to learn its ARN, once per run.
     pub(super) async fn bind_identity(
         &mut self,
         arn: Option<&str>,

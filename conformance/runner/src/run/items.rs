@@ -1,4 +1,4 @@
-//! `items`: scans a whole table or index, and compares its items as a set.
+//! The `items` step: scans a whole table or index, and compares its items as a set.
 
 use serde_json::{Map, Value, json};
 
@@ -12,7 +12,7 @@ use lookback_client::pagination::Cursors;
 
 /// The default time for an index to catch up with its table (`within_s`), in seconds.
 pub(super) const INDEX_WITHIN_S: f64 = 30.0;
-/// The maximum number of pages.
+/// A Scan with more pages than this counts as endless.
 const PAGES_MAX: usize = 10_000;
 
 impl Session<'_> {
@@ -37,6 +37,7 @@ impl Session<'_> {
         {
             return Ok(());
         }
+        // The exact items, and partial items that must and must not occur.
         let [are, contain, lack] = [&step.are, &step.contain, &step.lack].map(|list| json!(list));
         let expected = ListedItems {
             are: self.value(&are).await?,

@@ -10,12 +10,12 @@ use crate::case::{Crc, Expectation, OneOrMany, Quantity};
 use crate::pattern::{self, Difference};
 use crate::tier::Tier;
 
-/// Substitutes every `${name}` in an expectation.
+/// Returns the expectation with every `${name}` variable replaced by its value.
 ///
 /// # Errors
 /// A name is not bound.
 pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectation, BindError> {
-    let texts = |given: &Option<OneOrMany>| -> Result<Option<OneOrMany>, BindError> {
+    let substitute_texts = |given: &Option<OneOrMany>| -> Result<Option<OneOrMany>, BindError> {
         let Some(given) = given else { return Ok(None) };
         let mut list = Vec::new();
         for text in given.texts() {
@@ -35,8 +35,8 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
     };
     Ok(Expectation {
         status,
-        error: texts(&expectation.error)?,
-        message: texts(&expectation.message)?,
+        error: substitute_texts(&expectation.error)?,
+        message: substitute_texts(&expectation.message)?,
         body: expectation
             .body
             .as_ref()
@@ -62,13 +62,13 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
     })
 }
 
-/// The differences between an expectation and an answer; empty if it holds.
+/// The differences between an expectation and an answer; empty if the answer meets the expectation.
 pub fn differences(expectation: &Expectation, answer: &Answer) -> Vec<Difference> {
     compare(expectation, answer, true)
 }
 
-/// `implies_success`: HTTP 200 is expected unless a status or an error is given. It is false for a variant of `any_of` whose
-/// enclosing expectation gives one.
+/// Lists the differences. If `implies_success`, an expectation without a status or an error requires HTTP 200. The flag is false
+/// for a variant of `any_of` whose enclosing expectation already gives a status or an error.
 fn compare(expectation: &Expectation, answer: &Answer, implies_success: bool) -> Vec<Difference> {
     let mut mismatches = Vec::new();
     compare_outcome(expectation, answer, implies_success, &mut mismatches);

@@ -9,7 +9,7 @@ use super::Answer;
 use crate::case::{Case, Need, operations};
 use crate::target::Request;
 
-/// A capability that spans operations, or is a part of one.
+/// A capability that is not exactly one API operation: it covers several operations, or one option of an operation.
 struct Feature {
     name: &'static str,
     /// The groups of cases that test it.
@@ -19,7 +19,7 @@ struct Feature {
     marker: &'static str,
 }
 
-const TABLE_CHANGES: &[&str] = &[
+const TABLE_DEFINING_OPERATIONS: &[&str] = &[
     "CreateTable",
     "UpdateTable",
     "RestoreTableFromBackup",
@@ -41,7 +41,7 @@ const fn feature(
     }
 }
 
-/// A feature may have several rows. The wider of two features comes first, and is suggested first.
+/// A feature may have several rows. A broader feature precedes a narrower one, so that it is suggested first.
 #[rustfmt::skip]
 const FEATURES: &[Feature] = &[
     feature("backups", &["list-backups", "system-backup"], &["CreateBackup", "DescribeBackup", "DeleteBackup", "RestoreTableFromBackup"], ""),
@@ -62,23 +62,23 @@ const FEATURES: &[Feature] = &[
     feature("kinesis", &["kinesis"], &["EnableKinesisStreamingDestination", "UpdateKinesisStreamingDestination"], ""),
     feature("kinesis", &[], &["DisableKinesisStreamingDestination", "DescribeKinesisStreamingDestination"], ""),
     feature("insights", &["insights"], &["UpdateContributorInsights", "DescribeContributorInsights", "ListContributorInsights"], ""),
-    feature("streams", &["stream"], TABLE_CHANGES, r#""StreamEnabled":true"#),
-    feature("global-indexes", &[], TABLE_CHANGES, r#""GlobalSecondaryIndex"#),
-    feature("local-indexes", &[], TABLE_CHANGES, r#""LocalSecondaryIndex"#),
-    feature("encryption", &[], TABLE_CHANGES, r#""SSESpecification"#),
+    feature("streams", &["stream"], TABLE_DEFINING_OPERATIONS, r#""StreamEnabled":true"#),
+    feature("global-indexes", &[], TABLE_DEFINING_OPERATIONS, r#""GlobalSecondaryIndex"#),
+    feature("local-indexes", &[], TABLE_DEFINING_OPERATIONS, r#""LocalSecondaryIndex"#),
+    feature("encryption", &[], TABLE_DEFINING_OPERATIONS, r#""SSESpecification"#),
 ];
 
 const NEEDS: [Need; 3] = [Need::MovableClock, Need::TwoAccounts, Need::TwoRegions];
 
-fn contains(request: &Request, text: &str) -> bool {
+fn body_contains(request: &Request, text: &str) -> bool {
     text.is_empty() || String::from_utf8_lossy(&request.body).contains(text)
 }
 
-/// The features that a request uses, and then its operation.
+/// The names of the features that a request uses, followed by the name of its operation.
 fn capabilities_used(request: &Request) -> impl Iterator<Item = &str> {
     let operation = request.operation.as_str();
     let uses = move |feature: &&Feature| {
-        feature.operations.contains(&operation) && contains(request, feature.marker)
+        feature.operations.contains(&operation) && body_contains(request, feature.marker)
     };
     FEATURES
         .iter()
@@ -103,8 +103,8 @@ struct ObservedUsage {
 }
 
 impl UnsupportedCapabilities {
-    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request member (`CreateTable.TableClass`), or a group
-    /// or id of `cases`.
+    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request member (`CreateTable.TableClass`), or the
+    /// group name or id of one of `cases`.
     ///
     /// # Errors
     /// A name is none of these.
@@ -149,16 +149,17 @@ impl UnsupportedCapabilities {
     /// Suggests `--lacks` for each capability that the target has never accepted, and has rejected in at least `cases_min` cases.
     pub fn suggestions(&self, cases_min: usize) -> BTreeMap<String, String> {
         let usage = self.usage();
-        let mut found: BTreeMap<&String, (usize, &String)> = BTreeMap::new();
+        // For each capability: the number of cases in which it was rejected, and one of the responses.
+        let mut rejections: BTreeMap<&String, (usize, &String)> = BTreeMap::new();
         for (names, answer) in usage.rejected.values() {
             if let Some(name) = names.iter().find(|name| !usage.accepted.contains(*name)) {
-                found.entry(name).or_insert((0, answer)).0 += 1;
+                rejections.entry(name).or_insert((0, answer)).0 += 1;
             }
         }
-        let found = found
+        let rejections = rejections
             .into_iter()
             .filter(|(_, (cases, _))| *cases >= cases_min);
-        found
+        rejections
             .map(|(name, (_, answer))| {
                 let text = format!(
                     "the target has rejected every use of {name} ({answer:?}); if it does not offer that, add --lacks {name}"
@@ -187,7 +188,7 @@ impl UnsupportedCapabilities {
     pub fn of_request(&self, request: &Request) -> Option<String> {
         let members = self.declared.iter().map(String::as_str).filter(|name| {
             name.split_once('.').is_some_and(|(operation, member)| {
-                operation == request.operation && contains(request, &format!("\"{member}\":"))
+                operation == request.operation && body_contains(request, &format!("\"{member}\":"))
             })
         });
         self.reason(capabilities_used(request).chain(members))

@@ -1,4 +1,4 @@
-//! Compares items and export records with those that a step lists. Each difference names the key and the attribute.
+//! Compares items and export records with those that a step lists explicitly. Each difference names the key and the attribute.
 
 use std::collections::BTreeSet;
 
@@ -25,8 +25,8 @@ pub(super) struct ListedItems {
 struct Unmatched {
     key: Value,
     value: Value,
-    /// The difference whose checksum identifies this element in expectation files, so its text must not change. It is never
-    /// shown.
+    /// A fixed description of the mismatch, which is never shown. Files of known failures identify the mismatch by the checksum
+    /// of this text, so it must not change.
     canonical_form: Difference,
 }
 
@@ -37,7 +37,7 @@ struct Discrepancy {
     keys: Vec<Value>,
     /// What was expected, and what was found.
     texts: (String, String),
-    /// The differences whose checksums identify this discrepancy in expectation files.
+    /// The fixed descriptions whose checksums identify this discrepancy in files of known failures.
     canonical_forms: Vec<Difference>,
 }
 
@@ -50,8 +50,8 @@ impl ListedItems {
             count => format!("{count} items: {}", shown(&Value::from(items))),
         };
         let mut discrepancies = Vec::new();
-        if let Some(are) = self.are.as_array() {
-            let (missing, extra) = item::unmatched(are.clone(), items.to_vec(), item::same);
+        if let Some(exact_items) = self.are.as_array() {
+            let (missing, extra) = item::unmatched(exact_items.clone(), items.to_vec(), item::same);
             let missing = missing.into_iter().map(|value| Unmatched {
                 key: key(&value),
                 canonical_form: Difference::words(
@@ -234,7 +234,8 @@ fn with_counts(at: &str, discrepancies: Vec<Discrepancy>, read_count: usize) -> 
     differences.collect()
 }
 
-/// The names of the key attributes of each table that a case defines. The service is not asked: the table of an export may be gone.
+/// The names of the key attributes of each table that a case defines. They come from the case and not from the service,
+/// because an exported table may have been deleted.
 fn key_schemas(case: &Case) -> Vec<Vec<String>> {
     let names = |definition: &Value| -> Option<Vec<String>> {
         let elements = definition.get("KeySchema")?.as_array()?.iter();

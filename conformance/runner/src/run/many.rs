@@ -19,7 +19,7 @@ use crate::target::Target;
 #[error("the target cannot be reached any more, at {0}")]
 pub struct TargetLost(pub String);
 
-/// Runs the cases, `jobs` at a time, each on a target from `target`. The results are sorted by id.
+/// Runs the cases, `jobs` at a time, each on a target that the factory `target` returns. The results are sorted by id.
 ///
 /// The cases that may wait longest start first, and their waits overlap. Cases that others may have disturbed run a second time.
 /// Cases that may break the target run last, one at a time.
@@ -55,7 +55,7 @@ pub async fn run_many(
     Ok(runs)
 }
 
-/// Runs the cases, each with the number for its resource names. The results are in order of completion.
+/// Runs the cases. Each is paired with a number that makes its resource names unique. The results are in order of completion.
 pub(super) async fn run_concurrently(
     target: &impl Fn() -> Arc<dyn Target>,
     mut cases: Vec<(usize, &Case)>,

@@ -1,7 +1,7 @@
 //! A case continues past a mismatch that later steps do not depend on, so that a small defect does not hide a loss of data.
 //!
-//! It ends where the service is no longer in the state that later steps assume: a write had another outcome, an awaited
-//! state was not reached, or a write needs a value that the service did not return.
+//! The case ends once the service is no longer in the state that later steps assume: a write had an unexpected outcome, an
+//! awaited state was not reached, or a write needs a value that the service did not return.
 
 use std::collections::BTreeMap;
 
@@ -36,14 +36,14 @@ pub(super) struct Mismatches {
     failures: Vec<Failure>,
     /// The checks that were skipped because of those failures.
     gaps: Vec<Difference>,
-    /// The names that failed steps could not bind.
+    /// The variables that have no value because the steps that set them failed.
     unbound: Vec<String>,
     /// The index of the failure that prevented a restore, export or import from returning its items.
     blocking: Option<usize>,
 }
 
 impl Session<'_> {
-    /// Records the failure of a step. `Ok`: the case continues.
+    /// Records the failure of a step. Returns `Ok` if the case can continue.
     pub(super) fn handle_step_failure(
         &mut self,
         step: &Step,
@@ -99,15 +99,18 @@ impl Session<'_> {
         let continues = is_read(step) && !is_poll(step);
         if !continues || compares_data(step) {
             let is_restore = operation(step) == Some("RestoreTableFromBackup");
-            let is_valid = RecoveryPath::started_by(self.case, step).is_some();
+            let starts_recovery = RecoveryPath::started_by(self.case, step).is_some();
             self.record_skipped_comparison(
-                (is_restore && is_valid).then(|| "there is no backup to restore".to_owned()),
+                (is_restore && starts_recovery).then(|| "there is no backup to restore".to_owned()),
                 continues,
             );
         }
         let names: Vec<&String> = match step {
             Step::Let(step) => step.values.keys().collect(),
-            step => binds(step).into_iter().flat_map(BTreeMap::keys).collect(),
+            step => bound_variables(step)
+                .into_iter()
+                .flat_map(BTreeMap::keys)
+                .collect(),
         };
         names.into_iter().for_each(|name| self.unbind(name));
         if continues {
@@ -124,13 +127,14 @@ impl Session<'_> {
 
     /// Binds the values that are still usable in the response of a failed step.
     fn bind_usable_values(&mut self, step: &Step, answer: Option<&Answer>, failure: &mut Failure) {
-        for (name, pointer) in binds(step).into_iter().flatten() {
+        for (name, pointer) in bound_variables(step).into_iter().flatten() {
             let affects_value = |it: &Finding<'_>| {
                 it.is_wrong_status_or_error() || pointer.starts_with(it.pointer())
             };
             let differs = finding::all(failure).iter().any(affects_value);
             match answer.and_then(|answer| answer.at(pointer)) {
-                // An ARN of another form still works; a wrong time would make later steps expect the wrong items.
+                // A mismatching value is kept unless it is a number: an ARN in an unexpected format still works, but a wrong
+                // timestamp would make later steps expect the wrong items.
                 Some(value) if !differs || !value.is_number() => {
                     self.bindings.set(name, value.clone())
                 }
@@ -167,11 +171,12 @@ impl Session<'_> {
         }
     }
 
-    /// Records that a comparison of items was skipped: this step's if the case `continues`, else an upcoming one.
+    /// Records that a comparison of items was skipped. If the case `continues`, only the current step's comparison is
+    /// considered; otherwise the first remaining one, preferably of items from a backup, export or import.
     /// `blocking_cause` says why a restore, export or import returned no items, if that was the reason.
     fn record_skipped_comparison(&mut self, blocking_cause: Option<String>, continues: bool) {
-        let first = self.path.first().copied().unwrap_or(0);
-        let upcoming = self.case.steps.iter().enumerate().skip(first);
+        let current_step_index = self.path.first().copied().unwrap_or(0);
+        let upcoming = self.case.steps.iter().enumerate().skip(current_step_index);
         let upcoming = upcoming
             .take(if continues { 1 } else { usize::MAX })
             .filter_map(|(index, step)| {
@@ -182,10 +187,12 @@ impl Session<'_> {
                     RecoveryPath::last_started(self.case, index),
                 ))
             });
-        let Some((index, step, path)) = upcoming.min_by_key(|(.., path)| path.is_none()) else {
+        let Some((index, step, recovery_path)) =
+            upcoming.min_by_key(|(.., recovery_path)| recovery_path.is_none())
+        else {
             return;
         };
-        let skipped_check = match blocking_cause.filter(|_| path.is_some()) {
+        let skipped_check = match blocking_cause.filter(|_| recovery_path.is_some()) {
             Some(cause) => {
                 self.mismatches.blocking = self.mismatches.failures.len().checked_sub(1);
                 Difference::words(
@@ -196,7 +203,7 @@ impl Session<'_> {
             }
             None => Difference::words(NOT_COMPARED, "the items", "no comparison"),
         };
-        let suffix = path.map(RecoveryPath::suffix).unwrap_or_default();
+        let suffix = recovery_path.map(RecoveryPath::suffix).unwrap_or_default();
         let skipped_check = finding::in_step(
             &format!("steps/{index} {}{suffix}", step.label()),
             skipped_check,
@@ -209,7 +216,7 @@ impl Session<'_> {
     /// Merges all recorded mismatches into the case's outcome, with the most severe step first.
     pub(super) fn with_mismatches(&mut self, outcome: Result<(), Stop>) -> Result<(), Stop> {
         let has_failed = !self.mismatches.failures.is_empty();
-        let ending = match outcome {
+        let early_end = match outcome {
             Err(Stop::Fail(failure)) if self.case.unspecified.is_none() => {
                 self.mismatches.failures.push(*failure);
                 self.record_skipped_comparison(None, false);
@@ -224,7 +231,7 @@ impl Session<'_> {
             Ok(()) | Err(Stop::Blocked) => None,
             outcome => return outcome,
         };
-        if let Some((verdict, why)) = ending {
+        if let Some((verdict, why)) = early_end {
             let end = Difference::words(
                 &finding::early_end_location(verdict),
                 "the rest of the case",
@@ -241,9 +248,9 @@ impl Session<'_> {
             blocking,
             ..
         } = std::mem::take(&mut self.mismatches);
-        let ranks = failures.iter().enumerate();
-        let worst =
-            ranks.min_by_key(|(index, it)| (Tier::of_failure(it), Some(*index) != blocking));
+        let indexed_failures = failures.iter().enumerate();
+        let worst = indexed_failures
+            .min_by_key(|(index, it)| (Tier::of_failure(it), Some(*index) != blocking));
         let Some((worst, _)) = worst else {
             return Ok(());
         };
@@ -262,13 +269,15 @@ impl Session<'_> {
         Err(Stop::Fail(Box::new(failure)))
     }
 
-    /// The failure of a case whose steps after `path` do not count. The findings of earlier steps in `full_failure` are kept.
+    /// Builds the result of a case that fails at the step at `path` and whose later steps are disregarded: `failure`, plus the
+    /// differences that `full_failure` has for earlier steps.
     pub(super) fn failure_up_to_step(
         &mut self,
         path: Vec<usize>,
         mut failure: Failure,
         full_failure: Option<&Failure>,
     ) -> Failure {
+        // A step label has the form `steps/2 CreateBackup`.
         let index = |it: &Finding<'_>| it.step.split(['/', ' ']).nth(1)?.parse::<usize>().ok();
         let earlier = full_failure
             .into_iter()
@@ -308,7 +317,7 @@ impl Session<'_> {
     }
 }
 
-/// Whether later steps can be judged in spite of these findings.
+/// Whether later steps can still be checked despite these findings.
 fn can_continue_after(step: &Step, findings: &[Finding<'_>], answer: Option<&Answer>) -> bool {
     let mut findings = findings
         .iter()
@@ -365,7 +374,7 @@ fn operation(step: &Step) -> Option<&str> {
     }
 }
 
-/// Whether a step leaves the service as it is.
+/// Whether a step is read-only.
 fn is_read(step: &Step) -> bool {
     match operation(step) {
         Some(name) => reads_items(name) || name.starts_with("Describe") || name.starts_with("List"),
@@ -380,8 +389,8 @@ fn is_poll(step: &Step) -> bool {
     matches!(step, Step::Call(call) if call.until.is_some())
 }
 
-/// The names that a step binds, each with its JSON pointer into the answer.
-fn binds(step: &Step) -> Option<&BTreeMap<String, String>> {
+/// The variables that a step sets, each with its JSON pointer into the answer.
+fn bound_variables(step: &Step) -> Option<&BTreeMap<String, String>> {
     match step {
         Step::Call(step) => Some(&step.bind),
         Step::Pages(step) => Some(&step.bind),

@@ -1,7 +1,7 @@
-//! Runs the cases that check recovered data without the kinds of secondary index that the target is declared not to offer.
+//! Removes secondary indexes from a case if the target is declared not to offer that kind of index (`--lacks`).
 //!
-//! These cases check that items come back, and use indexes only as a further way to read them. A case that is about an index
-//! stays unchanged, and is unsupported at its first request that defines one.
+//! This applies only to cases that check recovered items, and use indexes merely as a further way to read them. A case that tests
+//! an index stays unchanged, and ends as unsupported at its first request that defines one.
 
 use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
 use serde_json::{Value, json};
@@ -40,11 +40,11 @@ pub(super) struct OmittedIndexes {
 
 impl OmittedIndexes {
     /// The indexes to leave out of a case, given the capabilities that the target does not offer.
-    pub fn of(case: &Case, lacks: &UnsupportedCapabilities) -> Self {
+    pub fn of(case: &Case, unsupported: &UnsupportedCapabilities) -> Self {
         let mut omitted = Self::default();
         for kind in [GLOBAL, LOCAL] {
-            let is_declared = lacks.is_declared(kind.feature)
-                || lacks.is_declared(&format!("CreateTable.{}", kind.member));
+            let is_declared = unsupported.is_declared(kind.feature)
+                || unsupported.is_declared(&format!("CreateTable.{}", kind.member));
             if is_declared && can_run_without(case, &kind) {
                 for definition in case.table_definitions() {
                     let names = elements(&definition, kind.member)
@@ -98,7 +98,8 @@ impl OmittedIndexes {
     }
 }
 
-/// Whether a case is a data case that compares whole tables or exports, and has no call that depends on this kind of index.
+/// Whether a case can run without this kind of index: it is a `data-*` case or uses generated items, compares whole tables or
+/// exports, and has no call that depends on such an index.
 fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
     let steps = flattened(&case.steps);
     let compares_table = |step: &&Step| {
@@ -125,7 +126,7 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
         && !steps.iter().any(depends_on_index)
 }
 
-/// DynamoDB rejects the definition of an attribute that no key uses.
+/// Removes the attribute definitions that no key uses, because DynamoDB rejects them.
 fn remove_unused_attributes(definition: &mut Value) {
     let indexes = elements(definition, GLOBAL.member).chain(elements(definition, LOCAL.member));
     let keys = indexes

@@ -1,4 +1,4 @@
-//! `pages`: follows a listing to its end and judges the concatenated array.
+//! The `pages` step: reads every page of a paginated listing, and checks the concatenated entries.
 
 use serde_json::Value;
 
@@ -10,7 +10,7 @@ use crate::case::{Expectation, PagesStep};
 use crate::target::{RawAnswer, Request};
 use lookback_client::pagination::Cursors;
 
-/// The maximum number of pages.
+/// A listing with more pages than this counts as endless.
 const PAGES_MAX: usize = 1_000;
 
 impl Session<'_> {
@@ -19,11 +19,14 @@ impl Session<'_> {
             Some(expectation) => self.expectation(expectation).await?,
             None => Expectation::default(),
         };
-        let mut delay = None;
+        let mut propagation_poll = None;
         loop {
             match self.read_all_pages(step, &expectation).await {
                 Err(Stop::Fail(failure)) => {
-                    if !self.wait_for_propagation(&expectation, &mut delay).await? {
+                    if !self
+                        .wait_for_propagation(&expectation, &mut propagation_poll)
+                        .await?
+                    {
                         return Err(Stop::Fail(failure));
                     }
                 }
@@ -94,12 +97,12 @@ impl Session<'_> {
         step: &PagesStep,
         expectation: &Expectation,
         collected: Vec<Value>,
-        last: &Answer,
+        last_page: &Answer,
     ) -> Result<(), Stop> {
         let json = Value::Array(collected);
         let raw = RawAnswer {
             body: json.to_string().into_bytes(),
-            ..last.raw.clone()
+            ..last_page.raw.clone()
         };
         let combined = Answer {
             raw,

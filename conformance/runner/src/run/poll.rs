@@ -1,8 +1,8 @@
 //! Polling with increasing pauses.
 //!
-//! Two time limits apply: the case's own (`within_s`), after which it fails, and the run's (`poll_s_max`), which may end the poll
-//! sooner, without a verdict. `poll_s_max` defaults to `wait_s_max` (`--max-wait`). If it is shorter, a poll that can still reach
-//! a verdict is extended up to `wait_s_max`.
+//! Two time limits apply. When the case's own limit (`within_s`) expires, the case fails. The run's limit (`poll_s_max`) may end
+//! the poll sooner, without a verdict. `poll_s_max` defaults to `wait_s_max` (`--max-wait`). If `poll_s_max` is the shorter of
+//! those two, a poll that can still reach a verdict is extended up to `wait_s_max`.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -20,7 +20,7 @@ use crate::tier::path::flattened;
 const FIRST_PAUSE_S: f64 = 0.25;
 /// The longest pause on a real clock, in seconds.
 const PAUSE_S_MAX: f64 = 5.0;
-/// The longest pause on a movable clock, in seconds.
+/// The longest pause on a simulated clock, in seconds.
 const VIRTUAL_PAUSE_S_MAX: f64 = 20.0;
 
 /// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
@@ -34,7 +34,7 @@ const RELEASE_SLOT_UNCHANGED_S: f64 = 3.0;
 
 /// How long a `Describe*` response with no in-progress status, or the rejection of an invalid request, may be stale, in seconds.
 const DESCRIPTION_STALE_S: f64 = 10.0;
-/// How long a listing of tags or backups may be stale, in seconds: the limit in the cases that test this delay.
+/// How long a listing of tags or backups may be stale, in seconds. The cases that test this delay use the same limit.
 const LISTING_STALE_S: f64 = 60.0;
 /// After this many extended polls have timed out on a pending status, no further poll is extended.
 const STUCK_POLLS_MAX: usize = 8;
@@ -42,6 +42,7 @@ const STUCK_POLLS_MAX: usize = 8;
 /// Whether an answer says that the service is still working on something.
 fn is_pending(answer: &Answer) -> bool {
     let text = String::from_utf8_lossy(&answer.raw.body);
+    // `ING"` matches the end of a status such as CREATING or DELETING.
     ["ING\"", "IN_PROGRESS", "backfilling"]
         .iter()
         .any(|marker| text.contains(marker))
@@ -64,7 +65,7 @@ fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
     }
 }
 
-/// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll if that one never succeeds.
+/// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll assuming that it never succeeds.
 /// The estimate only decides the order in which cases start.
 pub(super) fn estimated_idle_s(case: &Case) -> f64 {
     let polls = flattened(&case.steps).into_iter().map(|step| match step {
@@ -93,16 +94,17 @@ pub(super) fn estimated_idle_s(case: &Case) -> f64 {
 pub(super) struct Poll {
     /// The case's time limit.
     within_s: f64,
-    /// The time that this invocation grants, which the run's limit may shorten.
+    /// How long the poll may last in this invocation of the program: the rest of `within_s`, or less under the run's limit.
     allowed_s: f64,
     /// A fixed pause, if the case sets one. Otherwise pauses grow.
     every_s: Option<f64>,
     next_pause_s: f64,
-    /// The elapsed time when the last request was sent, so that a slow answer cannot end the poll early.
-    passed_s: f64,
-    /// The time spent in earlier invocations.
+    /// The elapsed time when the last request was sent. The limit is compared with this, so that a slow answer cannot end the
+    /// poll early.
+    elapsed_at_request_s: f64,
+    /// The time that this poll has already taken in earlier invocations of the program (`--resume`).
     earlier_invocations_s: f64,
-    /// Whether a later invocation can resume it.
+    /// Whether a later invocation can resume the poll.
     can_suspend: bool,
     started: Instant,
     pause_s_max: f64,
@@ -113,7 +115,7 @@ pub(super) struct Poll {
     /// Whether a time-out fails the case. Only such a poll is extended beyond the run's `poll_s_max`.
     can_fail: bool,
     /// Whether more time would not change the answer.
-    is_final: bool,
+    is_answer_final: bool,
 }
 
 impl Poll {
@@ -129,8 +131,8 @@ impl Poll {
         } else {
             left_s.min(session.options.poll_s_max())
         };
-        // A case cannot be suspended during its preparation.
-        // `keeper` is the state file of `--resume`.
+        // Suspending needs the state file of `--resume` (`keeper`), and is impossible while the case's tables are being prepared
+        // (`path` is still empty).
         let can_suspend = session.options.keeper.is_some()
             && !session.path.is_empty()
             && within_s >= SUSPENDABLE_S_MIN;
@@ -146,7 +148,7 @@ impl Poll {
             allowed_s,
             every_s,
             next_pause_s,
-            passed_s: 0.0,
+            elapsed_at_request_s: 0.0,
             earlier_invocations_s,
             can_suspend,
             started,
@@ -154,12 +156,12 @@ impl Poll {
             is_virtual,
             last_answer: None,
             can_fail: true,
-            is_final: false,
+            is_answer_final: false,
         }
     }
 
-    /// Marks a poll whose time-out is not a failure.
-    pub fn without_verdict(self) -> Self {
+    /// Marks the poll so that its time-out is not a failure.
+    pub fn without_failure_on_timeout(self) -> Self {
         Self {
             can_fail: false,
             ..self
@@ -168,8 +170,10 @@ impl Poll {
 
     fn elapsed_s(&self) -> f64 {
         match self.is_virtual {
-            true => self.passed_s,
-            false => self.passed_s.max(self.started.elapsed().as_secs_f64()),
+            true => self.elapsed_at_request_s,
+            false => self
+                .elapsed_at_request_s
+                .max(self.started.elapsed().as_secs_f64()),
         }
     }
 
@@ -185,7 +189,7 @@ impl Poll {
         if is_pending(answer) {
             self.last_answer = None;
             let stuck = &session.options.shared.stuck_polls;
-            if self.passed_s >= extended_s {
+            if self.elapsed_at_request_s >= extended_s {
                 stuck.fetch_add(1, Ordering::Relaxed);
             } else if self.can_fail
                 && session
@@ -200,19 +204,19 @@ impl Poll {
         }
         let since_s = match &self.last_answer {
             Some((body, since_s)) if *body == answer.raw.body => *since_s,
-            _ => self.passed_s,
+            _ => self.elapsed_at_request_s,
         };
         self.last_answer = Some((answer.raw.body.clone(), since_s));
-        let unchanged_s = self.passed_s - since_s;
-        // A poll of an hour or more awaits a change that no status indicates, so its answer is never taken as final.
+        let unchanged_s = self.elapsed_at_request_s - since_s;
+        // A poll with a limit of an hour or more waits for a change that no status announces, so its answer is never final.
         let final_s = final_after_s(&request.operation, answer)
             .filter(|final_s| *final_s <= wait_s_max && self.within_s < SUSPENDABLE_S_MIN);
         if !self.can_fail || (final_s.is_none() && case_remaining_s > wait_s_max) {
             return unchanged_s > GIVE_UP_UNCHANGED_S;
         }
         self.allowed_s = extended_s;
-        self.is_final = final_s.is_some_and(|final_s| unchanged_s >= final_s);
-        self.is_final
+        self.is_answer_final = final_s.is_some_and(|final_s| unchanged_s >= final_s);
+        self.is_answer_final
     }
 
     /// Whether the run's time limit is shorter than the case's.
@@ -226,17 +230,15 @@ impl Poll {
         let is_bounded_by_the_run = !self.is_virtual
             && self.within_s - self.earlier_invocations_s > session.options.poll_s_max();
         if (is_bounded_by_the_run && self.should_stop_else_extend(session))
-            || self.passed_s >= self.allowed_s
+            || self.elapsed_at_request_s >= self.allowed_s
         {
             return Ok(false);
         }
         // While the response stays the same, release the concurrency slot so that other cases can run. This case then finishes
         // without a slot, because queueing again would distort its timing.
-        if self
-            .last_answer
-            .as_ref()
-            .is_some_and(|(_, since_s)| self.passed_s - since_s > RELEASE_SLOT_UNCHANGED_S)
-        {
+        if self.last_answer.as_ref().is_some_and(|(_, since_s)| {
+            self.elapsed_at_request_s - since_s > RELEASE_SLOT_UNCHANGED_S
+        }) {
             session.slot.release();
         }
         let pause_s = self
@@ -248,9 +250,9 @@ impl Poll {
             .wait(Duration::from_secs_f64(pause_s))
             .await
             .map_err(|error| Stop::Indeterminate(error.to_string()))?;
-        self.passed_s += pause_s;
-        self.passed_s = session.attempt.tape.seconds("polled_s", self.elapsed_s());
-        if self.passed_s > LEND_SLOT_AFTER.as_secs_f64() {
+        self.elapsed_at_request_s += pause_s;
+        self.elapsed_at_request_s = session.attempt.tape.seconds("polled_s", self.elapsed_s());
+        if self.elapsed_at_request_s > LEND_SLOT_AFTER.as_secs_f64() {
             session.slot.lend();
         }
         if self.every_s.is_none() {
@@ -268,7 +270,7 @@ impl Poll {
                 within_s: self.within_s,
             });
         }
-        if self.is_limited_by_run() && !self.is_final {
+        if self.is_limited_by_run() && !self.is_answer_final {
             let last = match &fail {
                 Stop::Fail(failure) => failure.summary(),
                 _ => String::new(),

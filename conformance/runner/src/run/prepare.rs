@@ -13,11 +13,11 @@ use crate::target::Request;
 
 /// How long a table may take to become ACTIVE, in seconds.
 const ACTIVE_WITHIN_S: f64 = 300.0;
-/// How long a new table may take to accept backups, in seconds (the live service: about 3 to 6).
+/// How long a new table may take to accept backups, in seconds (DynamoDB takes about 3 to 6).
 const BACKUPS_AVAILABLE_WITHIN_S: f64 = 20.0;
 
 impl Session<'_> {
-    /// Creates every table of the case and binds its name, ARN, id and creation time.
+    /// Creates every table of the case and stores its name, ARN, id and creation time in `${name}` variables.
     pub(super) async fn prepare(&mut self) -> Result<(), Stop> {
         if let Some(why) = self.options.shared.lacks.reason_to_skip(self.case) {
             return Err(Stop::Unsupported(why));
@@ -74,7 +74,7 @@ impl Session<'_> {
         loop {
             let answer = self.send(request.clone(), |_| false).await?;
             if answer.error() != Some("LimitExceededException") {
-                return self.check_prepared(&request, &answer);
+                return self.check_preparation_succeeded(&request, &answer);
             }
             if !poll.pause(self).await? {
                 return Err(Stop::Indeterminate(format!(
@@ -88,10 +88,10 @@ impl Session<'_> {
 
     async fn send_for_preparation(&mut self, request: Request) -> Result<(), Stop> {
         let answer = self.send(request.clone(), |_| false).await?;
-        self.check_prepared(&request, &answer)
+        self.check_preparation_succeeded(&request, &answer)
     }
 
-    fn check_prepared(&self, request: &Request, answer: &Answer) -> Result<(), Stop> {
+    fn check_preparation_succeeded(&self, request: &Request, answer: &Answer) -> Result<(), Stop> {
         if answer.is_ok() {
             return Ok(());
         }
@@ -110,10 +110,12 @@ impl Session<'_> {
     /// Waits until backups can be taken. After one time-out, the rest of the run skips this wait.
     async fn wait_for_backups(&mut self, name: &str) -> Result<(), Stop> {
         let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": name }));
+        // Do not wait if the target is declared not to offer this request.
         if self.options.shared.lacks.of_request(&request).is_some() {
             return Ok(());
         }
-        let mut poll = Poll::new(self, BACKUPS_AVAILABLE_WITHIN_S, None).without_verdict();
+        let mut poll =
+            Poll::new(self, BACKUPS_AVAILABLE_WITHIN_S, None).without_failure_on_timeout();
         loop {
             let skips = self
                 .options

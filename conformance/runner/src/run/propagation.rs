@@ -10,7 +10,7 @@ use crate::case::Expectation;
 
 /// A known kind of temporarily stale answer.
 struct PropagationDelay {
-    /// The operations that start the delay; empty if the answer itself asks for a retry.
+    /// The operations that start the delay; empty if the error itself shows that the condition is temporary.
     started_by: &'static [&'static str],
     /// The affected operations.
     affects: &'static [&'static str],
@@ -28,7 +28,7 @@ const DELAYS: [PropagationDelay; 9] = [
         within_s: 90.0,
         matches_answer: |answer, _| answer.error() == Some("ContinuousBackupsUnavailableException"),
     },
-    // "Table tags are being updated"
+    // A tag update in progress blocks the deletion of its table.
     PropagationDelay {
         started_by: &[],
         affects: &["DeleteTable"],
@@ -40,7 +40,7 @@ const DELAYS: [PropagationDelay; 9] = [
                     .is_some_and(|text| text.contains("tags are being updated"))
         },
     },
-    // A tag update in progress also blocks the next one. This cannot hide the tag limit, which gives a ValidationException.
+    // A tag update in progress also blocks the next one. Too many tags give a ValidationException, so retries cannot hide that.
     PropagationDelay {
         started_by: &[],
         affects: &["TagResource", "UntagResource"],
@@ -100,7 +100,7 @@ const DELAYS: [PropagationDelay; 9] = [
     },
 ];
 
-/// Whether a request succeeded as expected but with another body, as a stale listing or description does.
+/// Whether a request succeeded as expected, so that only the body can be wrong, as in a stale listing or description.
 fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> bool {
     answer.is_ok() && !expectation.wants_error()
 }
@@ -132,10 +132,11 @@ impl Session<'_> {
         }
         match poll.timed_out(self.fail_with("another answer", "this one again and again")) {
             Stop::Fail(_) => Ok(false),
-            cut_short => Err(cut_short),
+            other_stop => Err(other_stop),
         }
     }
 
+    /// The seconds for which a propagation delay may still explain the last answer; `None` if no delay applies.
     async fn delay_left_s(&self, expectation: &Expectation) -> Result<Option<f64>, Stop> {
         let Some((request, Some(answer))) = &self.last_exchange else {
             return Ok(None);

@@ -1,4 +1,4 @@
-//! An answer as indented JSON, with the places that differ marked.
+//! Renders a response as indented JSON, and highlights the values that differ from the expected ones.
 
 use maud::{Markup, html};
 use serde_json::Value;
@@ -25,7 +25,7 @@ pub fn marked(answer: &str, differences: &[Difference]) -> Markup {
     }
 }
 
-fn render_value(value: &Value, at: &str, marked_pointers: &[&str], depth: usize) -> Markup {
+fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: usize) -> Markup {
     let indent = "  ".repeat(depth + 1);
     let closing_indent = "  ".repeat(depth);
     let content = html! {
@@ -34,7 +34,7 @@ fn render_value(value: &Value, at: &str, marked_pointers: &[&str], depth: usize)
                 "{\n"
                 @for (index, (name, value)) in members.iter().enumerate() {
                     (indent) (Value::from(name.as_str()).to_string()) ": "
-                    (render_value(value, &child_pointer(at, name), marked_pointers, depth + 1))
+                    (render_value(value, &child_pointer(pointer, name), marked_pointers, depth + 1))
                     @if index + 1 < members.len() { "," } "\n"
                 }
                 (closing_indent) "}"
@@ -42,7 +42,7 @@ fn render_value(value: &Value, at: &str, marked_pointers: &[&str], depth: usize)
             Value::Array(members) if !members.is_empty() => {
                 "[\n"
                 @for (index, value) in members.iter().enumerate() {
-                    (indent) (render_value(value, &child_pointer(at, &index.to_string()), marked_pointers, depth + 1))
+                    (indent) (render_value(value, &child_pointer(pointer, &index.to_string()), marked_pointers, depth + 1))
                     @if index + 1 < members.len() { "," } "\n"
                 }
                 (closing_indent) "]"
@@ -50,12 +50,12 @@ fn render_value(value: &Value, at: &str, marked_pointers: &[&str], depth: usize)
             other => (other.to_string()),
         }
     };
-    html! { @if !at.is_empty() && marked_pointers.contains(&at) { mark { (content) } } @else { (content) } }
+    html! { @if !pointer.is_empty() && marked_pointers.contains(&pointer) { mark { (content) } } @else { (content) } }
 }
 
-/// The pointer of a member.
-fn child_pointer(at: &str, name: &str) -> String {
-    format!("{at}/{}", name.replace('~', "~0").replace('/', "~1"))
+/// Appends a member name or an array index to a JSON pointer.
+fn child_pointer(pointer: &str, name: &str) -> String {
+    format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
 #[cfg(test)]

@@ -26,7 +26,7 @@ pub fn header(
     report: &Report,
     outcome: &Outcome,
     before: Option<&Report>,
-    moved: Option<&[CaseChange]>,
+    changes: Option<&[CaseChange]>,
 ) -> Markup {
     let (target, figures) = (&report.target, &report.figures);
     let unexpected = report.cases.iter();
@@ -72,8 +72,8 @@ pub fn header(
                 }
                 div {
                     dt { "Since the baseline" }
-                    @match moved {
-                        Some(moved) => { (change_counts(moved)) }
+                    @match changes {
+                        Some(changes) => { (change_counts(changes)) }
                         None => { dd.quiet { "–" } dd.about { code { "--baseline earlier.json" } " shows it" } }
                     }
                 }
@@ -82,9 +82,9 @@ pub fn header(
     }
 }
 
-fn change_counts(moved: &[CaseChange]) -> Markup {
-    let regressions = moved.iter().filter(|change| change.is_loss()).count();
-    let new_passes = moved.iter().filter(|change| change.is_gain()).count();
+fn change_counts(changes: &[CaseChange]) -> Markup {
+    let regressions = changes.iter().filter(|change| change.is_loss()).count();
+    let new_passes = changes.iter().filter(|change| change.is_gain()).count();
     html! {
         @if regressions + new_passes == 0 { dd { "±0" } dd.about { "no case moved to or from a pass" } }
         @else {
@@ -99,10 +99,10 @@ fn change_counts(moved: &[CaseChange]) -> Markup {
 
 /// The progress towards each conformance level.
 pub fn levels(levels: &[LevelReport]) -> Markup {
-    let share = |part: usize, level: &LevelReport| {
+    let bar_width = |count: usize, level: &LevelReport| {
         format!(
             "width:{:.1}%",
-            part as f64 * 100.0 / level.cases.max(1) as f64
+            count as f64 * 100.0 / level.cases.max(1) as f64
         )
     };
     html! {
@@ -120,7 +120,7 @@ pub fn levels(levels: &[LevelReport]) -> Markup {
                             } @else { (level.distance()) }
                         }
                         div.bar aria-hidden="true" {
-                            i.pass style=(share(level.passed, level)) {} i.fail style=(share(level.failed, level)) {}
+                            i.pass style=(bar_width(level.passed, level)) {} i.fail style=(bar_width(level.failed, level)) {}
                         }
                         p { (level.about) }
                     }
@@ -153,18 +153,18 @@ pub fn causes(causes: &[Cause]) -> Markup {
 }
 
 /// The regressions and the new passes.
-pub fn moved(moves: &[CaseChange]) -> Markup {
-    let regressions: Vec<&CaseChange> = moves.iter().filter(|change| change.is_loss()).collect();
-    let new_passes: Vec<&CaseChange> = moves.iter().filter(|change| change.is_gain()).collect();
-    let items = |moves: &[&CaseChange]| {
-        html! { ul { @for change in moves { li { a href={ "#" (change.id) } { (change.title) } } } } }
+pub fn baseline_changes(changes: &[CaseChange]) -> Markup {
+    let regressions: Vec<&CaseChange> = changes.iter().filter(|change| change.is_loss()).collect();
+    let new_passes: Vec<&CaseChange> = changes.iter().filter(|change| change.is_gain()).collect();
+    let items = |changes: &[&CaseChange]| {
+        html! { ul { @for change in changes { li { a href={ "#" (change.id) } { (change.title) } } } } }
     };
-    let list = |name: &str, moves: &[&CaseChange]| {
-        let (first, rest) = moves.split_at(moves.len().min(LISTED_MAX));
+    let list = |name: &str, changes: &[&CaseChange]| {
+        let (first, rest) = changes.split_at(changes.len().min(LISTED_MAX));
         html! {
-            @if !moves.is_empty() {
+            @if !changes.is_empty() {
                 div {
-                    h3 { (name) ": " (moves.len()) }
+                    h3 { (name) ": " (changes.len()) }
                     (items(first))
                     @if !rest.is_empty() { details { summary { (rest.len()) " more" } (items(rest)) } }
                 }

@@ -8,7 +8,7 @@ use crate::run::Verdict;
 use crate::tier::Tier;
 use crate::tier::finding::{self, Finding};
 
-/// How many differences of a case the terminal shows; the reports for tools have all.
+/// How many differences of a case the terminal shows; the HTML and JSON reports list all.
 const DIFFERENCES_MAX: usize = 12;
 
 /// The verdict, id and title on one line.
@@ -29,7 +29,7 @@ pub fn details(case: &CaseReport) -> String {
     render(case, usize::MAX, None)
 }
 
-/// Like [`details`], with wrapping and truncation.
+/// Like [`details`], with lines wrapped at `columns`, and requests, answers and sources truncated to `chars_max`.
 pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     lines.line("clause", &format!("{}: {}", case.clause, case.statement));

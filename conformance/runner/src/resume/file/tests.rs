@@ -19,11 +19,11 @@ fn folder(name: &str) -> PathBuf {
 
 #[test]
 fn the_file_format_keeps_the_members_of_the_first_release() {
-    let mut first: Value = serde_json::from_str(FIRST_RELEASE_FILE).unwrap();
-    first["version"] = VERSION.into();
-    first.as_object_mut().unwrap().remove("crc32");
+    let mut expected: Value = serde_json::from_str(FIRST_RELEASE_FILE).unwrap();
+    expected["version"] = VERSION.into();
+    expected.as_object_mut().unwrap().remove("crc32");
     let written: Value = serde_json::from_str(&text(&state()).unwrap()).unwrap();
-    assert_eq!(written, first);
+    assert_eq!(written, expected);
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn state_round_trips_and_an_interrupted_write_is_ignored() {
     assert_eq!(
         fs::read_dir(&folder).unwrap().count(),
         2,
-        "run.json, its lock"
+        "only run.json and its lock file remain"
     );
     fs::remove_dir_all(folder).unwrap();
 }

@@ -1,6 +1,7 @@
-//! The versions that a backup or export may hold of items that were written close to the time that it reports or was asked for.
+//! Which versions of recently written items a backup or export may hold.
 //!
-//! Within that tolerance window (CONSISTENCY-005), each item may independently have any of its versions.
+//! A backup or export has a nominal time, which it reports or was asked for, and a tolerance window around that time
+//! (CONSISTENCY-005). Each item may independently have any version that it had within the window.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -49,7 +50,7 @@ impl AllowedVersions {
 
 /// Asks the linearizability checker whether a read that overlaps all the writes can return `found`.
 fn is_legal(versions: &[Option<Arc<Item>>], found: Option<&Item>) -> bool {
-    let id = |item: Option<&Item>| {
+    let version_id = |item: Option<&Item>| {
         versions
             .iter()
             .take_while(|it| it.as_deref() != item)
@@ -65,13 +66,14 @@ fn is_legal(versions: &[Option<Arc<Item>>], found: Option<&Item>) -> bool {
     let writes = (0..)
         .zip(versions)
         .skip(1)
-        .map(|(at_us, item)| op(at_us, at_us, Effect::Writes(id(item.as_deref()))));
+        .map(|(at_us, item)| op(at_us, at_us, Effect::Writes(version_id(item.as_deref()))));
     // `Sees` is the read. `OPEN` stands for an unbounded time, so the read spans every write.
-    let ops: Vec<Op> = [op(0, OPEN - 1, Effect::Sees(id(found)))]
+    let ops: Vec<Op> = [op(0, OPEN - 1, Effect::Sees(version_id(found)))]
         .into_iter()
         .chain(writes)
         .collect();
     // The writes do not overlap, so the search is linear and needs no bound.
+    // The initial value is version 0, and the item cannot expire (`false`).
     Solver::new(u64::MAX).order(0, &ops, &mut NoChanges, false) == Order::Possible
 }
 

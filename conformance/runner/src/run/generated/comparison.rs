@@ -34,6 +34,7 @@ struct MismatchCount {
     count: usize,
     /// The key of `example`. It is the smallest mismatching key, so that a report does not depend on the order of a Scan.
     key: Option<Key>,
+    /// What was expected, and what was found.
     example: (String, String),
 }
 
@@ -53,7 +54,7 @@ impl Tally {
         counted.count += 1;
     }
 
-    /// Counts a mismatch unless both are the same. `item_label` names the item.
+    /// Counts a mismatch unless `expected` and `found` are equal. `item_label` names the item.
     pub fn compare(
         &mut self,
         key: &Key,
@@ -109,7 +110,7 @@ impl Tally {
 /// Compares one read of a table or an index with the expected items.
 pub struct Comparison<'a> {
     schema: &'a Schema,
-    /// Each expected item, and whether it was seen.
+    /// Each expected item, and whether the read has returned it.
     expected: BTreeMap<&'a Key, (&'a Item, bool)>,
     is_aborted: bool,
     pub tally: Tally,
@@ -165,8 +166,8 @@ impl<'a> Comparison<'a> {
             Some((_, true)) => self.tally.add(Mismatch::Repeated, Some(&key), || {
                 (format!("{} once", item_label()), "it again".to_owned())
             }),
-            Some((expected, is_seen)) => {
-                *is_seen = true;
+            Some((expected, was_returned)) => {
+                *was_returned = true;
                 self.tally
                     .compare(&key, Some(expected), Some(&item), item_label);
             }
@@ -188,7 +189,7 @@ impl<'a> Comparison<'a> {
         for (key, (item, _)) in self
             .expected
             .iter()
-            .filter(|(_, (_, is_seen))| !is_seen && !self.is_aborted)
+            .filter(|(_, (_, was_returned))| !was_returned && !self.is_aborted)
         {
             self.tally
                 .compare(key, Some(item), None, || item_name(self.schema, key));
@@ -223,7 +224,7 @@ pub fn escape_non_ascii(json: &str) -> String {
     escaped
 }
 
-/// The path of the first attribute that differs, and its two values.
+/// The path of the first attribute that differs, and its expected and actual values.
 pub fn first_change(expected: &Item, found: &Item) -> (String, String, String) {
     let mut names = expected.keys().chain(found.keys());
     let Some(name) = names.find(|name| expected.get(*name) != found.get(*name)) else {

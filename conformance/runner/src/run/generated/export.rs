@@ -1,4 +1,4 @@
-//! Compares the lines of an export with a dataset, without keeping them.
+//! Compares an export with a generated dataset line by line, without keeping the lines in memory.
 
 use std::collections::BTreeSet;
 
@@ -18,6 +18,7 @@ use crate::run::session::{Session, Stop};
 /// Compares one export with the dataset, line by line.
 pub struct ExportCheck {
     schema: Schema,
+    /// The expected items; for an incremental export, those at the end of its period.
     contents: Contents,
     /// Present for an incremental export.
     period: Option<ExportPeriod>,
@@ -41,17 +42,17 @@ impl Session<'_> {
         &mut self,
         step: &ExportStep,
     ) -> Result<Option<ExportCheck>, Stop> {
-        let [are, changes] = [&step.are, &step.changes]
+        let [items_reference, changes_reference] = [&step.are, &step.changes]
             .map(|list| data_reference(list.as_ref().and_then(Value::as_array)));
-        let (mut oldest, mut required_attribute) = (None, None);
-        let (data, since) = match (are, changes) {
-            (Some(are), _) => {
-                let full: ExportData = self.resolve(are).await?;
-                (oldest, required_attribute) = (full.or_since, full.having);
+        let (mut oldest_allowed_state, mut required_attribute) = (None, None);
+        let (data, incremental) = match (items_reference, changes_reference) {
+            (Some(reference), _) => {
+                let full: ExportData = self.resolve(reference).await?;
+                (oldest_allowed_state, required_attribute) = (full.or_since, full.having);
                 (full.data, None)
             }
-            (_, Some(changes)) => {
-                let changes: ChangeData = self.resolve(changes).await?;
+            (_, Some(reference)) => {
+                let changes: ChangeData = self.resolve(reference).await?;
                 (
                     changes.data,
                     Some((self.dataset(&changes.since)?, !changes.new_image_only)),
@@ -64,14 +65,16 @@ impl Session<'_> {
         if let Some(name) = &required_attribute {
             contents.retain_having(name);
         }
-        let allowed_versions = match &oldest {
-            Some(oldest) => AllowedVersions::between(&self.dataset(oldest)?, &dataset),
+        let allowed_versions = match &oldest_allowed_state {
+            Some(oldest_allowed_state) => {
+                AllowedVersions::between(&self.dataset(oldest_allowed_state)?, &dataset)
+            }
             None => AllowedVersions::default(),
         };
-        let period = since.map(|(since, has_old_images)| ExportPeriod {
-            before: self.datasets.contents(&since),
+        let period = incremental.map(|(period_start, has_old_images)| ExportPeriod {
+            before: self.datasets.contents(&period_start),
             written: contents
-                .written_since(since.round_count())
+                .written_since(period_start.round_count())
                 .map(|(key, _)| key.clone())
                 .collect(),
             has_old_images,
@@ -116,7 +119,8 @@ impl ExportCheck {
                 })
             }
             None => self.tally.compare(&key, after, new, name),
-            // EXPORT-INCR-015. A write that changed nothing may have a record (EXPORT-INCR-018).
+            // No record is allowed for a key that was not written in the period, or that is absent both before and after it
+            // (EXPORT-INCR-015). A write that changed nothing may have a record (EXPORT-INCR-018).
             Some(period)
                 if !period.written.contains(&key)
                     || after.or(period.before.get(&key)).is_none() =>

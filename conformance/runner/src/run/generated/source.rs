@@ -55,10 +55,11 @@ impl Session<'_> {
             while uses_alternate_format
                 && bytes.pop_if(|byte| matches!(byte, b'\r' | b'\n')).is_some()
             {}
-            let members = source.members.map_or(1, |count| usize::from(count.get()));
+            // The object is compressed in this many parts: concatenated gzip members or Zstandard frames.
+            let part_count = source.members.map_or(1, |count| usize::from(count.get()));
             let rows: Vec<&[u8]> = bytes.split_inclusive(|byte| *byte == b'\n').collect();
-            let members = rows.chunks(rows.len().div_ceil(members).max(1));
-            let bytes = members
+            let parts = rows.chunks(rows.len().div_ceil(part_count).max(1));
+            let bytes = parts
                 .map(|rows| compressed(rows.concat(), compress))
                 .collect::<Vec<_>>()
                 .concat();
@@ -92,7 +93,7 @@ fn encode_csv(items: &[&Item], uses_alternate_format: bool) -> csv::Result<Vec<u
         columns.reverse();
         builder.terminator(csv::Terminator::CRLF);
     }
-    // The first column starts its line, where a reader may take `#` for a comment or trim spaces.
+    // Put the partition key first: at the start of a line, a faulty CSV parser may take `#` for a comment or trim spaces.
     columns.sort_by_key(|name| name.as_str() != "pk");
     let mut writer = builder.from_writer(Vec::new());
     writer.write_record(&columns)?;

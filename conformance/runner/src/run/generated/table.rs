@@ -15,7 +15,7 @@ use crate::run::poll::Poll;
 use crate::run::session::{Session, Stop};
 use crate::target::Request;
 
-/// The maximum number of keys that are looked up, and of items that are read a second time in small pages.
+/// Limits the additional reads: the number of keys that are looked up, and of items that are read again in small pages.
 const SAMPLE_MAX: usize = 700;
 /// The maximum number of keys in a BatchGetItem (ITEM-017).
 const BATCH_KEYS_MAX: usize = 100;
@@ -23,7 +23,7 @@ const BATCH_KEYS_MAX: usize = 100;
 const SINGLE_KEYS: usize = 4;
 /// A small page size, so that many unusual keys occur as cursors.
 const SMALL_PAGE_ITEMS: usize = 97;
-/// A read counts as endless once it exceeds one page per item by this many pages.
+/// A read counts as endless once its number of pages exceeds the number of expected items by this much.
 const EXTRA_PAGES_MAX: usize = 10_000;
 
 type Differences = Result<Vec<Difference>, Stop>;
@@ -41,7 +41,8 @@ impl Session<'_> {
         let dataset = self.dataset(&expected.data)?;
         let (schema, mut contents) = (&dataset.schema(), self.datasets.contents(&dataset));
         if let Some(oldest) = &expected.or_since {
-            // A first Scan shows which versions the table has. All further reads have to agree with it.
+            // Each item may have any version since the dataset state `oldest`. A first Scan shows which versions the table has,
+            // and all further reads have to agree with it.
             let mut allowed_versions = AllowedVersions::between(&self.dataset(oldest)?, &dataset);
             let mut first_scan = Comparison::new(schema, []);
             first_scan.collected = Some(Vec::new());
@@ -151,7 +152,7 @@ impl View<'_> {
         Ok(comparison.finish("segments"))
     }
 
-    /// Reads the largest partition forwards, and its lower half backwards.
+    /// Reads the largest partition forwards, and then the items with its lower sort keys backwards.
     async fn query(&self, session: &mut Session<'_>) -> Differences {
         let (hash, range) = self.key_names();
         let mut partitions: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -182,17 +183,17 @@ impl View<'_> {
 
         let sort_key = |item: &Item| Scalar::of(item, range?);
         items.sort_by_cached_key(|(_, item)| sort_key(item));
-        let middle = items
+        let middle_sort_key = items
             .get(items.len().min(SAMPLE_MAX) / 2)
             .and_then(|(_, item)| sort_key(item));
-        let Some(middle) = middle.filter(|_| differences.is_empty()) else {
+        let Some(middle_sort_key) = middle_sort_key.filter(|_| differences.is_empty()) else {
             return Ok(differences);
         };
-        items.retain(|(_, item)| sort_key(item).as_ref() <= Some(&middle));
+        items.retain(|(_, item)| sort_key(item).as_ref() <= Some(&middle_sort_key));
         let input = json!({
             "KeyConditionExpression": "#h = :h AND #r <= :r",
             "ExpressionAttributeNames": { "#h": hash, "#r": range },
-            "ExpressionAttributeValues": { ":h": partition.value(), ":r": middle.value() },
+            "ExpressionAttributeValues": { ":h": partition.value(), ":r": middle_sort_key.value() },
             "ScanIndexForward": false,
             "Limit": items.len() / 2 + 1,
         });
@@ -277,7 +278,7 @@ impl View<'_> {
                 differences = view.query(session).await?;
             }
             if differences.is_empty() && index.is_local {
-                // A local index fetches from its table what it does not project.
+                // A query of a local index can also return unprojected attributes, which it fetches from the table.
                 let is_indexed =
                     |(_, item): &(&Key, &Item)| self.schema.project(index, item).is_some();
                 let items = self.items.iter().copied().filter(is_indexed).collect();
@@ -379,6 +380,7 @@ impl View<'_> {
         }
     }
 
+    /// The names of the partition key and of the sort key, if any.
     fn key_names(&self) -> (&'static str, Option<&'static str>) {
         self.index
             .map_or((self.schema.hash, self.schema.range), |index| {

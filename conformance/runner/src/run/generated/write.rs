@@ -30,7 +30,7 @@ impl Session<'_> {
         let mut round = Round {
             schema: dataset.schema(),
             table: input.table,
-            effects: 0,
+            effect_count: 0,
             unexpected_effects: BTreeSet::new(),
             diverged_keys: BTreeSet::new(),
             failure: None,
@@ -56,8 +56,9 @@ impl Session<'_> {
                 round.send(self, &write).await?;
             }
         }
-        // Comparing a table that holds little of the data would prove nothing.
-        let were_most_writes_as_expected = round.unexpected_effects.len() * 4 <= round.effects;
+        // The case continues only if at most a quarter of the item writes had an unexpected result: comparing a table that holds
+        // little of the data would prove nothing.
+        let were_most_writes_as_expected = round.unexpected_effects.len() * 4 <= round.effect_count;
         match round.failure {
             Some(Stop::Fail(failure))
                 if were_most_writes_as_expected && self.case.unspecified.is_none() =>
@@ -67,6 +68,7 @@ impl Session<'_> {
             Some(stop) => return Err(stop),
             None => {}
         }
+        // Later steps can refer to the dataset as it is now, and as it will be once its expiring items are deleted.
         let written = dataset.after(activity, round.unexpected_effects);
         let expired = written.after(Activity::Expire, BTreeSet::new());
         self.bind(
@@ -84,7 +86,7 @@ impl Session<'_> {
         unprocessed: &str,
         mut on_success: impl FnMut(&Answer),
     ) -> Result<Answer, Stop> {
-        let mut stalled = None;
+        let mut stall_poll = None;
         loop {
             let answer = self.send(request.clone(), |_| false).await?;
             self.check_supported(&request, &answer)?;
@@ -99,7 +101,8 @@ impl Session<'_> {
             };
             let next = Request::of(&request.operation, &json!({ "RequestItems": remaining }));
             if next.body.len() >= request.body.len() {
-                let poll = stalled.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
+                let poll =
+                    stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
                 if !poll.pause(self).await? {
                     return Err(Stop::Indeterminate(format!(
                         "{}: {} leaves the same items unprocessed",
@@ -118,7 +121,7 @@ struct Round {
     schema: Schema,
     table: String,
     /// The number of effects (puts or deletions of single items) so far.
-    effects: usize,
+    effect_count: usize,
     /// The indices of the effects whose write was not answered as expected.
     unexpected_effects: BTreeSet<usize>,
     /// The keys of those effects.
@@ -142,9 +145,10 @@ impl Round {
         Ok(())
     }
 
+    /// Counts the effects of a write. `is_expected`: it was accepted or rejected as the dataset expects.
     fn record(&mut self, write: &Write, is_expected: bool) {
-        let effects = self.effects..self.effects + write.effects.len();
-        self.effects = effects.end;
+        let effects = self.effect_count..self.effect_count + write.effects.len();
+        self.effect_count = effects.end;
         if !is_expected {
             self.unexpected_effects.extend(effects);
             self.diverged_keys
@@ -164,7 +168,7 @@ impl Round {
             .send_batch(request, "/UnprocessedItems", |_| {})
             .await
         {
-            // A service without transactions can still be judged by all other writes.
+            // A service without transactions can still be tested with the other writes. The transaction counts as rejected.
             Err(Stop::Unsupported(_)) if write.operation == "TransactWriteItems" => {
                 return Ok(!is_valid);
             }

@@ -40,7 +40,7 @@ fn an_empty_expectation_requires_http_200() {
 }
 
 #[test]
-fn the_error_type_follows_the_hash_sign() {
+fn the_error_type_is_compared_without_its_namespace() {
     assert!(
         messages(
             json!({ "error": "BackupNotFoundException" }),
@@ -154,7 +154,7 @@ fn headers_are_matched_against_patterns() {
 }
 
 #[test]
-fn an_empty_body_has_no_bytes() {
+fn expecting_an_empty_body_requires_zero_bytes() {
     assert_eq!(
         messages(json!({ "empty": true }), &answer(200, &json!({}))).len(),
         1
