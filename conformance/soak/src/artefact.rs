@@ -47,8 +47,9 @@ pub struct Driver {
     options: Options,
     /// Unused client ids for the history. They are numbered after those of the load's clients.
     free_client_ids: Mutex<BTreeSet<u32>>,
-    /// The number in the next generated name.
+    /// The sequence number for the next table or backup name.
     next_name_number: AtomicU64,
+    /// The prefix of every table, backup and bucket name.
     prefix: String,
     /// Set once the export bucket exists.
     bucket_created: OnceCell<()>,
@@ -56,12 +57,13 @@ pub struct Driver {
     /// Limits the number of concurrent admin operations.
     permits: Arc<Semaphore>,
     notes: Mutex<Notes>,
+    /// The state of each table under load, in the order of `traffic.names()`.
     tables: Vec<SourceTable>,
     /// When unfinished operations are abandoned, on the recorder's clock.
     deadline_us: AtomicI64,
 }
 
-/// Findings that are not part of the history. Each map counts the occurrences of a message.
+/// Findings that are not part of the history. Each map is from an error message to its number of occurrences.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Notes {
     /// Operations and features that the target does not offer.
@@ -123,6 +125,7 @@ impl Driver {
         }
     }
 
+    /// Sets the options, and notes the capabilities that they declare missing.
     pub(crate) fn with_options(self, options: Options) -> Self {
         self.lock_notes()
             .lacks
@@ -219,7 +222,8 @@ impl Driver {
         self.record_failure(result);
     }
 
-    /// Counts an error under the matching category of [`Notes`]. Does nothing on success.
+    /// Counts an error in [`Notes`] as a violation (`contradictions`), an incomplete check (`oddities`) or a skipped step,
+    /// or notes an unsupported operation (`lacks`). Does nothing on success.
     fn record_failure(&self, result: Result<(), AdminError>) {
         let Err(error) = result else { return };
         // A corrupt export or a missing SYSTEM backup is a violation only if the contract guarantees that feature.
@@ -282,7 +286,7 @@ impl Driver {
         require_success(operation, answer)
     }
 
-    /// Fails if the target is known or declared to lack this operation or feature.
+    /// Fails if the target was found or declared not to support this operation or feature.
     fn require(&self, operation: &str) -> Result<(), AdminError> {
         if self.lock_notes().lacks.contains(operation) {
             return Err(AdminError::Unsupported(operation.to_owned()));

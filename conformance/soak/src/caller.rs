@@ -21,7 +21,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// The maximum number of attempts of an unrecorded call.
 const ATTEMPTS_MAX: u64 = 8;
 
-/// Calls the target.
+/// A client of the target that records calls in the history and estimates the target's clock from the responses.
 pub struct Caller {
     /// The service under test.
     pub target: Arc<dyn Target>,
@@ -145,14 +145,16 @@ impl Caller {
         if let Some(date_us) = answer.header("date").and_then(date_us) {
             self.add_clock_reading(reading(date_us, SECOND_US, false));
         }
-        let created = match operation {
+        let creation_time = match operation {
             "CreateBackup" => answer.at("/BackupDetails/BackupCreationDateTime"),
             "CreateTable" => answer.at("/TableDescription/CreationDateTime"),
             _ => None,
         };
-        let created = created.filter(|_| answer.is_ok()).and_then(Value::as_f64);
-        // Some emulators report whole seconds, which adds nothing to the Date header.
-        if let Some(created_s) = created.filter(|seconds| seconds.fract() != 0.0) {
+        let creation_time = creation_time
+            .filter(|_| answer.is_ok())
+            .and_then(Value::as_f64);
+        // Some emulators report whole seconds, which is no more precise than the Date header.
+        if let Some(created_s) = creation_time.filter(|seconds| seconds.fract() != 0.0) {
             self.add_clock_reading(reading(micros(created_s), MILLISECOND_US, true));
         }
     }
@@ -178,7 +180,7 @@ impl Caller {
         Some(self.time.now_us() + low_us + (high_us - low_us) / 2)
     }
 
-    /// Waits for the end of a restart.
+    /// If the target is being restarted, waits until the restart is over or the run stops.
     pub(crate) async fn wait_for_restart(&self) {
         while self.is_restarting() && !self.time.is_stopped() {
             tokio::time::sleep(Duration::from_millis(50)).await;

@@ -28,6 +28,7 @@ pub async fn run(
     run_steps(caller, client_id, steps, backup_windows, end_us).await;
 }
 
+/// Like [`run`], for any sequence of steps.
 pub(crate) async fn run_steps(
     caller: &Caller,
     client_id: u32,
@@ -64,11 +65,12 @@ pub(crate) async fn call_all_pages(caller: &Caller, client_id: u32, call: Call) 
             }
             return;
         };
-        let last_key = cursors
+        let last_evaluated_key = cursors
             .follow(answer.at("/LastEvaluatedKey"))
             .unwrap_or_default();
-        let last_key = last_key.and_then(|key| serde_json::from_value::<WireItem>(key).ok());
-        match last_key.and_then(|key| next_page(&request, key)) {
+        let last_evaluated_key =
+            last_evaluated_key.and_then(|key| serde_json::from_value::<WireItem>(key).ok());
+        match last_evaluated_key.and_then(|key| next_page(&request, key)) {
             Some(next) => request = next,
             None => return,
         }

@@ -1,7 +1,7 @@
 //! Estimates the offset between the target's clock and the recorder's.
 //!
-//! A timestamp in a response was read between the call and its return, which bounds the offset. Intersecting many recent
-//! bounds narrows it to about one round trip, even if the timestamps are whole seconds.
+//! The target reads its clock between a request and its response, so each timestamp bounds the offset. Intersecting many
+//! recent bounds narrows it to about one round trip, even if the timestamps are whole seconds.
 
 use std::collections::VecDeque;
 
@@ -22,13 +22,14 @@ const DRIFT_PPM: i64 = 200;
 pub struct ClockReading {
     /// When the call was made, in microseconds on the recorder's clock.
     pub called_us: i64,
-    /// When it returned, in microseconds on the recorder's clock.
+    /// When the call returned, in microseconds on the recorder's clock.
     pub returned_us: i64,
     /// The reported time, in microseconds since the Unix epoch.
     pub told_us: i64,
-    /// The resolution to which it was truncated, in microseconds.
+    /// The resolution to which the reported time was truncated, in microseconds.
     pub unit_us: i64,
-    /// Whether it is a creation time, which is itself under test. Such a reading may narrow an estimate but never shifts it.
+    /// Whether the reported time is the creation time of a table or backup, whose correctness is itself under test. Such a
+    /// reading may narrow an estimate but never shifts it.
     pub doubted: bool,
 }
 
@@ -42,6 +43,7 @@ impl ClockReading {
     }
 }
 
+/// The bounds of the clock offset that follow from one reading.
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     /// When it was taken, in microseconds of this machine's clock.
@@ -63,7 +65,8 @@ impl Sample {
 /// Computes bounds of the clock offset from recent readings.
 #[derive(Clone, Debug, Default)]
 pub struct Estimator {
-    /// How far a virtual target clock that only moves on request may lag between two such requests. It widens every bound.
+    /// The margin added to every bound. It covers the lag of a virtual target clock that stands still between requests to
+    /// advance it.
     slack_us: i64,
     samples: VecDeque<Sample>,
     last_estimate_us: Option<i64>,
@@ -101,16 +104,16 @@ impl Estimator {
         self.bounds(real_us)
     }
 
-    /// The current bounds. `None` before the first reading.
+    /// The minimum and maximum of the target's clock minus the recorder's, in microseconds. `None` before the first reading.
     pub fn bounds(&mut self, real_us: i64) -> Option<(i64, i64)> {
-        let all = self.samples.iter().map(|sample| sample.widened(real_us));
+        let all_bounds = self.samples.iter().map(|sample| sample.widened(real_us));
         let trusted = self.samples.iter().filter(|sample| !sample.is_under_test);
         let trusted = trusted.map(|sample| sample.widened(real_us));
-        let mut common = trusted
+        let mut common_bounds = trusted
             .clone()
             .reduce(intersection)
-            .or_else(|| all.clone().next_back())?;
-        if common.0 > common.1 {
+            .or_else(|| all_bounds.clone().next_back())?;
+        if common_bounds.0 > common_bounds.1 {
             // The samples disagree: the clock was set, or a timestamp was stale. Any of them may be right, so cover them all.
             let enclosing_bounds =
                 trusted.reduce(|left, right| (left.0.min(right.0), left.1.max(right.1)));
@@ -118,13 +121,13 @@ impl Estimator {
             self.samples.drain(..discarded_count);
             return enclosing_bounds;
         }
-        for bounds in all {
-            let narrowed = intersection(common, bounds);
+        for bounds in all_bounds {
+            let narrowed = intersection(common_bounds, bounds);
             if narrowed.0 <= narrowed.1 {
-                common = narrowed;
+                common_bounds = narrowed;
             }
         }
-        Some(common)
+        Some(common_bounds)
     }
 }
 
@@ -200,18 +203,25 @@ mod tests {
     #[test]
     fn a_creation_time_narrows_an_estimate_but_never_shifts_it() {
         let mut estimator = Estimator::new(0);
-        let date = estimator.add(0, reading(0, OFFSET_US, 1_000_000)).unwrap();
+        let from_date_header = estimator.add(0, reading(0, OFFSET_US, 1_000_000)).unwrap();
         let creation_time = |offset_us| ClockReading {
             doubted: true,
             ..reading(600_000, offset_us, 1_000)
         };
-        let wrong = estimator
+        let after_wrong_time = estimator
             .add(600_000, creation_time(OFFSET_US - 30_000_000))
             .unwrap();
-        assert!((wrong.0 - date.0).abs() < 1_000 && (wrong.1 - date.1).abs() < 1_000);
-        let right = estimator.add(1_200_000, creation_time(OFFSET_US)).unwrap();
-        assert!(right.0 <= OFFSET_US && OFFSET_US <= right.1);
-        assert!(right.1 - right.0 < 10_000, "{}", right.1 - right.0);
+        assert!(
+            (after_wrong_time.0 - from_date_header.0).abs() < 1_000
+                && (after_wrong_time.1 - from_date_header.1).abs() < 1_000
+        );
+        let after_correct_time = estimator.add(1_200_000, creation_time(OFFSET_US)).unwrap();
+        assert!(after_correct_time.0 <= OFFSET_US && OFFSET_US <= after_correct_time.1);
+        assert!(
+            after_correct_time.1 - after_correct_time.0 < 10_000,
+            "{}",
+            after_correct_time.1 - after_correct_time.0
+        );
     }
 
     #[test]

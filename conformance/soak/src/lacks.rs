@@ -18,7 +18,7 @@ pub(crate) const INCREMENTAL_EXPORTS: &str = "incremental-exports";
 pub(crate) const ION: &str = "ion";
 pub(crate) const MOVABLE_CLOCK: &str = "movable-clock";
 
-/// A name that is not a capability.
+/// A value of `--lacks` that names no known feature, operation or request member.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "{0:?} is not a capability; give a feature such as backups, pitr, exports, ion or transactions, an operation \

@@ -1,12 +1,12 @@
 //! Puts a service under load and faults, takes backups, restores and exports meanwhile, and checks their data.
 //!
-//! 1. [`soak`] or [`soak_with`] runs a [`Plan`] and returns what it [`Recorded`].
-//! 2. [`Report::judge`] checks that against a contract.
-//! 3. [`Report::conclusion`] is the outcome, and [`Report::html`] the page.
+//! 1. [`soak`] or [`soak_with`] runs a [`Plan`] and returns the history and findings as [`Recorded`].
+//! 2. [`Report::judge`] checks them against a contract, the guarantees that the service makes.
+//! 3. [`Report::conclusion`] is the outcome, and [`Report::html`] renders the report as a web page.
 //!
-//! The other modules are the parts of a run. [`client`] and [`artefact`] send item and admin operations through a
-//! [`caller`], and the [`recorder`] logs them. [`time`], [`pacer`] and [`estimate`] handle the clocks, and [`faults`]
-//! injects faults.
+//! The other modules are the parts of a run. [`client`] reads and writes items, and [`artefact`] takes backups, restores
+//! and exports. Both send requests through a [`caller`], and the [`recorder`] logs them. [`time`], [`pacer`] and
+//! [`estimate`] handle the clocks, and [`faults`] injects faults.
 
 pub mod artefact;
 pub mod caller;

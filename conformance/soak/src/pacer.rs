@@ -1,8 +1,8 @@
 //! Advances a target's virtual clock, so that minutes pass in seconds.
 //!
 //! During the load, the clock advances in fractions of a second, and the tasks that wake up run between the steps. A step
-//! never passes the wake-up time of a task that must wake punctually. After the load, the clock jumps from one wake-up time
-//! to the next.
+//! never passes the wake-up time of a task that must wake at an exact time. After the load, the clock jumps from one
+//! wake-up time to the next.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -42,12 +42,13 @@ pub struct Pacer<'a> {
 /// Whether the target's virtual clock is frozen, that is, moves only on request.
 ///
 /// # Errors
-/// It does not answer.
+/// The target's clock cannot be read.
 pub async fn stands_still(caller: &Caller) -> Result<bool, String> {
     let now = || async { caller.target.now().await.map_err(|error| error.to_string()) };
-    let before = now().await?;
+    let before_s = now().await?;
     tokio::time::sleep(Duration::from_millis(60)).await;
-    Ok(now().await? - before < 0.02)
+    // A running clock would have advanced by about 0.06 s.
+    Ok(now().await? - before_s < 0.02)
 }
 
 impl Pacer<'_> {
@@ -82,13 +83,13 @@ impl Pacer<'_> {
         let time = &self.caller.time;
         let (next_wake_us, next_exact_wake_us) = time.next_wakes();
         let now_us = time.now_us();
-        let until = |at_us: Option<i64>| at_us.map(|at_us| at_us - now_us);
+        let remaining_us = |at_us: Option<i64>| at_us.map(|at_us| at_us - now_us);
         if self.loading.load(Ordering::Relaxed) {
             let random_us = self.draws.rand_range(STEP_US);
             let random_us = i64::try_from(random_us).unwrap_or(STEP_US_MIN);
-            until(next_exact_wake_us).map_or(random_us, |until| until.min(random_us))
+            remaining_us(next_exact_wake_us).map_or(random_us, |us| us.min(random_us))
         } else {
-            until(next_wake_us).map_or(0, |until| until.min(IDLE_STEP_US_MAX))
+            remaining_us(next_wake_us).map_or(0, |us| us.min(IDLE_STEP_US_MAX))
         }
     }
 
@@ -98,6 +99,7 @@ impl Pacer<'_> {
         let _clock_guard = caller.time.lock_exclusively().await;
         let mut target_step_us = step_us;
         if self.stands_still {
+            // A frozen clock must also catch up with the real time since it was last advanced (`followed_us`).
             let real_us = caller.time.real_us();
             target_step_us += real_us - self.followed_us;
             self.followed_us = real_us;
@@ -110,7 +112,7 @@ impl Pacer<'_> {
         Ok(())
     }
 
-    /// Reads the clock again after a move whose outcome is unknown.
+    /// Reads the target's clock again after a restart, or after a request to advance it failed and may have taken effect.
     async fn resynchronise(&mut self) {
         let _clock_guard = self.caller.time.lock_exclusively().await;
         self.followed_us = self.caller.time.real_us();

@@ -31,6 +31,7 @@ struct Inner {
     file: Option<File>,
     /// The first error of writing the file.
     write_error: Option<io::Error>,
+    /// The number of calls recorded so far, which is also the id of the last one.
     calls: u64,
     /// The number of backups, restores and exports recorded so far.
     recovered_dataset_count: u64,
@@ -173,7 +174,7 @@ impl Recorder {
     /// Moves the history out of the recorder.
     ///
     /// # Errors
-    /// It could not be written to its file.
+    /// The history could not be written to its file.
     pub fn take(&self) -> io::Result<History> {
         let mut inner = self.lock();
         match inner.write_error.take() {
@@ -208,7 +209,7 @@ impl Inner {
     }
 }
 
-/// Wraps a body without changing it. `None` if it is not JSON.
+/// Wraps a request or response body as raw JSON, without reformatting it. `None` if it is not JSON.
 pub fn raw(body: &[u8]) -> Option<Box<RawValue>> {
     serde_json::from_slice(body).ok()
 }

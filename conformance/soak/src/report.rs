@@ -20,7 +20,7 @@ use crate::lacks::{BACKUPS, EXPORTS, PITR};
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Report {
-    /// The run.
+    /// The history and findings of the run.
     pub recorded: Recorded,
     /// The contract that it was checked against.
     pub contract: Contract,
@@ -95,10 +95,11 @@ impl Report {
         let Conclusion {
             violated, unjudged, ..
         } = &mut conclusion;
-        let failed: u32 = notes.contradictions.values().sum();
-        if failed > 0 {
+        // `contradictions` counts the violations that the history does not show, such as a failed restore.
+        let failure_count: u32 = notes.contradictions.values().sum();
+        if failure_count > 0 {
             violated.push(format!(
-                "{failed} backups, restores, exports or reads failed"
+                "{failure_count} backups, restores, exports or reads failed"
             ));
         }
         violated.extend(

@@ -28,7 +28,7 @@ use lookback_runner::target::Target;
 
 /// How far a virtual target clock that only moves on request may lag behind the recorder's.
 const FROZEN_CLOCK_LAG_US_MAX: i64 = 200_000;
-/// The wait for unfinished admin operations on a virtual clock. It exceeds any legal restore time.
+/// How long to wait for unfinished admin operations on a virtual clock. It is longer than any restore is allowed to take.
 const DRAIN_US: i64 = 4 * HOUR_US;
 
 /// The parameters of a soak.
@@ -54,7 +54,7 @@ pub struct Plan {
     pub file: Option<PathBuf>,
 }
 
-/// What the target offers and guarantees. By default, everything.
+/// What the target offers and guarantees. By default, it is assumed to offer and guarantee everything.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Options {
@@ -71,7 +71,7 @@ pub struct Progress {
     pub calls: AtomicU64,
     /// Backups, restores and exports read so far.
     pub artefacts: AtomicU64,
-    /// Seconds on the target's clock so far.
+    /// Seconds elapsed since the run began, including advances of a virtual clock.
     pub passed_s: AtomicU64,
 }
 
@@ -84,7 +84,7 @@ pub struct Recorded {
     pub notes: Notes,
     /// Tables that disappeared although the run did not delete them.
     pub lost: Vec<String>,
-    /// Whether it was ended early.
+    /// Whether the run was stopped early.
     pub interrupted: bool,
 }
 
@@ -102,8 +102,8 @@ pub enum SoakError {
     Clock(String),
 }
 
-/// Runs a plan to its end, or until `stop` completes. With `fault_proxy`, the load goes through that fault proxy. Admin
-/// operations always go directly to `target`.
+/// Runs a plan to its end, or until `stop` completes. `fault_proxy` is a target that is reached through a fault proxy,
+/// and that proxy. If it is given, the load is sent there. Admin operations always go directly to `target`.
 ///
 /// # Errors
 /// The run could not start, or its history could not be written.
@@ -167,14 +167,13 @@ pub async fn soak_with(
             &options.lacks.restrict(&plan.profile),
             &plan.prefix,
         )
+        // Adds edge-case attribute values and keys.
         .with_hard_values()
         .with_hard_keys(),
-        // Sends the load through the fault proxy, if there is one.
         proxied_caller: fault_proxy
             .as_ref()
             .map(|(target, _)| caller.with_target(target.clone())),
         caller: &caller,
-        // Whether the load is still running.
         loading: AtomicBool::new(true),
     };
     if let Some((_, proxy)) = &fault_proxy {
@@ -191,7 +190,7 @@ pub async fn soak_with(
         result = run.execute() => result,
         never = pacer.run() => match never {},
         never = update_progress(&recorder, &time, progress) => match never {},
-        never = stop_at(stop, &time) => match never {},
+        never = stop_on_signal(stop, &time) => match never {},
     };
     let (notes, lost) = result?;
     if let Some((_, proxy)) = &fault_proxy {
@@ -222,7 +221,7 @@ async fn update_progress(recorder: &Recorder, time: &Time, progress: &Progress) 
 }
 
 /// Stops the run when `stop` completes. Sleeping tasks wake up, and calls in flight finish.
-async fn stop_at(stop: impl Future<Output = ()>, time: &Time) -> Infallible {
+async fn stop_on_signal(stop: impl Future<Output = ()>, time: &Time) -> Infallible {
     stop.await;
     time.stop();
     std::future::pending().await
@@ -233,7 +232,9 @@ struct Run<'a> {
     options: &'a Options,
     traffic: Traffic,
     caller: &'a Caller,
+    /// Sends the load through the fault proxy, if there is one.
     proxied_caller: Option<Caller>,
+    /// Whether the load is still running.
     loading: AtomicBool,
 }
 
@@ -268,7 +269,7 @@ impl Run<'_> {
             .with_options(self.options.clone()),
         );
         let clients = async {
-            self.clients(&backup_windows, end_us).await;
+            self.run_clients(&backup_windows, end_us).await;
             self.loading.store(false, Ordering::Relaxed);
         };
         let restarting = async {
@@ -294,19 +295,19 @@ impl Run<'_> {
         Ok((driver.notes(), lost))
     }
 
-    async fn clients(&self, backup_windows: &Arc<Bands>, end_us: i64) {
+    async fn run_clients(&self, backup_windows: &Arc<Bands>, end_us: i64) {
         let mut tasks = JoinSet::new();
         let load_caller = self.proxied_caller.as_ref().unwrap_or(self.caller);
-        for number in 0..self.plan.clients {
+        for client_id in 0..self.plan.clients {
             let caller = load_caller.with_target(load_caller.target.clone());
-            let (stream, backup_windows) = (self.traffic.client(number), backup_windows.clone());
-            let lacks = self.options.lacks.clone();
-            let stream = stream.filter(move |step| match step {
-                Step::Call(call) => lacks.allows(&call.request),
+            let (steps, backup_windows) = (self.traffic.client(client_id), backup_windows.clone());
+            let missing_capabilities = self.options.lacks.clone();
+            let steps = steps.filter(move |step| match step {
+                Step::Call(call) => missing_capabilities.allows(&call.request),
                 _ => true,
             });
             tasks.spawn(async move {
-                client::run_steps(&caller, number, stream, &backup_windows, end_us).await
+                client::run_steps(&caller, client_id, steps, &backup_windows, end_us).await
             });
         }
         while tasks.join_next().await.is_some() {}

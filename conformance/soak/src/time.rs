@@ -30,11 +30,12 @@ pub struct Time {
 #[derive(Debug, Default)]
 struct Sleepers {
     last_id: u64,
-    /// Each sleeper's wake-up time, and whether a move must stop exactly there.
+    /// By sleeper id: the wake-up time, and whether the clock must not be advanced past it in one jump.
     wakes: BTreeMap<u64, (i64, bool)>,
 }
 
-/// A task's registration. While the task is not sleeping, the next move of the clock is briefly delayed.
+/// A guard that keeps a task registered with the clock. While the task is not sleeping, the run briefly delays advancing a
+/// virtual clock.
 #[derive(Debug)]
 pub struct Awake<'a>(&'a Time);
 
@@ -44,13 +45,13 @@ impl Drop for Awake<'_> {
     }
 }
 
-/// A task that sleeps until a time.
-struct Asleep<'a> {
+/// Keeps a task registered as sleeping until the guard is dropped.
+struct SleepGuard<'a> {
     time: &'a Time,
     id: u64,
 }
 
-impl Drop for Asleep<'_> {
+impl Drop for SleepGuard<'_> {
     fn drop(&mut self) {
         self.time.sleepers().wakes.remove(&self.id);
         self.time.awake.fetch_add(1, Ordering::Relaxed);
@@ -72,13 +73,13 @@ impl Time {
         }
     }
 
-    /// Microseconds since the run began, moves included.
+    /// Microseconds since the run began, including advances of the target's virtual clock.
     pub fn now_us(&self) -> i64 {
         self.real_us()
             .saturating_add(self.moved_us.load(Ordering::SeqCst))
     }
 
-    /// Microseconds of this machine since the run began, without moves.
+    /// Real microseconds since the run began, excluding advances of the target's virtual clock.
     pub fn real_us(&self) -> i64 {
         i64::try_from(self.started.elapsed().as_micros()).unwrap_or(i64::MAX)
     }
@@ -94,7 +95,7 @@ impl Time {
         self.changes.send_replace(());
     }
 
-    /// Registers the current task until the guard is dropped.
+    /// Registers the current task until the guard is dropped, so that it gets time to run before a virtual clock advances.
     pub fn register_task(&self) -> Awake<'_> {
         self.awake.fetch_add(1, Ordering::Relaxed);
         Awake(self)
@@ -116,7 +117,7 @@ impl Time {
         self.stopped.load(Ordering::Relaxed)
     }
 
-    /// Takes the shared lock that each call holds.
+    /// Takes the shared lock that each call holds, which keeps the clock from being advanced during the call.
     pub async fn lock_for_call(&self) -> RwLockReadGuard<'_, ()> {
         self.advance_lock.read().await
     }
@@ -126,12 +127,12 @@ impl Time {
         self.advance_lock.write().await
     }
 
-    /// Sleeps until `at_us` or until the run stops. A move may overshoot that time.
+    /// Sleeps until `at_us` or until the run stops. A virtual clock may jump past that time.
     pub async fn sleep_until(&self, at_us: i64) {
         self.wait(at_us, false).await;
     }
 
-    /// Like [`Self::sleep_until`], but no move overshoots.
+    /// Like [`Self::sleep_until`], but a virtual clock never jumps past `at_us`.
     pub async fn sleep_exactly_until(&self, at_us: i64) {
         self.wait(at_us, true).await;
     }
@@ -144,35 +145,35 @@ impl Time {
 
     async fn wait(&self, at_us: i64, exactly: bool) {
         let mut changes = self.changes.subscribe();
-        let _asleep = self.fall_asleep(at_us, exactly);
+        let _sleep_guard = self.register_sleeper(at_us, exactly);
         loop {
-            let left_us = at_us.saturating_sub(self.now_us());
-            if left_us <= 0 || self.is_stopped() {
+            let remaining_us = at_us.saturating_sub(self.now_us());
+            if remaining_us <= 0 || self.is_stopped() {
                 return;
             }
-            let left = Duration::from_micros(u64::try_from(left_us).unwrap_or(0));
+            let remaining = Duration::from_micros(u64::try_from(remaining_us).unwrap_or(0));
             tokio::select! {
-                () = tokio::time::sleep(left) => {}
+                () = tokio::time::sleep(remaining) => {}
                 _ = changes.changed() => {}
             }
         }
     }
 
-    fn fall_asleep(&self, at_us: i64, exactly: bool) -> Asleep<'_> {
+    fn register_sleeper(&self, at_us: i64, exactly: bool) -> SleepGuard<'_> {
         let mut sleepers = self.sleepers();
         sleepers.last_id += 1;
         let id = sleepers.last_id;
         sleepers.wakes.insert(id, (at_us, exactly));
         self.awake.fetch_sub(1, Ordering::Relaxed);
-        Asleep { time: self, id }
+        SleepGuard { time: self, id }
     }
 
     /// The earliest wake-up time of all sleepers, and of those in [`Self::sleep_exactly_until`].
     pub fn next_wakes(&self) -> (Option<i64>, Option<i64>) {
         let sleepers = self.sleepers();
-        let any = sleepers.wakes.values().map(|(at_us, _)| *at_us).min();
-        let exact = sleepers.wakes.values().filter(|(_, exactly)| *exactly);
-        (any, exact.map(|(at_us, _)| *at_us).min())
+        let earliest_us = sleepers.wakes.values().map(|(at_us, _)| *at_us).min();
+        let exact_wakes = sleepers.wakes.values().filter(|(_, exactly)| *exactly);
+        (earliest_us, exact_wakes.map(|(at_us, _)| *at_us).min())
     }
 
     fn sleepers(&self) -> MutexGuard<'_, Sleepers> {
@@ -220,9 +221,9 @@ mod tests {
     async fn advancing_the_clock_waits_for_calls_in_flight() {
         let time = Time::new(true);
         let call = time.lock_for_call().await;
-        let lock_exclusively =
+        let lock_attempt =
             tokio::time::timeout(Duration::from_millis(20), time.lock_exclusively()).await;
-        assert!(lock_exclusively.is_err());
+        assert!(lock_attempt.is_err());
         drop(call);
         drop(time.lock_exclusively().await);
     }

@@ -12,7 +12,7 @@ use crate::wire;
 #[allow(deprecated)]
 pub use crate::compat::taken;
 
-/// Timeout for completion.
+/// How long a backup, restore or export may take.
 const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
 /// The bucket that exports go to.
 const BUCKET: &str = "lookback-bench";
@@ -44,7 +44,7 @@ impl Kind {
         }
     }
 
-    /// Runs the operation on a table, deletes the result, and returns the duration in milliseconds.
+    /// Runs the operation once on a table, deletes what it created, and returns the duration in milliseconds.
     ///
     /// # Errors
     /// The operation is unsupported, fails or times out.
@@ -60,9 +60,9 @@ impl Kind {
                 let (arn, _) = backup(&mut participant.caller, &source).await?;
                 let target = participant.table("restored");
                 let body = json!({"TargetTableName": target, "BackupArn": arn});
-                let took = time_restore(participant, self.name(), &body, &target).await;
+                let result = time_restore(participant, self.name(), &body, &target).await;
                 delete_backup(&mut participant.caller, &arn).await;
-                took
+                result
             }
             Self::Rewind => {
                 let target = participant.table("restored");
@@ -99,7 +99,7 @@ fn string_at(answer: &Value, pointer: &str) -> Result<String, Failure> {
         .ok_or_else(|| Failure::Other(format!("an answer without {pointer}")))
 }
 
-/// Polls until the status at `pointer` equals `final_status`.
+/// Repeats `operation` until the status at the JSON pointer `pointer` of its response equals `final_status`.
 async fn wait_for_status(
     caller: &mut Caller,
     (operation, body, pointer): (&str, &Value, &str),
@@ -130,8 +130,13 @@ async fn backup(caller: &mut Caller, table: &str) -> Result<(String, f64), Failu
     let answer = caller.call("CreateBackup", &body).await?;
     let arn = string_at(&answer, "/BackupDetails/BackupArn")?;
     let body = json!({"BackupArn": arn});
-    let status = "/BackupDescription/BackupDetails/BackupStatus";
-    wait_for_status(caller, ("DescribeBackup", &body, status), "AVAILABLE").await?;
+    let status_pointer = "/BackupDescription/BackupDetails/BackupStatus";
+    wait_for_status(
+        caller,
+        ("DescribeBackup", &body, status_pointer),
+        "AVAILABLE",
+    )
+    .await?;
     Ok((arn, elapsed_ms(started)))
 }
 
@@ -141,7 +146,7 @@ async fn delete_backup(caller: &mut Caller, arn: &str) {
         .await;
 }
 
-/// Returns the milliseconds until the restored table is ACTIVE, and deletes it.
+/// Restores to the table `target`, and returns the milliseconds until that table is ACTIVE. Then deletes the table.
 async fn time_restore(
     participant: &mut Participant,
     operation: &str,
@@ -151,18 +156,18 @@ async fn time_restore(
     let started = Instant::now();
     participant.caller.call(operation, body).await?;
     participant.track_table(target);
-    let status = "/Table/TableStatus";
+    let status_pointer = "/Table/TableStatus";
     let describe_body = json!({"TableName": target});
-    let done = wait_for_status(
+    let wait_result = wait_for_status(
         &mut participant.caller,
-        ("DescribeTable", &describe_body, status),
+        ("DescribeTable", &describe_body, status_pointer),
         "ACTIVE",
     )
     .await;
     let took_ms = elapsed_ms(started);
     participant.delete(target).await;
     participant.wait_until_deleted(target).await;
-    done.map(|()| took_ms)
+    wait_result.map(|()| took_ms)
 }
 
 /// Returns the milliseconds until an export is COMPLETED, and deletes its files.
@@ -173,6 +178,7 @@ async fn export(caller: &mut Caller, table: &str) -> Result<f64, Failure> {
     let arn = string_at(&table, "/Table/TableArn")?;
     let create_bucket = wire::s3_request(caller.host(), "PUT", &format!("/{BUCKET}"));
     let (status, _) = caller.send(&create_bucket).await?;
+    // 409 means that the bucket already exists.
     if !matches!(status, 200 | 409) {
         return Err(Failure::Other("no S3".to_owned()));
     }
@@ -182,8 +188,13 @@ async fn export(caller: &mut Caller, table: &str) -> Result<f64, Failure> {
     let answer = caller.call("ExportTableToPointInTime", &body).await?;
     let arn = string_at(&answer, "/ExportDescription/ExportArn")?;
     let body = json!({"ExportArn": arn});
-    let status = "/ExportDescription/ExportStatus";
-    wait_for_status(caller, ("DescribeExport", &body, status), "COMPLETED").await?;
+    let status_pointer = "/ExportDescription/ExportStatus";
+    wait_for_status(
+        caller,
+        ("DescribeExport", &body, status_pointer),
+        "COMPLETED",
+    )
+    .await?;
     let took_ms = elapsed_ms(started);
     if empty_bucket(caller).await? == 0 {
         return Err(Failure::Other("COMPLETED without a file".to_owned()));

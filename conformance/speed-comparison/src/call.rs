@@ -10,7 +10,7 @@ use crate::wire::{self, Connection};
 #[allow(deprecated)]
 pub use crate::compat::fault;
 
-/// Generous, because some services copy a large table before they respond.
+/// The response timeout. It is generous, because some services copy a large table before they respond.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum length of a quoted error.
 const ERROR_CHARS_MAX: usize = 120;
@@ -18,10 +18,10 @@ const ERROR_CHARS_MAX: usize = 120;
 /// Why a call did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
-    /// The service does not have the operation.
+    /// The service does not support the operation.
     #[error("not offered")]
     Lacks,
-    /// It was rejected, or not answered.
+    /// The request was rejected, or not answered.
     #[error("{0}")]
     Other(String),
 }
@@ -45,7 +45,7 @@ impl Caller {
     /// Calls an operation and parses its response.
     ///
     /// # Errors
-    /// It did not succeed.
+    /// The operation is unsupported, or the request was rejected or not answered.
     pub async fn call(&mut self, operation: &str, body: &Value) -> Result<Value, Failure> {
         let body = body.to_string();
         let request = wire::operation(&self.host, operation, body.as_bytes());
@@ -57,7 +57,7 @@ impl Caller {
     /// Sends a prepared request and returns the body of a successful response.
     ///
     /// # Errors
-    /// It did not succeed.
+    /// The operation is unsupported, or the request was rejected or not answered.
     pub async fn succeed(&mut self, operation: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
         match self.send(request).await? {
             (200, body) => Ok(body),
@@ -79,10 +79,10 @@ impl Caller {
     /// # Errors
     /// No answer came.
     pub async fn send(&mut self, request: &[u8]) -> Result<(u16, Vec<u8>), Failure> {
-        let answered = tokio::time::timeout(TIMEOUT, self.connection.send(request)).await;
-        let answered = answered
+        let result = tokio::time::timeout(TIMEOUT, self.connection.send(request)).await;
+        let result = result
             .map_err(|_| Failure::Other(format!("no answer within {} s", TIMEOUT.as_secs())))?;
-        let status = answered.map_err(|error| Failure::Other(error.to_string()))?;
+        let status = result.map_err(|error| Failure::Other(error.to_string()))?;
         Ok((status, self.connection.body().to_vec()))
     }
 }
@@ -90,15 +90,17 @@ impl Caller {
 /// Whether a response says that the operation is unsupported, in the wording of any known emulator.
 fn is_unsupported(status: u16, body: &[u8]) -> bool {
     let text = String::from_utf8_lossy(body).to_ascii_lowercase();
-    let flat: String = text.split([' ', '_', '-']).collect();
+    let without_separators: String = text.split([' ', '_', '-']).collect();
     let markers = [
         "unknownoperation",
         "notimplemented",
         "notsupported",
         "unsupportedoperation",
     ];
-    matches!(status, 404 | 501) && !flat.contains("notfound")
-        || markers.iter().any(|marker| flat.contains(marker))
+    matches!(status, 404 | 501) && !without_separators.contains("notfound")
+        || markers
+            .iter()
+            .any(|marker| without_separators.contains(marker))
 }
 
 /// Summarises an error response in one line.

@@ -31,7 +31,7 @@ pub struct Participant {
     pub pool: Pool,
     /// A separate connection for setup calls and individually timed operations.
     pub caller: Caller,
-    /// Whether it has point-in-time recovery.
+    /// Whether point-in-time recovery was enabled successfully on this service.
     pub recovers: bool,
     /// Maps the intended item count of each table to the number actually written, which is lower if filling timed out.
     pub sizes: BTreeMap<usize, usize>,
@@ -58,7 +58,7 @@ impl Participant {
         }
     }
 
-    /// The full name of a table.
+    /// The full name of a table: `name` with this run's prefix.
     pub fn table(&self, name: &str) -> String {
         format!("{}-{name}", self.prefix)
     }
@@ -82,7 +82,7 @@ impl Participant {
     /// Waits until a table is ACTIVE.
     ///
     /// # Errors
-    /// It takes too long, or cannot be described.
+    /// The wait times out, or DescribeTable fails.
     pub async fn wait_until_active(&mut self, name: &str) -> Result<(), Failure> {
         let started = Instant::now();
         loop {
@@ -90,7 +90,7 @@ impl Participant {
             let description = self.caller.call("DescribeTable", &body).await?;
             match description
                 .pointer("/Table/TableStatus")
-                .and_then(|it| it.as_str())
+                .and_then(|value| value.as_str())
             {
                 Some("ACTIVE") => return Ok(()),
                 status if started.elapsed() > TIMEOUT => {
@@ -105,7 +105,8 @@ impl Participant {
         }
     }
 
-    /// Writes the items `from..to` until `limit` has passed, and returns how many were written.
+    /// Writes the items numbered `from..to`, and returns how many were written. Stops early once the time `limit` has passed.
+    /// `version` is stored in each item, so that overwriting an item changes it.
     ///
     /// # Errors
     /// A write failed.
@@ -130,7 +131,7 @@ impl Participant {
                 .collect();
             load::once(&self.service, &mut self.pool, &requests, FILL_CONNECTIONS)
                 .await
-                .map_err(|why| Failure::Other(format!("BatchWriteItem: {why}")))?;
+                .map_err(|error| Failure::Other(format!("BatchWriteItem: {error}")))?;
             next_item = end;
         }
         Ok(next_item - from)
@@ -144,8 +145,11 @@ impl Participant {
         let specification = json!({"PointInTimeRecoveryEnabled": true});
         let body = json!({"TableName": self.table(name), "PointInTimeRecoverySpecification": specification});
         let updated = self.caller.call("UpdateContinuousBackups", &body).await?;
-        let status = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
-        match updated.pointer(status).and_then(|it| it.as_str()) {
+        let status_pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
+        match updated
+            .pointer(status_pointer)
+            .and_then(|value| value.as_str())
+        {
             Some("ENABLED") => {
                 self.recovers = true;
                 Ok(())

@@ -1,8 +1,9 @@
-//! The table that is measured, and its items: five attributes, 1,024 bytes as DynamoDB counts them, a hundred to a partition.
+//! The table that is measured, and its items: each has five attributes and 1,024 bytes as DynamoDB counts them, and a hundred
+//! items share a partition key.
 
 use serde_json::{Value, json};
 
-/// The bytes of an item.
+/// The size of an item, in bytes.
 pub const ITEM_BYTES: usize = 1_024;
 /// How many items share a partition key.
 pub const GROUP: usize = 100;
@@ -28,7 +29,7 @@ pub fn key(number: usize) -> Value {
     json!({"Album": {"S": album(number / GROUP)}, "Track": {"S": track(number)}})
 }
 
-/// The partition key of the `group`th hundred items.
+/// The partition key of partition number `group`, which holds [`GROUP`] consecutive items. The key attribute is `Album`.
 pub fn album(group: usize) -> String {
     format!("album-{group:07}")
 }
@@ -58,6 +59,7 @@ fn notes(number: usize) -> String {
     let mut text = String::with_capacity(NOTES_BYTES + 8);
     let mut state = number as u64 | 1;
     while text.len() < NOTES_BYTES {
+        // A linear congruential generator, whose top four bits select the word.
         state = state
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);
@@ -81,7 +83,7 @@ mod tests {
             let item = item(number, 7);
             let bytes = item.as_object().unwrap().iter().map(|(name, value)| {
                 let (kind, value) = value.as_object().unwrap().iter().next().unwrap();
-                // A number of up to two digits takes two bytes, one of four digits three.
+                // DynamoDB counts a number as one byte per two digits, plus one byte.
                 let value = value.as_str().unwrap();
                 name.len()
                     + if kind == "N" {

@@ -1,17 +1,15 @@
 //! Compares the speed of DynamoDB-compatible services, and separates real differences from noise.
 //!
-//! ```text
-//! service ── process     a running service, or a supervised child process
-//!    │
-//! field                  its tables and connections
-//!    ├── rounds          operations under load, in turns: load ── wire, work, item
-//!    └── artefacts       backups, restores, exports: call ── wire
-//! ratio                  throughput ratios with confidence intervals
-//! run ── report ── table
-//! ```
+//! - [`service`] connects to a running service, or starts one as a supervised child [`process`].
+//! - [`field`] holds the services under comparison, each with its tables and connections.
+//! - [`rounds`] measures throughput while the services take turns under [`load`]. [`work`] and [`item`] generate the
+//!   requests, and [`wire`] sends them.
+//! - [`artefacts`] times backups, restores and exports, which it requests through [`call`].
+//! - [`ratio`] computes throughput ratios with confidence intervals.
+//! - [`run`] runs a whole comparison, [`report`] holds the results, and [`table`] formats them.
 //!
-//! Get each [`service::Service`], pass them to [`run::compare`], and render a [`report::Report`] with [`table`]. The load
-//! generator uses one thread, to leave as much CPU as possible to the services.
+//! Create each [`service::Service`], pass them to [`run::compare`], and render a [`report::Report`] with [`table`]. The
+//! load generator uses one thread, to leave as much CPU as possible to the services.
 
 pub mod artefacts;
 pub mod call;

@@ -9,27 +9,27 @@ use crate::call::error_summary;
 use crate::service::Service;
 use crate::wire::Connection;
 
-/// A service that answers later than this is not measured any further.
+/// The response timeout. A service that exceeds it is excluded from the rest of the measurement.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a late answer is still waited for. A service would keep working on an abandoned request and distort the next
-/// measurement.
+/// How much longer to wait for a request that has timed out. If the request were abandoned, the service would keep working
+/// on it and distort the next measurement.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The results of one short period of load on one service.
 #[derive(Clone, Debug, Default)]
 pub struct Slice {
-    /// Requests that succeeded.
+    /// The number of requests that succeeded.
     pub answers: usize,
-    /// Requests that were rejected, or not answered.
+    /// The number of requests that were rejected, or not answered.
     pub failures: usize,
-    /// Successful requests per second, summed over the connections. Each is timed up to its own last response, so that requests
-    /// in flight at the end do not penalise slow services.
+    /// Successful requests per second, summed over the connections. Each connection is timed up to its own last successful
+    /// response, so that requests in flight at the end do not penalise slow services.
     pub per_s: f64,
     /// How long each successful request took, in microseconds.
     pub latencies_us: Vec<u32>,
     /// The first failure.
     pub failure: Option<String>,
-    /// Whether requests were not answered in time.
+    /// Whether any request timed out.
     pub is_stuck: bool,
 }
 
@@ -45,14 +45,14 @@ impl Pool {
     }
 }
 
-/// Puts a service under load for `length`. Connection `n` of `c` sends the requests `n`, `n + c`, `n + 2c`, ..., so no two
-/// connections send the same request.
+/// Puts a service under load for `duration`. Connection `n` of `c` sends the requests `n`, `n + c`, `n + 2c`, ..., so no
+/// two connections send the same request.
 pub async fn run(
     service: &Service,
     pool: &mut Pool,
     requests: &[Vec<u8>],
     connections: usize,
-    length: Duration,
+    duration: Duration,
 ) -> Slice {
     pool.grow(service, connections);
     let begun = Instant::now();
@@ -60,13 +60,13 @@ pub async fn run(
     let clients = clients
         .enumerate()
         .map(|(index, (connection, next_request))| {
-            client(
+            run_connection(
                 connection,
                 next_request,
                 requests,
                 (index, connections),
                 begun,
-                length,
+                duration,
             )
         });
     let mut total = Slice::default();
@@ -110,11 +110,11 @@ async fn timeout_and_drain<T>(
     request: impl Future<Output = T>,
 ) -> Result<T, Elapsed> {
     let mut request = std::pin::pin!(request);
-    let answered = timeout(limit, &mut request).await;
-    if answered.is_err() {
+    let result = timeout(limit, &mut request).await;
+    if result.is_err() {
         let _ = timeout(DRAIN_TIMEOUT, request).await;
     }
-    answered
+    result
 }
 
 /// Sends a request and returns its failure, if any.
@@ -131,20 +131,20 @@ async fn try_request(connection: &mut Connection, request: &[u8]) -> Option<Stri
 }
 
 /// The request loop of one connection, which is number `index` of `connection_count`.
-async fn client(
+async fn run_connection(
     connection: &mut Connection,
     next_request: &mut usize,
     requests: &[Vec<u8>],
     (index, connection_count): (usize, usize),
     begun: Instant,
-    length: Duration,
+    duration: Duration,
 ) -> Slice {
     let mut slice = Slice::default();
     // Resume near the previous position, within this connection's share of the requests.
     *next_request = *next_request / connection_count * connection_count + index;
     let mut sent_at = begun;
     let mut last_success_at = begun;
-    while sent_at.duration_since(begun) < length {
+    while sent_at.duration_since(begun) < duration {
         let Some(request) = requests.get(*next_request).or_else(|| requests.get(index)) else {
             break;
         };

@@ -17,9 +17,9 @@ pub use crate::compat::Recipe;
 const SUPERVISOR_SCRIPT: &str =
     r#"{ "$@" </dev/null; kill -TERM 0; } & cat >/dev/null; trap "" TERM; kill -TERM 0; wait"#;
 /// The time between SIGTERM and SIGKILL.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const TERMINATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many lines of a service's output an error shows.
-const LINES_MAX: usize = 10;
+const OUTPUT_LINES_MAX: usize = 10;
 
 /// How a service is started; `{port}` stands for the port that it is to listen on.
 #[derive(Clone, Debug, Deserialize)]
@@ -79,19 +79,19 @@ impl Process {
         self.child.id()
     }
 
-    /// Whether it has ended by itself.
+    /// Whether the process has exited.
     pub fn has_ended(&mut self) -> bool {
         !matches!(self.child.try_wait(), Ok(None))
     }
 
-    /// The last lines that it has printed.
+    /// The last lines of the service's standard output and standard error.
     pub fn output_tail(&mut self) -> String {
         let mut text = Vec::new();
         let _ = self.output.rewind();
         let _ = self.output.read_to_end(&mut text);
         let text = String::from_utf8_lossy(&text);
         let lines: Vec<&str> = text.lines().collect();
-        let from = lines.len().saturating_sub(LINES_MAX);
+        let from = lines.len().saturating_sub(OUTPUT_LINES_MAX);
         lines.get(from..).unwrap_or_default().join("\n")
     }
 
@@ -110,7 +110,7 @@ impl Drop for Process {
         // Closing its input makes the shell terminate the group.
         drop(self.child.stdin.take());
         let started = Instant::now();
-        while !self.has_ended() && started.elapsed() < TIMEOUT {
+        while !self.has_ended() && started.elapsed() < TERMINATION_TIMEOUT {
             std::thread::sleep(Duration::from_millis(5));
         }
         // Some processes of the group may have ignored SIGTERM.

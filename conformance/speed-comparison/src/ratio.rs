@@ -1,15 +1,16 @@
 //! The median throughput ratio of two services, from pairs of short consecutive measurements, with a confidence interval.
 //!
-//! Outside load slows both halves of a pair and cancels out of their ratio. The interval comes from the sign test, which needs
-//! neither an assumed distribution nor resampling. Existing crates for paired statistics assume normal differences, or measure
-//! functions and commands instead of services.
+//! Unrelated load on the machine slows both measurements of a pair, so it cancels out of their ratio. The interval comes from
+//! the sign test, which needs neither an assumed distribution nor resampling. Existing crates for paired statistics assume
+//! normally distributed differences, or measure functions and commands instead of services.
 
 use serde::{Deserialize, Serialize};
 
 /// The probability that the interval misses the true median.
 const SIGNIFICANCE: f64 = 0.05;
 
-/// The fewest pairs for a 95 % interval. The range of five misses the median with a probability of 1/16.
+/// The fewest pairs for a 95 % interval. With five, even the range from the smallest ratio to the largest misses the true
+/// median with a probability of 1/16.
 pub const PAIRS_MIN: usize = 6;
 
 /// A median ratio with its 95 % confidence interval.
@@ -17,9 +18,9 @@ pub const PAIRS_MIN: usize = 6;
 pub struct Ratio {
     /// The median.
     pub median: f64,
-    /// The lower end.
+    /// The lower bound of the interval.
     pub low: f64,
-    /// The upper end.
+    /// The upper bound of the interval.
     pub high: f64,
 }
 
@@ -52,7 +53,7 @@ impl Ratio {
         })
     }
 
-    /// Whether the interval is narrow: each end at most this share away from the median.
+    /// Whether the interval is narrow: each bound differs from the median by at most the fraction `share`.
     pub fn is_within(&self, share: f64) -> bool {
         let (low, high) = (self.low / self.median, self.high / self.median);
         low >= 1.0 - share && high <= 1.0 + share
@@ -101,19 +102,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_interval_is_that_of_the_sign_test() {
-        // Tables of the sign test: both ends may leave out 0 of 6, 1 of 10, 5 of 20, 9 of 30 ratios.
-        for (count, left_out) in [(6, 0), (8, 0), (9, 1), (10, 1), (20, 5), (30, 9)] {
-            let ratios = (0..count).map(|it| f64::from(it) + 1.0).collect();
+    fn the_interval_matches_sign_test_tables() {
+        // From published sign test tables: the number of ratios, and how many of them the interval excludes at each end.
+        for (count, excluded_per_end) in [(6, 0), (8, 0), (9, 1), (10, 1), (20, 5), (30, 9)] {
+            let ratios = (0..count).map(|index| f64::from(index) + 1.0).collect();
             let ratio = Ratio::of(ratios).unwrap();
-            assert_eq!(ratio.low, f64::from(left_out) + 1.0, "{count}");
-            assert_eq!(ratio.high, f64::from(count - left_out), "{count}");
+            assert_eq!(ratio.low, f64::from(excluded_per_end) + 1.0, "{count}");
+            assert_eq!(ratio.high, f64::from(count - excluded_per_end), "{count}");
             assert_eq!(ratio.median, f64::from(count + 1) / 2.0);
         }
     }
 
     #[test]
-    fn few_ratios_have_no_interval() {
+    fn too_few_finite_ratios_give_no_interval() {
         assert_eq!(Ratio::of(vec![1.0; PAIRS_MIN - 1]), None);
         assert_eq!(Ratio::of(vec![f64::NAN; PAIRS_MIN]), None);
     }

@@ -15,25 +15,25 @@ pub const VERSION: u32 = 1;
 pub struct Report {
     /// The version of this format.
     pub version: u32,
-    /// The program that measured.
+    /// The program that made the measurements.
     pub tool: String,
-    /// The day, such as `2026-12-22`.
+    /// The date of the measurement, such as `2026-12-22`.
     pub day: String,
     /// The command that repeats the measurement.
     pub command: String,
     /// The CPU model, the number of cores and the operating system.
     pub hardware: String,
-    /// How long it took, in seconds.
+    /// The duration of the whole comparison, in seconds.
     pub took_s: f64,
     /// The load generator's CPU usage, in percent of one core.
     pub load_cpu_pct: Option<f64>,
     /// The CPU usage of unrelated processes, in percent of all cores. Known only if the benchmark started all services.
     pub others_cpu_pct: Option<f64>,
-    /// The services; the others are compared with the first.
+    /// The services. The first is the baseline with which the others are compared.
     pub services: Vec<ServiceSummary>,
-    /// Operations under load.
+    /// Throughput and latency, for each operation and number of connections.
     pub rows: Vec<Row>,
-    /// Backups, restores and exports by size.
+    /// The durations of backups, restores and exports at growing sizes.
     pub curves: Vec<Curve>,
 }
 
@@ -51,7 +51,7 @@ pub struct ServiceSummary {
 /// Resident memory.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Memory {
-    /// The items that the service held.
+    /// The number of items that the service held after the tables were filled.
     pub items: usize,
     /// Before the tables were filled, in megabytes.
     pub empty_mb: f64,
@@ -62,13 +62,13 @@ pub struct Memory {
 /// One operation at one number of connections.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Row {
-    /// The operation.
+    /// The name of the measured operation.
     pub work: String,
     /// Concurrent connections.
     pub connections: usize,
     /// The throughput ratio between repeated measurements of the first service. Smaller differences are not significant.
     pub noise: Option<Ratio>,
-    /// One for each service.
+    /// Each service's measurements, in the order of [`Report::services`].
     pub cells: Vec<Cell>,
 }
 
@@ -96,24 +96,24 @@ pub struct Cell {
 /// The durations of one operation at growing sizes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Curve {
-    /// The operation.
+    /// The name of the measured operation.
     pub work: String,
     /// What the size counts, such as `items`: the label of the x axis.
     pub axis: String,
-    /// From small to large.
+    /// The measurements, by increasing size.
     pub points: Vec<Point>,
 }
 
 /// The duration of an operation at one size, on each service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Point {
-    /// The size.
+    /// The size, in the unit that [`Curve::axis`] names.
     pub size: usize,
-    /// One for each service.
+    /// Each service's duration, in the order of [`Report::services`].
     pub cells: Vec<Duration>,
 }
 
-/// How long a service took.
+/// How long one service took for a backup, restore or export, or why that is unknown.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Duration {
     /// The median, in milliseconds.
@@ -123,14 +123,14 @@ pub struct Duration {
 }
 
 impl Report {
-    /// The file of `--json`.
+    /// Serialises the report, as `--json` writes it.
     pub fn json(&self) -> String {
         let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
         text.push('\n');
         text
     }
 
-    /// Reads such a file.
+    /// Parses the output of [`Self::json`].
     ///
     /// # Errors
     /// The text is not a report, or has a later version.

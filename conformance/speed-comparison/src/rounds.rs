@@ -9,12 +9,13 @@ use crate::report::{Cell, Row};
 use crate::wire;
 use crate::work::Workload;
 
-/// The length of a slice: one service's turn under load. Short slices keep the machine's conditions similar within a round.
+/// The length of a slice: one service's turn under load. In a round, every service has a turn. Short slices keep the
+/// machine's conditions similar within a round.
 const SLICE: Duration = Duration::from_millis(200);
-/// Unmeasured load that warms up JIT compilers.
+/// The duration of the unmeasured load that warms up JIT compilers.
 const WARM_UP: Duration = Duration::from_millis(300);
 /// Extra time for completing the minimum number of rounds.
-const GRACE: Duration = Duration::from_secs(10);
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Measuring stops when both ends of every interval are within this fraction of the median.
 const RELATIVE_WIDTH_MAX: f64 = 0.05;
 
@@ -80,20 +81,21 @@ impl Samples {
 /// Measures until `deadline`, which the minimum number of rounds may exceed slightly.
 pub async fn measure(
     participants: &mut [Participant],
-    work: &Workload,
+    workload: &Workload,
     connections: usize,
     deadline: Instant,
 ) -> Row {
     let mut all_samples = Vec::new();
     for participant in participants.iter_mut() {
-        all_samples.push(prepare(participant, work, connections).await);
+        all_samples.push(prepare(participant, workload, connections).await);
     }
-    let mut noise = Vec::new();
+    let mut noise_ratios = Vec::new();
     let mut rounds = 0;
-    // A very slow service gets no interval instead of using up all the time.
-    let hard_deadline = deadline.max(Instant::now()) + GRACE;
+    // With a very slow service, stop before there are enough rounds for a confidence interval rather than use up all the time.
+    let hard_deadline = deadline.max(Instant::now()) + GRACE_PERIOD;
     while Instant::now() < hard_deadline
-        && (rounds < PAIRS_MIN || (Instant::now() < deadline && !are_precise(&all_samples, &noise)))
+        && (rounds < PAIRS_MIN
+            || (Instant::now() < deadline && !are_precise(&all_samples, &noise_ratios)))
     {
         rounds += 1;
         let mut baseline_per_s = None;
@@ -103,7 +105,7 @@ pub async fn measure(
             }
             let slice = run_slice(participant, samples, connections).await;
             if slice.is_stuck {
-                participant.overloaded.insert(work.name, connections);
+                participant.overloaded.insert(workload.name, connections);
             }
             let per_s = slice.per_s;
             samples.add(slice);
@@ -111,7 +113,7 @@ pub async fn measure(
                 None => {
                     // The first service runs twice: its ratio to itself is the noise.
                     let second_slice = run_slice(participant, samples, connections).await;
-                    noise.push(second_slice.per_s / per_s);
+                    noise_ratios.push(second_slice.per_s / per_s);
                     baseline_per_s = Some(f64::midpoint(per_s, second_slice.per_s));
                     samples.add(second_slice);
                 }
@@ -122,7 +124,7 @@ pub async fn measure(
             break;
         }
     }
-    let noise = Ratio::of(noise);
+    let noise = Ratio::of(noise_ratios);
     // Without the first service there is nothing to compare with.
     let has_baseline = all_samples
         .first()
@@ -134,7 +136,7 @@ pub async fn measure(
         samples.into_cell(noise.as_ref())
     });
     Row {
-        work: work.name.to_owned(),
+        work: workload.name.to_owned(),
         connections,
         cells: cells.collect(),
         noise,
@@ -142,46 +144,55 @@ pub async fn measure(
 }
 
 /// Whether all confidence intervals are narrow enough to stop measuring.
-fn are_precise(all_samples: &[Samples], noise: &[f64]) -> bool {
+fn are_precise(all_samples: &[Samples], noise_ratios: &[f64]) -> bool {
     let ratios = all_samples
         .iter()
         .filter(|samples| !samples.ratios.is_empty());
     let ratios = ratios.map(|samples| samples.ratios.clone());
     ratios
-        .chain([noise.to_vec()])
+        .chain([noise_ratios.to_vec()])
         .all(|ratios| Ratio::of(ratios).is_some_and(|ratio| ratio.is_within(RELATIVE_WIDTH_MAX)))
 }
 
 /// Builds the requests, checks that the service supports the operation, and warms it up.
-async fn prepare(participant: &mut Participant, work: &Workload, connections: usize) -> Samples {
+async fn prepare(
+    participant: &mut Participant,
+    workload: &Workload,
+    connections: usize,
+) -> Samples {
     let mut samples = Samples::default();
-    // More connections would only queue more work than can be drained.
+    // A service that timed out with fewer connections would only build up a backlog that it cannot finish in time.
     if participant
         .overloaded
-        .get(work.name)
-        .is_some_and(|overloaded_at| *overloaded_at < connections)
+        .get(workload.name)
+        .is_some_and(|timed_out_at_connections| *timed_out_at_connections < connections)
     {
         samples.excluded = Some("too slow with fewer connections".to_owned());
         return samples;
     }
     // Both tables hold 10,000 items. Only the one named "10000" has point-in-time recovery enabled.
-    let table = participant.table(if work.recovers { "10000" } else { "items" });
+    let table = participant.table(if workload.recovers { "10000" } else { "items" });
     let host = participant.service.host();
-    let bodies = work.bodies(&table);
+    let bodies = workload.bodies(&table);
     if let Some(body) = bodies.first() {
-        let request = wire::operation(&host, work.operation, body);
-        if let Err(failure) = participant.caller.succeed(work.operation, &request).await {
+        let request = wire::operation(&host, workload.operation, body);
+        if let Err(failure) = participant
+            .caller
+            .succeed(workload.operation, &request)
+            .await
+        {
             samples.excluded = Some(failure.to_string());
             return samples;
         }
     }
-    if work.recovers && !participant.recovers {
+    // The workload needs point-in-time recovery, but the service did not enable it.
+    if workload.recovers && !participant.recovers {
         samples.excluded = Some("no recovery".to_owned());
         return samples;
     }
     let requests = bodies
         .iter()
-        .map(|body| wire::operation(&host, work.operation, body));
+        .map(|body| wire::operation(&host, workload.operation, body));
     samples.requests = requests.collect();
     let warm_up = load::run(
         &participant.service,
@@ -192,7 +203,7 @@ async fn prepare(participant: &mut Participant, work: &Workload, connections: us
     );
     let warm_up = warm_up.await;
     if warm_up.is_stuck {
-        participant.overloaded.insert(work.name, connections);
+        participant.overloaded.insert(workload.name, connections);
         samples.excluded = warm_up.failure;
     }
     samples

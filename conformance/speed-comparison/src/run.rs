@@ -15,7 +15,7 @@ use crate::work::{self, Workload};
 #[allow(deprecated)]
 pub use crate::compat::Found;
 
-/// Sizes of the tables that are backed up, restored and exported.
+/// The item counts of the tables that are backed up, restored and exported.
 const SIZES: [usize; 3] = [1_000, 10_000, 100_000];
 /// The numbers of versions per item at which point-in-time restores are timed.
 const VERSIONS: [usize; 3] = [1, 10, 50];
@@ -23,14 +23,16 @@ const VERSIONS: [usize; 3] = [1, 10, 50];
 const OVERWRITTEN_TABLE: &str = "1000";
 /// How many times each backup, restore and export is timed.
 const REPETITIONS: usize = 3;
-/// Slower operations are timed only once.
+/// An operation that takes this long or longer is not repeated.
 const REPEAT_BELOW_MS: f64 = 1_000.0;
-/// The shares of the time budget for filling tables, and for backups, restores and exports.
+/// The share of the time budget for filling tables.
 const FILL_SHARE: f64 = 0.35;
+/// The share of the time budget for backups, restores and exports.
 const BACKUP_SHARE: f64 = 0.25;
 /// Timeout for filling a small table.
 const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
-/// Advances the reference server's clock after filling, because the latest restorable time lags by some minutes.
+/// The request body that advances the clock of Lookback's own server. It is sent after the tables are filled, because the
+/// latest restorable time lags by some minutes.
 const ADVANCE_CLOCK: &[u8] = br#"{"advance_s":600}"#;
 
 /// The scope of a comparison.
@@ -49,7 +51,7 @@ pub struct Plan {
 pub struct Measurements {
     /// The name, startup time and memory of each service.
     pub subjects: Vec<ServiceSummary>,
-    /// Operations under load.
+    /// Throughput and latency, for each operation and number of connections.
     pub rows: Vec<Row>,
     /// The durations of backups, restores and exports at growing sizes.
     pub curves: Vec<Curve>,
@@ -66,13 +68,16 @@ impl Plan {
         self.only.is_empty() || words.any(|word| name.contains(&word.to_ascii_lowercase()))
     }
 
+    /// Each selected workload, paired with each number of connections.
     fn workloads(&self) -> Vec<(Workload, usize)> {
-        let workloads = work::ALL.iter().filter(|work| self.selects(work.name));
+        let workloads = work::ALL
+            .iter()
+            .filter(|workload| self.selects(workload.name));
         workloads
-            .flat_map(|work| {
+            .flat_map(|workload| {
                 self.connections
                     .iter()
-                    .map(|connections| (*work, *connections))
+                    .map(|connections| (*workload, *connections))
             })
             .collect()
     }
@@ -99,7 +104,7 @@ pub async fn compare(
         .map(|service| Participant::new(service, &prefix))
         .collect();
     let mut measurements = Measurements::default();
-    // Unused time of both phases goes to the throughput phase.
+    // Time left over from filling and from backups, restores and exports goes to the throughput measurements.
     let fill_deadline = begun + plan.limit.mul_f64(FILL_SHARE);
     let backup_deadline = fill_deadline + plan.limit.mul_f64(BACKUP_SHARE);
     measurements.subjects = fill(&mut participants, fill_deadline, progress).await;
@@ -112,6 +117,7 @@ pub async fn compare(
             progress,
         )
         .await;
+        // `Rewind` is a point-in-time restore.
         if backup_operations.contains(&Kind::Rewind) {
             measurements
                 .curves
@@ -120,19 +126,19 @@ pub async fn compare(
     }
     let meter = CpuMeter::start(&participants);
     let workloads = plan.workloads();
-    for (index, (work, connections)) in workloads.iter().enumerate() {
+    for (index, (workload, connections)) in workloads.iter().enumerate() {
         progress(&format!(
             "{}, {connections} connections ({} of {})",
-            work.name,
+            workload.name,
             index + 1,
             workloads.len()
         ));
         let now = Instant::now();
         let remaining = (begun + plan.limit).saturating_duration_since(now);
-        let share = remaining / u32::try_from(workloads.len() - index).unwrap_or(1);
-        measurements
-            .rows
-            .push(rounds::measure(&mut participants, work, *connections, now + share).await);
+        let time_budget = remaining / u32::try_from(workloads.len() - index).unwrap_or(1);
+        measurements.rows.push(
+            rounds::measure(&mut participants, workload, *connections, now + time_budget).await,
+        );
     }
     (measurements.load_cpu_pct, measurements.others_cpu_pct) = meter.read(&participants);
     for participant in &mut participants {
@@ -144,15 +150,15 @@ pub async fn compare(
 /// Fills the tables, and measures memory before any other operation affects it.
 async fn fill(
     participants: &mut [Participant],
-    until: Instant,
+    deadline: Instant,
     progress: &mut dyn FnMut(&str),
 ) -> Vec<ServiceSummary> {
     let mut summaries = Vec::new();
     let count = participants.len();
     for (index, participant) in participants.iter_mut().enumerate() {
         progress(&format!("{}: filling tables", participant.service.name));
-        let empty = participant.service.memory_bytes();
-        let remaining = until.saturating_duration_since(Instant::now());
+        let empty_bytes = participant.service.memory_bytes();
+        let remaining = deadline.saturating_duration_since(Instant::now());
         let limit = remaining / u32::try_from(count - index + 1).unwrap_or(1);
         let mut item_count = 0;
         // Small tables ignore the time budget, because all services must serve the same items.
@@ -177,13 +183,14 @@ async fn fill(
                 0
             });
             item_count += items;
+            // The table "items" is only for throughput measurements. The others are named after their sizes.
             if name != "items" {
                 participant.sizes.insert(size, items);
             }
         }
         let mb = |bytes: u64| bytes as f64 / 1e6;
-        let filled = participant.service.memory_bytes();
-        let memory = empty.zip(filled).map(|(empty, filled)| Memory {
+        let filled_bytes = participant.service.memory_bytes();
+        let memory = empty_bytes.zip(filled_bytes).map(|(empty, filled)| Memory {
             items: item_count,
             empty_mb: mb(empty),
             filled_mb: mb(filled),
@@ -213,7 +220,7 @@ async fn fill(
 async fn measure_by_size(
     participants: &mut [Participant],
     backup_operations: &[Kind],
-    until: Instant,
+    deadline: Instant,
     progress: &mut dyn FnMut(&str),
 ) -> Vec<Curve> {
     let mut curves = Vec::new();
@@ -221,7 +228,7 @@ async fn measure_by_size(
         let mut points = Vec::new();
         for size in SIZES {
             progress(&format!("{} of {size} items", kind.name()));
-            let cells = measure_interleaved(participants, *kind, size, until).await;
+            let cells = measure_interleaved(participants, *kind, size, deadline).await;
             points.push(Point { size, cells });
         }
         curves.push(Curve {
@@ -236,7 +243,7 @@ async fn measure_by_size(
 /// Times point-in-time restores of one table whose items are overwritten more and more often.
 async fn measure_by_versions(
     participants: &mut [Participant],
-    until: Instant,
+    deadline: Instant,
     progress: &mut dyn FnMut(&str),
 ) -> Curve {
     let size = SIZES.first().copied().unwrap_or_default();
@@ -251,9 +258,9 @@ async fn measure_by_versions(
             .filter(|participant| participant.recovers)
         {
             for version in versions_written..versions {
-                let rest = until.saturating_duration_since(Instant::now());
+                let remaining = deadline.saturating_duration_since(Instant::now());
                 let items = participant
-                    .fill(OVERWRITTEN_TABLE, (0, size), version, rest)
+                    .fill(OVERWRITTEN_TABLE, (0, size), version, remaining)
                     .await;
                 if !items.is_ok_and(|items| items == size) {
                     participant.sizes.remove(&size);
@@ -262,7 +269,7 @@ async fn measure_by_versions(
             }
         }
         versions_written = versions;
-        let cells = measure_interleaved(participants, Kind::Rewind, size, until).await;
+        let cells = measure_interleaved(participants, Kind::Rewind, size, deadline).await;
         points.push(Point {
             size: versions,
             cells,
@@ -275,12 +282,12 @@ async fn measure_by_versions(
     }
 }
 
-/// Times one operation on each service. The services take turns, so that outside load affects them alike.
+/// Times one operation on each service. The services take turns, so that unrelated load affects them alike.
 async fn measure_interleaved(
     participants: &mut [Participant],
     kind: Kind,
     size: usize,
-    until: Instant,
+    deadline: Instant,
 ) -> Vec<crate::report::Duration> {
     let mut attempts = vec![Vec::new(); participants.len()];
     for _ in 0..REPETITIONS {
@@ -292,7 +299,7 @@ async fn measure_interleaved(
             };
             // The smallest size is tried once even after the deadline.
             let is_late =
-                Instant::now() > until && !(attempts.is_empty() && SIZES.first() == Some(&size));
+                Instant::now() > deadline && !(attempts.is_empty() && SIZES.first() == Some(&size));
             if !attempts
                 .last()
                 .is_none_or(|last| is_repeatable(last) && !is_late)
@@ -331,21 +338,24 @@ impl CpuMeter {
         }
     }
 
-    /// The usage since the snapshot: the load generator's in percent of one core, unrelated processes' in percent of all.
+    /// The usage since the snapshot: the load generator's in percent of one core, and that of unrelated processes in
+    /// percent of all cores.
     fn read(&self, participants: &[Participant]) -> (Option<f64>, Option<f64>) {
         let now = Self::start(participants);
         let took_ms = self.begun.elapsed().as_secs_f64() * 1e3;
-        let since = |after: Option<u64>, before: Option<u64>| Some(after? as f64 - before? as f64);
-        let load_generator = since(now.load_generator_ms, self.load_generator_ms);
-        let others = || {
-            let services = since(now.services_ms, self.services_ms)?;
-            let others = since(now.machine_ms, self.machine_ms)? - services - load_generator?;
+        let delta_ms =
+            |after: Option<u64>, before: Option<u64>| Some(after? as f64 - before? as f64);
+        let load_generator = delta_ms(now.load_generator_ms, self.load_generator_ms);
+        let unrelated_pct = || {
+            let services = delta_ms(now.services_ms, self.services_ms)?;
+            let unrelated_ms =
+                delta_ms(now.machine_ms, self.machine_ms)? - services - load_generator?;
             let processors = std::thread::available_parallelism().map_or(1, usize::from);
-            Some(others.max(0.0) * 100.0 / took_ms / processors as f64)
+            Some(unrelated_ms.max(0.0) * 100.0 / took_ms / processors as f64)
         };
         (
             load_generator.map(|load_generator| load_generator * 100.0 / took_ms),
-            others(),
+            unrelated_pct(),
         )
     }
 }

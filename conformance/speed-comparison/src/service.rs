@@ -34,21 +34,25 @@ impl Service {
     /// # Errors
     /// The URL is not plain HTTP, or the service does not respond.
     pub async fn at(url: &str) -> Result<Self, CommandError> {
-        let error_with = |why: &str| CommandError(format!("--endpoint {url}: {why}"));
-        let rest = url.strip_prefix("http://").ok_or_else(|| {
+        let error_with = |reason: &str| CommandError(format!("--endpoint {url}: {reason}"));
+        let after_scheme = url.strip_prefix("http://").ok_or_else(|| {
             error_with("give an address of plain HTTP, such as http://127.0.0.1:8000")
         })?;
-        let host = rest.trim_end_matches('/');
-        let full = match host.contains(':') {
+        let host = after_scheme.trim_end_matches('/');
+        let host_and_port = match host.contains(':') {
             true => host.to_owned(),
             false => format!("{host}:80"),
         };
-        let found: Vec<SocketAddr> = full.to_socket_addrs().into_iter().flatten().collect();
+        let addresses: Vec<SocketAddr> = host_and_port
+            .to_socket_addrs()
+            .into_iter()
+            .flatten()
+            .collect();
         // `localhost` has two addresses, and most services listen on IPv4.
-        let address = found
+        let address = addresses
             .iter()
             .find(|address| address.is_ipv4())
-            .or(found.first())
+            .or(addresses.first())
             .copied();
         let address = address.ok_or_else(|| error_with("no such host, or no port behind it"))?;
         let service = Self {
@@ -68,13 +72,13 @@ impl Service {
     /// Starts a service repeatedly on a free port to time its startup, and keeps the last instance.
     ///
     /// # Errors
-    /// It does not start, or does not answer.
+    /// The service does not start, or does not answer.
     pub async fn start(spec: &LaunchSpec, times: usize) -> Result<Self, CommandError> {
-        let error_with = |why: String| CommandError(format!("{}: {why}", spec.name));
+        let error_with = |reason: String| CommandError(format!("{}: {reason}", spec.name));
         let mut took_ms = Vec::new();
-        let mut started = None;
+        let mut last_instance = None;
         for _ in 0..times.max(1) {
-            drop(started.take());
+            drop(last_instance.take());
             let port = free_port().map_err(|error| error_with(format!("no free port: {error}")))?;
             let begun = Instant::now();
             let process = Process::start(spec, port)
@@ -87,9 +91,9 @@ impl Service {
             };
             while service.probe().await.is_err() {
                 let process = service.process.as_mut();
-                let ended = process
+                let has_failed = process
                     .is_some_and(|process| process.has_ended() || begun.elapsed() > START_TIMEOUT);
-                if ended {
+                if has_failed {
                     let output_tail = service.process.as_mut().map(Process::output_tail);
                     return Err(error_with(format!(
                         "did not answer on port {port}; it printed:\n{}",
@@ -99,10 +103,10 @@ impl Service {
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
             took_ms.push(begun.elapsed().as_secs_f64() * 1e3);
-            started = Some(service);
+            last_instance = Some(service);
         }
         took_ms.sort_by(f64::total_cmp);
-        let mut service = started.ok_or_else(|| error_with("was not started".to_owned()))?;
+        let mut service = last_instance.ok_or_else(|| error_with("was not started".to_owned()))?;
         service.start_ms = median(&took_ms);
         Ok(service)
     }

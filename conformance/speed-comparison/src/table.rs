@@ -76,7 +76,7 @@ pub fn markdown(report: &Report) -> String {
     text
 }
 
-/// Describes the date, command, hardware and background load.
+/// Describes the conditions of the measurement: its date, command, hardware and background load.
 pub fn measured(report: &Report) -> String {
     let percent = |share: Option<f64>| {
         share.map_or("an unknown share".to_owned(), |share| {
@@ -106,8 +106,8 @@ pub fn headline(report: &Report) -> String {
         .filter(|curve| curve.work == Kind::Restore.name())
         .filter_map(|curve| curve.points.last())
         .collect();
-    let names = ["PutItem", "GetItem"];
-    let rows: Vec<_> = names
+    let operations = ["PutItem", "GetItem"];
+    let rows: Vec<_> = operations
         .iter()
         .filter_map(|name| rows.iter().find(|row| row.work == *name))
         .collect();
@@ -153,12 +153,12 @@ pub fn headline(report: &Report) -> String {
     section.markdown()
 }
 
-fn names(report: &Report) -> impl Iterator<Item = String> {
+fn service_names(report: &Report) -> impl Iterator<Item = String> {
     report.services.iter().map(|service| service.name.clone())
 }
 
 fn throughput(report: &Report) -> Section {
-    let first = names(report).next().unwrap_or_default();
+    let baseline = service_names(report).next().unwrap_or_default();
     let mut section = per_workload_section(report, "Throughput", "", &|cell| {
         let Some(ratio) = cell.ratio else {
             return Some(format!("{}/s", format_thousands(cell.per_s)));
@@ -174,12 +174,13 @@ fn throughput(report: &Report) -> Section {
         })
     });
     section.about = format!(
-        "Requests per second of {first}, and each other service's ratio to that, with its 95 % confidence interval. \
-         A ratio within the variation of {first} itself shows no difference."
+        "Requests per second of {baseline}, and each other service's ratio to that, with its 95 % confidence interval. \
+         A ratio within the variation of {baseline} itself shows no difference."
     );
     section
 }
 
+/// A table with one row per operation and number of connections, and one column per service.
 fn per_workload_section(
     report: &Report,
     title: &str,
@@ -192,8 +193,8 @@ fn per_workload_section(
                 .or_else(|| format_cell(cell))
                 .unwrap_or_default();
             match cell.failed_pct {
-                failed if failed >= 0.1 && cell.per_s > 0.0 => {
-                    format!("{text}, {failed:.1} % failed")
+                failed_pct if failed_pct >= 0.1 && cell.per_s > 0.0 => {
+                    format!("{text}, {failed_pct:.1} % failed")
                 }
                 _ => text,
             }
@@ -206,8 +207,8 @@ fn per_workload_section(
     Section {
         title: title.to_owned(),
         about: about.to_owned(),
-        head: head.chain(names(report)).collect(),
-        // Omit rows without any value.
+        head: head.chain(service_names(report)).collect(),
+        // Omit rows that are empty apart from their two label cells.
         rows: rows
             .filter(|row| row.iter().skip(2).any(|cell| !cell.is_empty()))
             .collect(),
@@ -235,7 +236,7 @@ fn duration_section(report: &Report) -> Section {
         about: "From the request until the backup is AVAILABLE, the table ACTIVE, the export COMPLETED and its files are there: \
                 the median of three."
             .to_owned(),
-        head: head.chain(names(report)).collect(),
+        head: head.chain(service_names(report)).collect(),
         rows: rows.collect(),
     }
 }
@@ -294,7 +295,10 @@ fn startup_and_memory(report: &Report) -> Section {
         title: "Start and memory".to_owned(),
         about: "The median of three starts; resident memory of all processes of a service."
             .to_owned(),
-        head: [String::new()].into_iter().chain(names(report)).collect(),
+        head: [String::new()]
+            .into_iter()
+            .chain(service_names(report))
+            .collect(),
         rows,
     }
 }
@@ -305,7 +309,7 @@ fn failure_text(cell: &Cell) -> Option<String> {
     Some(escape_for_markdown(failure))
 }
 
-/// Makes a service's text safe for a Markdown cell.
+/// Makes a service's error message safe for a Markdown cell.
 fn escape_for_markdown(text: &str) -> String {
     text.replace('|', "/").replace('<', "‹").replace('>', "›")
 }

@@ -12,7 +12,7 @@ mod linux {
 
     use super::CpuMs;
 
-    /// Adds up a process and all that it has started: processor time and resident bytes.
+    /// Adds the CPU time of a process and its descendants to `sum.0`, and their resident bytes to `sum.1`.
     fn add_process_tree(process: &Process, sum: &mut (CpuMs, u64)) {
         if let Ok(stat) = process.stat() {
             sum.0 += (stat.utime + stat.stime) * 1_000 / procfs::ticks_per_second().max(1);
@@ -34,8 +34,8 @@ mod linux {
     pub fn service_usage(shell: u32) -> Option<(CpuMs, u64)> {
         let shell = Process::new(shell.cast_signed()).ok()?;
         let mut sum = (0, 0);
-        for shell in children(&shell) {
-            for service in children(&shell) {
+        for subshell in children(&shell) {
+            for service in children(&subshell) {
                 add_process_tree(&service, &mut sum);
             }
         }
@@ -90,12 +90,12 @@ pub fn own_cpu_ms() -> Option<CpuMs> {
     this_process::cpu_ms()
 }
 
-/// Processor time of everything on this machine.
+/// The total processor time of all processes on this machine.
 pub fn machine_cpu_ms() -> Option<CpuMs> {
     linux::machine_busy_ms()
 }
 
-/// The machine in a few words: its processor and how many of them there are.
+/// Describes the machine: its CPU model, number of processors and operating system.
 pub fn hardware() -> String {
     let count = std::thread::available_parallelism().map_or(1, usize::from);
     let name = linux::cpu_model().unwrap_or_else(|| std::env::consts::ARCH.to_owned());

@@ -1,6 +1,6 @@
 //! A minimal HTTP/1.1 client: requests are serialized in advance, and responses are only parsed far enough to find their end.
 //!
-//! A general HTTP client costs as much as a fast service, and would hide the difference between two of them.
+//! A general-purpose HTTP client uses as much CPU as a fast service, and would hide the difference between two such services.
 
 use std::io::{Error, ErrorKind, Result};
 use std::net::SocketAddr;
@@ -24,7 +24,7 @@ fn authorization(service: &str) -> String {
     )
 }
 
-/// A request of a DynamoDB operation.
+/// Serializes the HTTP request for the DynamoDB operation `name`.
 pub fn operation(host: &str, name: &str, body: &[u8]) -> Vec<u8> {
     let target = format!(
         "X-Amz-Target: DynamoDB_20120810.{name}\r\nContent-Type: application/x-amz-json-1.0\r\n"
@@ -32,7 +32,7 @@ pub fn operation(host: &str, name: &str, body: &[u8]) -> Vec<u8> {
     request("POST", "/", host, "dynamodb", &target, body)
 }
 
-/// An S3 request without a body.
+/// Serializes an S3 request without a body.
 pub fn s3_request(host: &str, method: &str, path: &str) -> Vec<u8> {
     request(
         method,
@@ -44,7 +44,8 @@ pub fn s3_request(host: &str, method: &str, path: &str) -> Vec<u8> {
     )
 }
 
-/// Any request. `extra_headers` consists of complete header lines.
+/// Serializes any request. `service` is the AWS service in the signature, and `extra_headers` consists of complete
+/// header lines.
 pub fn request(
     method: &str,
     path: &str,
@@ -74,7 +75,7 @@ enum Framing {
 /// The parsed status line and headers of a response.
 struct Head {
     status: u16,
-    /// The length of the status line and the headers.
+    /// The length of the status line and the headers, in bytes.
     bytes: usize,
     framing: Framing,
     /// Whether the service closes the connection after this response.
@@ -113,7 +114,7 @@ impl Connection {
             match self.exchange(request).await {
                 // The service closed the idle connection, so the request did not reach it.
                 Err(_) if self.buffer.is_empty() => {}
-                answered => return answered,
+                result => return result,
             }
         }
         let stream = TcpStream::connect(self.address).await?;
@@ -215,8 +216,8 @@ fn parse_head(bytes: &[u8]) -> Result<Option<Head>> {
         let found = headers.find(|header| header.name.eq_ignore_ascii_case(name));
         found.map(|header| header.value.trim_ascii())
     };
-    let header_is = |name: &str, word: &str| {
-        header(name).is_some_and(|value| value.eq_ignore_ascii_case(word.as_bytes()))
+    let header_is = |name: &str, expected: &str| {
+        header(name).is_some_and(|value| value.eq_ignore_ascii_case(expected.as_bytes()))
     };
     let length_header = header("content-length").and_then(|value| std::str::from_utf8(value).ok());
     let framing = if matches!(status, 100..200 | 204 | 304) {
@@ -229,6 +230,7 @@ fn parse_head(bytes: &[u8]) -> Result<Option<Head>> {
         Framing::UntilClosed
     };
     let closes = match response.version {
+        // HTTP/1.0 closes the connection by default.
         Some(0) => !header_is("connection", "keep-alive"),
         _ => header_is("connection", "close"),
     };

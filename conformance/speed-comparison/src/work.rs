@@ -10,7 +10,7 @@ pub use crate::compat::Work;
 
 /// The number of items in the table that is read and written.
 pub const ITEMS: usize = 10_000;
-/// Fixed, so that all services and all runs get the same requests.
+/// The random seed. It is fixed, so that all services and all runs get the same requests.
 const SEED: u128 = 19;
 /// The number of items in a Query page.
 const PAGE_ITEMS: usize = 25;
@@ -24,9 +24,9 @@ pub const BATCH: usize = 25;
 pub struct Workload {
     /// Its name in reports.
     pub name: &'static str,
-    /// The operation.
+    /// The DynamoDB operation, such as `PutItem`.
     pub operation: &'static str,
-    /// How many different requests there are: more than any number of connections, and a multiple of most.
+    /// The number of distinct requests. It exceeds any number of connections, and is divisible by the usual ones.
     requests: usize,
     /// Whether the table has point-in-time recovery on.
     pub recovers: bool,
@@ -104,22 +104,22 @@ pub fn fill(table: &str, from: usize, version: usize) -> Value {
     json!({"RequestItems": {table: puts}})
 }
 
-fn random_item(rng: &mut Rand64) -> usize {
+fn random_item_number(rng: &mut Rand64) -> usize {
     rng.rand_range(0..ITEMS as u64) as usize
 }
 
 fn put(rng: &mut Rand64, table: &str, number: usize) -> Value {
-    json!({"TableName": table, "Item": item(random_item(rng), number)})
+    json!({"TableName": table, "Item": item(random_item_number(rng), number)})
 }
 
 fn get(rng: &mut Rand64, table: &str, _: usize) -> Value {
-    json!({"TableName": table, "Key": key(random_item(rng))})
+    json!({"TableName": table, "Key": key(random_item_number(rng))})
 }
 
 fn update(rng: &mut Rand64, table: &str, number: usize) -> Value {
     json!({
         "TableName": table,
-        "Key": key(random_item(rng)),
+        "Key": key(random_item_number(rng)),
         "UpdateExpression": "SET #year = :year ADD Plays :one",
         "ExpressionAttributeNames": {"#year": "Year"},
         "ExpressionAttributeValues": {":year": {"N": (1_900 + number % 100).to_string()}, ":one": {"N": "1"}},
@@ -130,7 +130,7 @@ fn query(rng: &mut Rand64, table: &str, _: usize) -> Value {
     json!({
         "TableName": table,
         "KeyConditionExpression": "Album = :album",
-        "ExpressionAttributeValues": {":album": {"S": album(random_item(rng) / GROUP)}},
+        "ExpressionAttributeValues": {":album": {"S": album(random_item_number(rng) / GROUP)}},
         "Limit": PAGE_ITEMS,
     })
 }
@@ -156,30 +156,36 @@ mod tests {
 
     #[test]
     fn requests_are_the_same_for_every_service() {
-        for work in ALL {
-            assert_eq!(work.bodies("t"), work.bodies("t"), "{}", work.name);
+        for workload in ALL {
+            assert_eq!(
+                workload.bodies("t"),
+                workload.bodies("t"),
+                "{}",
+                workload.name
+            );
         }
     }
 
     #[test]
     fn writes_stay_within_the_table_and_transactions_do_not_overlap() {
-        let mut seen = BTreeSet::new();
+        let mut written_keys = BTreeSet::new();
         for body in ALL
             .iter()
-            .find(|work| work.operation == "TransactWriteItems")
+            .find(|workload| workload.operation == "TransactWriteItems")
             .unwrap()
             .bodies("t")
         {
             let body: Value = serde_json::from_slice(&body).unwrap();
             for put in body["TransactItems"].as_array().unwrap() {
-                assert!(seen.insert(
+                assert!(written_keys.insert(
                     put["Put"]["Item"]["Album"].to_string()
                         + &put["Put"]["Item"]["Track"].to_string()
                 ));
             }
         }
-        assert!(seen.len() <= ITEMS);
-        let last = ALL.iter().map(|work| work.requests).min().unwrap() * BATCH;
-        assert!(last <= ITEMS);
+        assert!(written_keys.len() <= ITEMS);
+        // The BatchWriteItem workload is the one with the fewest requests.
+        let batch_item_count = ALL.iter().map(|workload| workload.requests).min().unwrap() * BATCH;
+        assert!(batch_item_count <= ITEMS);
     }
 }

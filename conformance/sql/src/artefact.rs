@@ -26,7 +26,8 @@ pub use crate::compat::{Errand, errands, text_of};
 
 /// The first client id of backup and restore commands. The load uses lower ids.
 pub const FIRST_CLIENT: u32 = 1_000;
-/// The number of group ids reserved for each restore: one per database. Tables of a group must form one snapshot.
+/// The number of snapshot group ids reserved for each restore, one per database. Restored tables with the same group id must
+/// reflect the same instant.
 const GROUP_IDS_PER_RESTORE: u64 = 100;
 /// The wait after an interrupt, so that a server that just started can write the pid file that the `drop` command needs.
 const INTERRUPT_GRACE: Duration = Duration::from_millis(500);
@@ -34,11 +35,11 @@ const INTERRUPT_GRACE: Duration = Duration::from_millis(500);
 /// One scheduled backup and restore.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlannedRestore {
-    /// Its time as a fraction of the load's duration. 1 means after the last write.
+    /// When it starts, as a fraction of the load's duration. 1 means after the last write.
     pub at: f64,
-    /// Its number in the run.
+    /// Its sequence number in the run, from 1.
     pub number: u64,
-    /// Its index in [`Profile::artefacts`].
+    /// The kind of backup: the index of its commands in [`Profile::artefacts`].
     pub kind: usize,
 }
 
@@ -112,7 +113,8 @@ impl Driver {
         let _ = self.attempt(client, planned, at_us, time).await;
     }
 
-    /// Like [`Self::run`], but returns whether rows were recorded. It fails, and stops the run, only if the copy can harm its source.
+    /// Like [`Self::run`], but returns whether rows were recorded. Returns an error, and stops the run, if the restored copy
+    /// could harm the source database. Other failures are only recorded in `self.notes`.
     pub(crate) async fn attempt(
         &self,
         client: u32,
@@ -161,15 +163,15 @@ impl Driver {
         let is_in_place = self
             .contract
             .promise(&commands.kind)
-            .is_some_and(|it| it.in_place);
+            .is_some_and(|guarantees| guarantees.in_place);
         let outcome = if is_in_place {
             let _exclusive = self.alone.write().await;
             // Blocks the clients until the restored rows have been read.
             let _clients_blocked = time.lock_exclusively().await;
-            // It is not interrupted: the store would be left half restored.
+            // An in-place restore is never interrupted, because that would leave the database half restored.
             let outcome = self.take_and_restore(&job).await;
             if outcome.is_err() {
-                // What the store holds is unknown, so later calls could not be judged.
+                // The database's contents are now unknown, so later calls could not be checked.
                 time.stop();
             }
             Some(outcome)
@@ -199,7 +201,7 @@ impl Driver {
                 *notes.skipped.entry(error.to_string()).or_default() += 1;
             }
         }
-        // Any remainder is deleted with the run's folder.
+        // If this fails, the remaining files are deleted later with the run's folder.
         let _ = tokio::fs::remove_dir_all(&job.folder).await;
         result
     }
@@ -219,7 +221,7 @@ impl Driver {
             let uses_target_time = commands.take.is_none() && guarantees?.anchor == Anchor::Time;
             uses_target_time.then_some(job.target_us)
         });
-        let skips_isolation_check = guarantees.is_some_and(|it| it.in_place)
+        let skips_isolation_check = guarantees.is_some_and(|guarantees| guarantees.in_place)
             || job.folder.join(isolation::ISOLATED_MARKER).exists();
         let contents = self
             .store
@@ -228,6 +230,7 @@ impl Driver {
         let contents = contents.map_err(|failure| {
             failure.within(&format!("reading the result of {}", commands.kind))
         })?;
+        // `tied` is the set of rows that must all be restored to the same instant.
         let spans_all_databases =
             guarantees.is_some_and(|guarantees| guarantees.tied == Scope::Cluster);
         for (database, tables) in self.store.databases().into_iter().enumerate() {
@@ -279,13 +282,13 @@ impl Driver {
         }
     }
 
-    /// Notes a restore that was not started before the deadline.
+    /// Records an inconclusive check for a restore that was not started before the deadline.
     pub fn left_out(&self, planned: &PlannedRestore) {
         let kind = self
             .profile
             .artefacts
             .get(planned.kind)
-            .map_or("", |it| &it.kind);
+            .map_or("", |commands| &commands.kind);
         self.record_failure(&Failure::Inconclusive(format!(
             "{kind}: no time was left for it; raise --max-wait or lower times"
         )));
@@ -304,7 +307,7 @@ impl Driver {
         };
         let existing = counts
             .keys()
-            .find(|it| it.split(": ").next() == message.split(": ").next())
+            .find(|known_message| known_message.split(": ").next() == message.split(": ").next())
             .cloned();
         *counts.entry(existing.unwrap_or(message)).or_default() += 1;
     }
@@ -325,7 +328,9 @@ struct RestoreJob<'a> {
     shell: Shell,
     folder: PathBuf,
     client: u32,
+    /// The time to restore to, on the server's clock.
     target_us: i64,
+    /// The restore's sequence number in the run.
     number: u64,
 }
 
@@ -343,16 +348,17 @@ mod tests {
     fn restores_are_ordered_and_one_of_each_kind_follows_the_load() {
         let text = "about = 'x'\ncontract = 'x'\n[[artefact]]\nkind = 'a'\ntimes = 30\nrestore = ''\n[[artefact]]\nkind = 'b'\nrestore = ''\n";
         let profile = Profile::read(text, "x").unwrap();
-        let all = plan_restores(7, &profile);
-        assert_eq!(all, plan_restores(7, &profile));
-        assert_eq!(all.len(), 31);
+        let restores = plan_restores(7, &profile);
+        assert_eq!(restores, plan_restores(7, &profile));
+        assert_eq!(restores.len(), 31);
         assert!(
-            all.windows(2)
-                .all(|two| two[0].at <= two[1].at && two[0].number < two[1].number)
+            restores
+                .windows(2)
+                .all(|pair| pair[0].at <= pair[1].at && pair[0].number < pair[1].number)
         );
-        let last: Vec<usize> = all[29..].iter().map(|planned| planned.kind).collect();
-        assert_eq!(last, [0, 1]);
-        assert!(all[28].at < 1.0);
+        let last_kinds: Vec<usize> = restores[29..].iter().map(|planned| planned.kind).collect();
+        assert_eq!(last_kinds, [0, 1]);
+        assert!(restores[28].at < 1.0);
     }
 
     #[test]

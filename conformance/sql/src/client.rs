@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a client waits before it connects again.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 
-/// The condition of a write did not hold.
+/// The error name that the history records when the condition of a write did not hold.
 const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 
 /// Why a call failed.
@@ -39,7 +39,7 @@ impl From<Error> for CallError {
 
 /// Runs a client until `until_us`, or until the run stops.
 pub async fn run(
-    number: u32,
+    client_id: u32,
     mut generator: Calls,
     driver: &Driver,
     time: &Time,
@@ -66,7 +66,7 @@ pub async fn run(
             tokio::time::sleep(RECONNECT_PAUSE).await;
             continue;
         };
-        if !call(number, &operation, client, &store.names, recorder).await {
+        if !call(client_id, &operation, client, &store.names, recorder).await {
             // Closing the connection aborts a statement that is still running.
             *connection = None;
         }
@@ -76,9 +76,9 @@ pub async fn run(
 }
 
 /// Reads a whole table as one call.
-pub async fn scan(number: u32, client: &Client, table: &str, recorder: &Recorder) {
+pub async fn scan(client_id: u32, client: &Client, table: &str, recorder: &Recorder) {
     let request = json!({ "TableName": table, "ConsistentRead": true });
-    let id = recorder.call(number, "Scan", request.to_string().as_bytes());
+    let id = recorder.call(client_id, "Scan", request.to_string().as_bytes());
     recorder.returned(
         id,
         match rows(client, table).await {
@@ -95,16 +95,16 @@ pub async fn scan(number: u32, client: &Client, table: &str, recorder: &Recorder
 
 /// Runs and records one operation. Returns false if its outcome is uncertain.
 pub async fn call(
-    number: u32,
+    client_id: u32,
     operation: &Operation,
     client: &Client,
     table_names: &[String],
     recorder: &Recorder,
 ) -> bool {
     let (name, request) = operation.request(table_names);
-    let id = recorder.call(number, name, request.to_string().as_bytes());
-    let done = tokio::time::timeout(TIMEOUT, perform(operation, client, table_names)).await;
-    let outcome = match done {
+    let id = recorder.call(client_id, name, request.to_string().as_bytes());
+    let result = tokio::time::timeout(TIMEOUT, perform(operation, client, table_names)).await;
+    let outcome = match result {
         Ok(Ok(answer)) => CallOutcome::Answered(answer.to_string().into_bytes()),
         Ok(Err(CallError::Condition)) => {
             CallOutcome::Refused(CONDITION_FAILED.to_owned(), b"{}".to_vec())
@@ -129,10 +129,13 @@ fn error_outcome(error: &Error) -> CallOutcome {
 
 /// Whether the transaction was certainly rolled back. After a broken connection or a shutdown, it may have committed.
 fn is_certainly_rolled_back(code: &SqlState) -> bool {
+    // SQLSTATE classes: 40 transaction rollback, 22 data exception, 23 integrity constraint violation, 42 syntax or access.
     *code != SqlState::T_R_STATEMENT_COMPLETION_UNKNOWN
         && ["40", "22", "23", "42"].contains(&code.code().get(..2).unwrap_or_default())
 }
 
+/// Executes an operation as SQL, and returns the equivalent DynamoDB response. The columns are `k` (the key), `v` (a number)
+/// and `w` (the writer).
 async fn perform(
     operation: &Operation,
     client: &Client,
@@ -149,6 +152,7 @@ async fn perform(
             );
             require_row(client.execute_typed(&statement, &parameters(row)).await?)
         }
+        // Increments the row's number.
         Operation::Count(row_id, writer) => {
             let statement = format!(
                 "UPDATE {} SET v = v + 1, w = $2 WHERE k = $1 RETURNING v, w",
@@ -160,6 +164,7 @@ async fn perform(
             let found = found.ok_or(CallError::Condition)?;
             Ok(json!({ "Attributes": item(&row_id.key, &found) }))
         }
+        // Replaces the row only if its number is below `limit`.
         Operation::Claim(row_id, row, limit) => {
             let statement = format!(
                 "UPDATE {} SET v = $2, w = $3 WHERE k = $1 AND v < $4 RETURNING v",
@@ -175,13 +180,14 @@ async fn perform(
             require_row(client.execute_typed(&statement, &arguments).await?)
         }
         Operation::Delete(row_id) => {
-            match delete_present(client, name(row_id), &row_id.key).await {
+            match delete_existing(client, name(row_id), &row_id.key).await {
                 Err(CallError::Condition) => {
                     transaction(client, "BEGIN", delete(client, name(row_id), &row_id.key)).await
                 }
-                done => done,
+                result => result,
             }
         }
+        // Reads several rows from one snapshot.
         Operation::Look(row_ids) => {
             let begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
             let reading = async {
@@ -205,8 +211,9 @@ async fn perform(
                 false => "BEGIN",
             };
             let writing = async {
-                for (number, (row_id, row)) in rows.iter().enumerate() {
-                    if number == 1 && *held_us > 0 {
+                for (index, (row_id, row)) in rows.iter().enumerate() {
+                    // Keeps the transaction open after its first write, so that later transactions commit before it.
+                    if index == 1 && *held_us > 0 {
                         tokio::time::sleep(Duration::from_micros(*held_us)).await;
                     }
                     match row {
@@ -232,10 +239,10 @@ async fn transaction(
             client.batch_execute("COMMIT").await?;
             Ok(answer)
         }
-        Err(failed) => {
+        Err(error) => {
             // Report the first error. If ROLLBACK fails, the connection is gone, and the transaction with it.
             let _ = client.batch_execute("ROLLBACK").await;
-            Err(failed)
+            Err(error)
         }
     }
 }
@@ -260,9 +267,9 @@ async fn put(client: &Client, table: &str, row: &Row) -> Result<Value, CallError
 }
 
 /// Deletes within a transaction. A DELETE that finds no row locks nothing and logs nothing, so it is not the atomic write that
-/// the history records. Inserting the row first makes it one.
+/// the history records. Inserting a missing row before deleting it makes the deletion such a write.
 async fn delete(client: &Client, table: &str, key: &String) -> Result<Value, CallError> {
-    match delete_present(client, table, key).await {
+    match delete_existing(client, table, key).await {
         Err(CallError::Condition) => {
             let row = Row {
                 key: key.clone(),
@@ -270,13 +277,14 @@ async fn delete(client: &Client, table: &str, key: &String) -> Result<Value, Cal
                 writer: "deleted".to_owned(),
             };
             put(client, table, &row).await?;
-            delete_present(client, table, key).await
+            delete_existing(client, table, key).await
         }
-        done => done,
+        result => result,
     }
 }
 
-async fn delete_present(client: &Client, table: &str, key: &String) -> Result<Value, CallError> {
+/// Deletes a row. Fails with [`CallError::Condition`] if there is none.
+async fn delete_existing(client: &Client, table: &str, key: &String) -> Result<Value, CallError> {
     let statement = format!("DELETE FROM {table} WHERE k = $1");
     require_row(
         client
@@ -301,6 +309,7 @@ fn parameters(row: &Row) -> [(&(dyn ToSql + Sync), Type); 3] {
     ]
 }
 
+/// Converts a result row with the columns `v` and `w` to a DynamoDB item.
 fn item(key: &str, found: &ResultRow) -> Value {
     let row = Row {
         key: key.to_owned(),

@@ -23,8 +23,9 @@ const EXPORT_EVERY: u64 = 3;
 /// Runs one admin operation. The history shows its calls under one client id.
 pub(super) struct AdminClient<'a> {
     pub driver: &'a Driver,
+    /// The client id under which the history records the calls.
     pub client: u32,
-    /// The format in which its exports were requested.
+    /// The requested format of the operation's exports.
     pub format: Format,
 }
 
@@ -74,15 +75,16 @@ impl Admin for AdminClient<'_> {
         wanted: fn(&AdminResponse) -> bool,
     ) -> Result<AdminResponse, AdminError> {
         let body = serde_json::from_slice(&request_body(&request)).unwrap_or_default();
-        let deadline_us = self.visible_by_us();
-        let mut overdue_misses = 0;
+        let deadline_us = self.visibility_deadline_us();
+        let mut overdue_not_found_count = 0;
         let found = self.poll(request.operation().name(), &body, |answer| match answer {
             Ok(answer) => Some(parse_response(answer)).filter(wanted).map(Ok),
-            Err(reason) if reason.is_rejection("BackupNotFoundException") => {
-                // The first miss after the deadline may answer a request that was sent before it, so wait for a second.
-                overdue_misses += u32::from(self.caller.time.now_us() >= deadline_us);
-                let message = format!("an acknowledged backup is gone: {reason}");
-                (overdue_misses > 1).then_some(Err(AdminError::Violation(message)))
+            Err(error) if error.is_rejection("BackupNotFoundException") => {
+                // The first not-found response after the deadline may be to a request sent before the deadline, so only
+                // the second one counts.
+                overdue_not_found_count += u32::from(self.caller.time.now_us() >= deadline_us);
+                let message = format!("an acknowledged backup is gone: {error}");
+                (overdue_not_found_count > 1).then_some(Err(AdminError::Violation(message)))
             }
             Err(_) => None,
         });

@@ -33,11 +33,11 @@ impl AdminClient<'_> {
         };
         let reset_guard = source.begin_window_reset();
         let table_name = table.to_owned();
-        let deleted = self
+        let delete_result = self
             .with_retries(&DeleteTableInput { table_name }.into())
             .await;
-        let deleted = match deleted {
-            Ok(deleted) => Ok(deleted),
+        let delete_result = match delete_result {
+            Ok(response) => Ok(response),
             // An earlier attempt, whose response was lost, deleted the table at an unknown time.
             Err(failure @ AdminError::Skipped(_)) => Err(failure),
             // One of this run's restores is still reading the table.
@@ -59,14 +59,15 @@ impl AdminClient<'_> {
         }
         self.require(BACKUPS)?;
         self.require(SYSTEM_BACKUPS)?;
-        let answer = deleted.as_ref().ok().map(|(_, answer)| answer);
+        let answer = delete_result.as_ref().ok().map(|(_, answer)| answer);
         let table_id = answer.and_then(|answer| answer.at("/TableDescription/TableId"));
         let backup = self
             .system_backup(table, table_id, &earlier_backup_arns)
             .await?;
         earlier_backup_arns.extend(backup.arn.clone());
         drop(earlier_backup_arns);
-        let call = Some(deleted?.0);
+        // The history attributes the backup to the DeleteTable call. If that call's id is unknown, the restore is skipped.
+        let call = Some(delete_result?.0);
         until_available(self, backup.arn.as_deref().unwrap_or_default()).await?;
         restore(
             self,
@@ -77,7 +78,7 @@ impl AdminClient<'_> {
         .await
     }
 
-    /// Waits for the SYSTEM backup of this incarnation of a table.
+    /// Waits for the SYSTEM backup of the table that was just deleted, ignoring those of earlier tables with that name.
     async fn system_backup(
         &self,
         table: &str,
@@ -100,7 +101,7 @@ impl AdminClient<'_> {
         };
         let time = &self.caller.time;
         let pause = Duration::from_secs(if time.is_movable() { 15 } else { 1 });
-        let deadline_us = self.visible_by_us();
+        let deadline_us = self.visibility_deadline_us();
         loop {
             let is_overdue = time.now_us() >= deadline_us;
             if let Some(backup) = self
@@ -119,17 +120,18 @@ impl AdminClient<'_> {
         }
     }
 
+    /// Lists all SYSTEM backups of tables with this name.
     async fn system_backups(&self, table: &str) -> Result<Vec<Value>, AdminError> {
         let mut body = json!({ "TableName": table, "BackupType": "SYSTEM" });
-        let (mut all, mut cursors) = (Vec::new(), Cursors::new(PAGES_MAX));
+        let (mut backups, mut cursors) = (Vec::new(), Cursors::new(PAGES_MAX));
         loop {
             let answer = self.request_unrecorded("ListBackups", &body).await?;
             let listed = answer.at("/BackupSummaries").and_then(Value::as_array);
-            all.extend(listed.into_iter().flatten().cloned());
+            backups.extend(listed.into_iter().flatten().cloned());
             let next = cursors.follow(answer.at("/LastEvaluatedBackupArn"));
             match next.map_err(|reason| AdminError::endless("ListBackups", reason))? {
                 Some(arn) => set(&mut body, "ExclusiveStartBackupArn", arn),
-                None => return Ok(all),
+                None => return Ok(backups),
             }
         }
     }

@@ -3,7 +3,8 @@
 use lookback_runner::run::Answer;
 use lookback_traffic::Endless;
 
-/// Why an admin operation failed. Equal messages are counted together, so they contain no ids or times.
+/// Why a backup, restore, export or table deletion failed. Errors are counted by message, so messages must not contain ids
+/// or times.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum AdminError {
     #[error("the service does not offer {0}")]
@@ -63,7 +64,7 @@ impl AdminError {
     }
 }
 
-/// Turns an error response into an error.
+/// Returns a successful response unchanged, and converts any other into an [`AdminError`].
 pub(super) fn require_success(operation: &str, answer: Answer) -> Result<Answer, AdminError> {
     if answer.is_ok() {
         return Ok(answer);

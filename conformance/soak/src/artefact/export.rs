@@ -42,7 +42,8 @@ impl AdminClient<'_> {
         })
     }
 
-    /// Takes a random export: of the present, of a past time, or of a past time plus an incremental one.
+    /// Takes one of three exports at random: a full export of the current state, a full export of a past time, or a full
+    /// export of a past time followed by an incremental export from that time.
     pub(super) async fn export(
         &self,
         operation: AdminOperation,
@@ -50,6 +51,7 @@ impl AdminClient<'_> {
     ) -> Result<(), AdminError> {
         let request = self.export_request(table).await?;
         let (mut from_us, mut to_us) = (None, None);
+        // `draw` is the operation's random number. Its remainder modulo 3 selects the kind of export.
         if !operation.draw.is_multiple_of(3) {
             let begin_us = self.time_to_restore(operation, table).await?;
             from_us = Some(begin_us);
@@ -59,7 +61,7 @@ impl AdminClient<'_> {
             let is_incremental = self.caller.time.is_movable() && operation.draw % 3 == 2;
             to_us = is_incremental.then_some(begin_us + length_us);
         }
-        // `draw` is the operation's random number. Its low bits have chosen the kind and the time, so use a high bit.
+        // The low bits of the random number have already chosen the kind of export and its time, so use a high bit.
         let is_ion = (operation.draw >> 32) % 2 == 1 && self.require(ION).is_ok();
         let format = if is_ion {
             Format::Ion
@@ -70,8 +72,8 @@ impl AdminClient<'_> {
             .await
     }
 
-    /// Takes and records an export in this format. `period_us` holds its time (`None`: now) and, if an incremental
-    /// export follows, that one's end.
+    /// Takes and records a full export in this format. `period_us.0` is the time to export (`None`: now). If `period_us.1`
+    /// is set, an incremental export follows that covers the period between the two times.
     pub(super) async fn export_as(
         &self,
         format: Format,
@@ -109,7 +111,7 @@ impl AdminClient<'_> {
         let format = Format::from_name(&summary.output_format);
         let format = format.ok_or_else(|| corrupt_export(&"outputFormat is not known"))?;
         if format != self.format {
-            // Its items are still checked, but they prove nothing about the requested format.
+            // The export's items are still checked, but they prove nothing about the requested format.
             self.record_failure(Err(AdminError::Inconclusive(format!(
                 "an export in {} was written in {}; if the service has no Ion, add --lacks ion",
                 self.format.name(),

@@ -14,8 +14,8 @@ use super::{AdminClient, AdminError, Driver};
 use crate::client::call_all_pages;
 use crate::lacks::ION;
 
-/// Longer than the allowed deviation from the nominal time of a backup or export (CONSISTENCY-001, -005), so that a write
-/// this far from that time is clearly included or clearly excluded.
+/// The pause between writes and the time of a backup or export. It exceeds the allowed deviation from that time
+/// (CONSISTENCY-001, -005), so each write must definitely be included or definitely be excluded.
 const BOUNDARY_MARGIN: Duration = Duration::from_secs(120);
 /// How many calls fall into the period of the incremental export.
 const INCREMENTAL_EXPORT_CALLS: usize = 120;
@@ -66,12 +66,14 @@ impl Driver {
             self.record_failure(admin.write_and_export_period(table).await);
         }
         if !self.caller.time.is_stopped() {
+            // Deleting the first table (index 0) triggers its SYSTEM backup.
             self.record_failure(admin.delete(0, table).await);
         }
     }
 }
 
 impl AdminClient<'_> {
+    /// Scans a whole table with strongly consistent reads, and records the calls in the history.
     async fn scan_recorded(&self, table: &str) -> Result<(), AdminError> {
         let mut input = ScanInput {
             table_name: table.to_owned(),
@@ -92,8 +94,8 @@ impl AdminClient<'_> {
         Ok(())
     }
 
-    /// Sends further item operations, then takes a full export from before them and an incremental export that covers them,
-    /// in each format.
+    /// Sends more reads and writes. Then, in each format, takes a full export of the state before those calls and an
+    /// incremental export of the period that contains them.
     async fn write_and_export_period(&self, table: &str) -> Result<(), AdminError> {
         let request = self.export_request(table).await?;
         self.caller.time.sleep(BOUNDARY_MARGIN).await;

@@ -22,10 +22,11 @@ struct Window {
 /// The maximum age of a restore time that counts as recent.
 const RECENT_US: i64 = 15 * SECOND_US;
 
+/// The JSON pointer to the recovery status and window in a DescribeContinuousBackups response.
 const WINDOW_POINTER: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
 
 impl AdminClient<'_> {
-    /// Whether recovery is on.
+    /// Whether point-in-time recovery is enabled for the table.
     pub(super) async fn has_recovery(&self, table: &str) -> Result<bool, AdminError> {
         self.require(PITR)?;
         // Polled, because a new table is not visible to this call at once.
@@ -52,6 +53,7 @@ impl AdminClient<'_> {
                 ..PointInTimeRecoverySpecification::default()
             },
         };
+        // `done` sends and records the request, and fails unless it succeeds.
         self.done(request.into()).await.map(drop)
     }
 
@@ -121,8 +123,8 @@ impl AdminClient<'_> {
         let found = self.poll("DescribeContinuousBackups", &body, |answer| match answer {
             Ok(answer) => {
                 let bound_us = |name: &str| {
-                    let response = answer.at(&format!("{WINDOW_POINTER}/{name}"));
-                    response.and_then(Value::as_f64).map(micros)
+                    let bound = answer.at(&format!("{WINDOW_POINTER}/{name}"));
+                    bound.and_then(Value::as_f64).map(micros)
                 };
                 let window = bound_us("EarliestRestorableDateTime")
                     .zip(bound_us("LatestRestorableDateTime"));
@@ -147,22 +149,28 @@ impl AdminClient<'_> {
 /// Picks a random restore time from a window that includes both ends (PITR-RESTORE-004): a whole second if requested and
 /// possible, else a whole millisecond. `None` if the window contains neither.
 fn random_restore_time(operation: AdminOperation, earliest_us: i64, until_us: i64) -> Option<i64> {
-    // `draw` is the operation's random number. Half of the restore times are recent, because the table holds more data by
-    // then.
+    // `draw` is the operation's random number. Half of the restore times are recent, because the table holds more data
+    // late in the window.
     let from_us = if operation.draw.is_multiple_of(2) {
         earliest_us
     } else {
         earliest_us.max(until_us - RECENT_US)
     };
     let random_multiple_of = |unit_us: i64| {
-        let first = -(-from_us).div_euclid(unit_us);
-        let units = until_us.div_euclid(unit_us) - first + 1;
-        let units = u64::try_from(units).ok().filter(|units| *units > 0)?;
-        Some((first + i64::try_from(operation.draw / 2 % units).unwrap_or(0)) * unit_us)
+        // Divides, rounding up.
+        let first_multiple = -(-from_us).div_euclid(unit_us);
+        let multiple_count = until_us.div_euclid(unit_us) - first_multiple + 1;
+        let multiple_count = u64::try_from(multiple_count)
+            .ok()
+            .filter(|multiple_count| *multiple_count > 0)?;
+        Some(
+            (first_multiple + i64::try_from(operation.draw / 2 % multiple_count).unwrap_or(0))
+                * unit_us,
+        )
     };
-    let second = (operation.kind == AdminOperationKind::RestoreToSecond)
+    let whole_second_us = (operation.kind == AdminOperationKind::RestoreToSecond)
         .then(|| random_multiple_of(SECOND_US));
-    second
+    whole_second_us
         .flatten()
         .or_else(|| random_multiple_of(MILLISECOND_US))
 }

@@ -31,11 +31,11 @@ impl Driver {
         let description = self.wait_until_active(restored).await?;
         let items = self.scan(restored, None, true).await?;
         let mut indexes = Vec::new();
-        for (member, global) in [
+        for (field, global) in [
             ("LocalSecondaryIndexes", false),
             ("GlobalSecondaryIndexes", true),
         ] {
-            let listed = description.get(member).and_then(Value::as_array);
+            let listed = description.get(field).and_then(Value::as_array);
             for index in listed.into_iter().flatten() {
                 indexes.extend(
                     self.read_index(restored, &description, index, global)
@@ -60,14 +60,14 @@ impl Driver {
         index: &Value,
         global: bool,
     ) -> Result<Option<IndexContents>, AdminError> {
-        let raw = |value: Option<&Value>| {
+        let to_raw_json = |value: Option<&Value>| {
             value.and_then(|value| serde_json::value::to_raw_value(value).ok())
         };
         let (Some(name), Some(key_schema), Some(projection), Some(attribute_definitions)) = (
             index.get("IndexName").and_then(Value::as_str),
-            raw(index.get("KeySchema")),
-            raw(index.get("Projection")),
-            raw(description.get("AttributeDefinitions")),
+            to_raw_json(index.get("KeySchema")),
+            to_raw_json(index.get("Projection")),
+            to_raw_json(description.get("AttributeDefinitions")),
         ) else {
             self.record_failure(Err(AdminError::Inconclusive(
                 "DescribeTable: a restored index is described incompletely".to_owned(),
@@ -100,9 +100,9 @@ impl Driver {
         for _ in 0..RESCANS_MAX {
             self.caller.time.sleep(Duration::from_secs(1)).await;
             let rescanned = self.scan(table, Some(index), false).await?;
-            let same = sorted_texts(&items) == sorted_texts(&rescanned);
+            let is_unchanged = sorted_texts(&items) == sorted_texts(&rescanned);
             items = rescanned;
-            if same {
+            if is_unchanged {
                 return Ok((items, true));
             }
         }
@@ -111,10 +111,11 @@ impl Driver {
 
     /// A pagination tracker whose page limit suffices for the largest table.
     pub(super) fn scan_cursors(&self) -> Cursors {
-        let keys = self.traffic.profile().tables.iter().map(|table| table.keys);
-        Cursors::new(keys.max().unwrap_or(0) as usize + EMPTY_PAGES_MAX)
+        let key_counts = self.traffic.profile().tables.iter().map(|table| table.keys);
+        Cursors::new(key_counts.max().unwrap_or(0) as usize + EMPTY_PAGES_MAX)
     }
 
+    /// Reads all items of a table or of one of its indexes, without recording the calls.
     async fn scan(
         &self,
         table: &str,

@@ -1,4 +1,4 @@
-//! Recorded admin calls: which failures are retried, and which ones are violations.
+//! Sends and records admin requests, such as CreateBackup. Decides which failures are retried and which are violations.
 
 use std::time::Duration;
 
@@ -10,23 +10,24 @@ use crate::caller::request_body;
 use crate::lacks::{INCREMENTAL_EXPORTS, ION};
 
 const ATTEMPTS_MAX: u32 = 10;
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Temporary errors: a new table cannot be backed up for a few seconds (BACKUP-CREATE-011), and restores have quotas.
-const TRANSIENT: [&str; 3] = [
+const TRANSIENT_ERRORS: [&str; 3] = [
     "ContinuousBackupsUnavailableException",
     "LimitExceededException",
     "BackupInUseException",
 ];
 /// Errors that, on a retry, indicate that an earlier attempt took effect.
-const ALREADY_APPLIED: [&str; 4] = [
+const ALREADY_APPLIED_ERRORS: [&str; 4] = [
     "TableAlreadyExistsException",
     "TableInUseException",
     "ResourceInUseException",
     "ResourceNotFoundException",
 ];
-/// Parts of the names of errors that concern the caller's credentials.
-const UNAUTHORISED: [&str; 4] = ["AccessDenied", "Token", "Signature", "UnrecognizedClient"];
+/// Substrings of the names of errors that concern the caller's credentials.
+const AUTH_ERROR_SUBSTRINGS: [&str; 4] =
+    ["AccessDenied", "Token", "Signature", "UnrecognizedClient"];
 
 impl AdminClient<'_> {
     /// Sends and records a request until it succeeds. Returns the call's id and the response.
@@ -38,6 +39,7 @@ impl AdminClient<'_> {
         if let Some(name) = self.options.lacks.needed_by(request) {
             return Err(AdminError::Unsupported(name.to_owned()));
         }
+        // Only AVAILABLE backups are restored, so a permanent failure of such a restore is a violation.
         let classify_failure = |reason: AdminError| match request {
             Request::RestoreTableFromBackup(_) => {
                 AdminError::Violation(format!("an AVAILABLE backup cannot be restored: {reason}"))
@@ -49,7 +51,7 @@ impl AdminClient<'_> {
         for attempt in 0..ATTEMPTS_MAX {
             if attempt > 0 {
                 self.check_deadline(operation)?;
-                self.caller.time.sleep(PAUSE).await;
+                self.caller.time.sleep(RETRY_PAUSE).await;
             }
             self.require(operation)?;
             self.caller.wait_for_restart().await;
@@ -72,19 +74,20 @@ impl AdminClient<'_> {
                 Err(error) => error,
             };
             let is_one_of = |names: &[&str]| names.iter().any(|name| last_error.is_rejection(name));
-            if status >= 500 || throttled || is_one_of(&TRANSIENT) {
+            if status >= 500 || throttled || is_one_of(&TRANSIENT_ERRORS) {
                 may_have_taken_effect |= status >= 500;
                 server_errors += u32::from(status == 500);
-            } else if may_have_taken_effect && is_one_of(&ALREADY_APPLIED) {
+            } else if may_have_taken_effect && is_one_of(&ALREADY_APPLIED_ERRORS) {
                 return Err(AdminError::Skipped(format!(
                     "{operation}: the answer of the attempt that took effect was lost"
                 )));
-            } else if is_one_of(&UNAUTHORISED) {
+            } else if is_one_of(&AUTH_ERROR_SUBSTRINGS) {
                 break;
             } else {
                 return Err(classify_failure(last_error));
             }
         }
+        // HTTP 500 on every attempt counts as a permanent failure.
         Err(if server_errors == ATTEMPTS_MAX {
             classify_failure(last_error)
         } else {

@@ -21,13 +21,14 @@ const RESET_ERRORS: [&str; 5] = [
 pub(super) struct SourceTable {
     /// Held for writing while the table is deleted and re-created.
     pub lock: RwLock<()>,
-    /// Whether the run has deleted it and not yet re-created it.
+    /// Whether the run has deleted the table and not yet re-created it.
     pub deleted: AtomicBool,
     /// The ARNs of the SYSTEM backups from earlier deletions. A deletion holds this lock until its own backup is listed, so
     /// that backup is the only one not in the set.
     pub system_backups: Mutex<BTreeSet<String>>,
-    /// How many times the run has begun to discard the recovery window, by deleting the table or disabling recovery.
+    /// How many resets have begun. A reset discards the recovery window, by deleting the table or disabling recovery.
     resets_begun: AtomicU64,
+    /// How many of those resets have finished.
     resets_ended: AtomicU64,
 }
 
@@ -47,7 +48,8 @@ impl SourceTable {
         WindowResetGuard(self)
     }
 
-    /// Runs `work`, which needs the recovery window. A failure that an overlapping reset explains counts as skipped.
+    /// Runs `work`, which needs the recovery window. If the run discarded the window meanwhile, by deleting the table or
+    /// disabling recovery, the errors that this can cause become [`AdminError::Skipped`].
     pub async fn skip_if_reset(
         &self,
         work: impl Future<Output = Result<(), AdminError>>,

@@ -9,11 +9,14 @@ use serde_json::{Value, json};
 use super::{AdminError, Driver};
 use lookback_runner::run::Answer;
 
-/// The first and the longest polling interval, in seconds.
+/// The first and the longest polling interval on a real clock, in seconds.
 const POLL_INTERVALS_REAL_S: (f64, f64) = (0.25, 5.0);
+/// The first and the longest polling interval on a virtual clock, in seconds.
 const POLL_INTERVALS_VIRTUAL_S: (f64, f64) = (0.25, 20.0);
-/// How long a backup may stay invisible, in seconds. DynamoDB takes up to 10 s (SYSTEM-BACKUP-001).
+/// How long a new backup may be missing from responses on a real clock, in seconds. DynamoDB takes up to 10 s
+/// (SYSTEM-BACKUP-001).
 const VISIBILITY_TIMEOUT_REAL_S: i64 = 60;
+/// Like [`VISIBILITY_TIMEOUT_REAL_S`], on a virtual clock.
 const VISIBILITY_TIMEOUT_VIRTUAL_S: i64 = 600;
 
 impl Driver {
@@ -28,15 +31,15 @@ impl Driver {
         Ok(())
     }
 
-    /// The deadline by which a backup that exists now must be visible.
-    pub(super) fn visible_by_us(&self) -> i64 {
+    /// The time by which DescribeBackup and ListBackups must return a backup that exists now, on the recorder's clock.
+    pub(super) fn visibility_deadline_us(&self) -> i64 {
         let time = &self.caller.time;
-        let within_s = if time.is_movable() {
+        let timeout_s = if time.is_movable() {
             VISIBILITY_TIMEOUT_VIRTUAL_S
         } else {
             VISIBILITY_TIMEOUT_REAL_S
         };
-        time.now_us() + within_s * SECOND_US
+        time.now_us() + timeout_s * SECOND_US
     }
 
     /// Polls until `try_finish` returns a value, the deadline passes or the run stops.
@@ -75,11 +78,12 @@ impl Driver {
             let global_indexes = table
                 .get("GlobalSecondaryIndexes")
                 .and_then(Value::as_array);
-            let ready = |index: &Value| {
+            let is_active = |index: &Value| {
                 let status = index.get("IndexStatus").and_then(Value::as_str);
                 status.is_none_or(|status| status == "ACTIVE")
             };
-            let are_indexes_active = global_indexes.is_none_or(|indexes| indexes.iter().all(ready));
+            let are_indexes_active =
+                global_indexes.is_none_or(|indexes| indexes.iter().all(is_active));
             (status == Some("ACTIVE") && are_indexes_active).then(|| table.clone())
         })
         .await

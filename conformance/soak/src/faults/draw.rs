@@ -1,6 +1,6 @@
 //! Chooses the fault for each call, from the seed and the call's id.
 //!
-//! As on a real network, the fault rate varies in phases.
+//! As on a real network, the fault rate varies: consecutive calls are grouped into phases, each with its own rate.
 
 use std::time::Duration;
 
@@ -21,21 +21,22 @@ pub(crate) struct Delivery {
     pub fault: Option<Fault>,
     /// How long the request is held back.
     pub delay: Option<Duration>,
-    /// When the request is sent again. The client gets the first response.
+    /// The delay after which the request is sent again. The client gets the first response.
     pub repeat_after: Option<Duration>,
 }
 
 /// Chooses how a call is delivered. Only a write can be duplicated.
 pub(crate) fn choose_delivery(seed: u64, call: u64, is_write: bool) -> Delivery {
-    let phase = seeded_rng(seed, u64::MAX - call / PHASE_CALLS).rand_range(0..4);
+    // Phases take their random streams from the top of the range, so that they do not collide with call ids.
+    let phase_kind = seeded_rng(seed, u64::MAX - call / PHASE_CALLS).rand_range(0..4);
     let mut rng = seeded_rng(seed, call);
     // A quarter of the phases have no faults, and a quarter have many.
-    let per_mille = match phase {
+    let faults_per_mille = match phase_kind {
         0 => 0,
         1 => 250,
         _ => 40,
     };
-    if rng.rand_range(0..1_000) >= per_mille {
+    if rng.rand_range(0..1_000) >= faults_per_mille {
         return Delivery::default();
     }
     let delay = Duration::from_millis(rng.rand_range(1..DELAY_MS_MAX + 1));
@@ -77,12 +78,12 @@ mod tests {
                 .filter(predicate)
                 .count()
         };
-        assert!(count(|it| it.fault == Some(Fault::LoseRequest)) > 100);
-        assert!(count(|it| it.fault == Some(Fault::LoseAnswer)) > 100);
-        assert!(count(|it| matches!(it.fault, Some(Fault::Slow(_)))) > 50);
-        assert!(count(|it| it.delay.is_some()) > 100);
-        assert!(count(|it| it.repeat_after.is_some()) > 100);
-        assert!(count(|it| *it == Delivery::default()) > 15_000);
+        assert!(count(|delivery| delivery.fault == Some(Fault::LoseRequest)) > 100);
+        assert!(count(|delivery| delivery.fault == Some(Fault::LoseAnswer)) > 100);
+        assert!(count(|delivery| matches!(delivery.fault, Some(Fault::Slow(_)))) > 50);
+        assert!(count(|delivery| delivery.delay.is_some()) > 100);
+        assert!(count(|delivery| delivery.repeat_after.is_some()) > 100);
+        assert!(count(|delivery| *delivery == Delivery::default()) > 15_000);
     }
 
     #[test]

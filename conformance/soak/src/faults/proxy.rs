@@ -47,7 +47,7 @@ struct ProxyState {
     seed: u64,
     client: Transport,
     recorder: Mutex<Option<Arc<Recorder>>>,
-    /// Requests that have not been answered by the target yet.
+    /// The number of requests that the target has not answered yet.
     pending: AtomicU64,
 }
 
@@ -84,7 +84,7 @@ impl Proxy {
         format!("http://{}", self.addr)
     }
 
-    /// Starts injecting faults, and records them here.
+    /// Starts injecting faults, and records each one with `recorder`.
     pub fn record_to(&self, recorder: Arc<Recorder>) {
         *self.state.recorder() = Some(recorder);
     }
@@ -96,7 +96,7 @@ impl Proxy {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
-        // A slower request is recorded as uncertain, so the verdict does not depend on it.
+        // A request that outlasts the timeout is recorded as uncertain, so the verdict does not depend on it.
         let _ = tokio::time::timeout(DRAIN_TIMEOUT, drained).await;
     }
 }
@@ -127,7 +127,7 @@ impl ProxyState {
         self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Forwards a request, injecting its fault.
+    /// Forwards a request, and injects the fault chosen for it, if any.
     async fn handle(
         self: Arc<Self>,
         request: Request<Incoming>,
@@ -244,7 +244,7 @@ fn is_hop_by_hop(name: &str) -> bool {
 /// Whether the operation in an `X-Amz-Target` header can change anything.
 fn is_write(target: &str) -> bool {
     let operation = target.rsplit('.').next().unwrap_or_default();
-    let reads = [
+    let read_prefixes = [
         "Get",
         "BatchGet",
         "TransactGet",
@@ -253,7 +253,9 @@ fn is_write(target: &str) -> bool {
         "Describe",
         "List",
     ];
-    !reads.iter().any(|start| operation.starts_with(start))
+    !read_prefixes
+        .iter()
+        .any(|prefix| operation.starts_with(prefix))
 }
 
 /// The kind and note of a fault's entry in the history.

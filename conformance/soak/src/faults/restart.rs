@@ -57,6 +57,7 @@ impl Restart {
 
 /// Restarts the target and waits until it answers again.
 pub async fn restart_and_wait(caller: &Caller, restart: &Restart) {
+    // `away` tells the other tasks that the target is restarting.
     caller.away.store(true, Ordering::Relaxed);
     caller
         .recorder

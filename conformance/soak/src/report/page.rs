@@ -23,8 +23,10 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
     let recovered_datasets: u64 = stats.artefacts.values().sum();
     let faults: u64 = stats.faults.values().sum();
     let conclusion = report.conclusion();
-    let failed: u32 = report.recorded.notes.contradictions.values().sum();
-    let violated = (violations.len() + report.recorded.lost.len()) as u64 + u64::from(failed);
+    // `contradictions` counts the violations that the history does not show, such as a failed restore.
+    let failure_count: u32 = report.recorded.notes.contradictions.values().sum();
+    let violation_count =
+        (violations.len() + report.recorded.lost.len()) as u64 + u64::from(failure_count);
     let body = html! {
         main {
             header {
@@ -32,7 +34,7 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
                 p { (conclusion.sentence()) }
                 p.quiet { (report.about) ", by the contract " (report.contract.name) }
                 dl.figures {
-                    (figure("Violations", violated, "of what the contract promises", violated > 0))
+                    (figure("Violations", violation_count, "of what the contract promises", violation_count > 0))
                     (figure("Calls", stats.calls, &format!("{:.0} each second", stats.calls as f64 / report.took_s.max(0.001)), false))
                     (figure("Artefacts", recovered_datasets, &format!("with {} items", stats.artefact_items), false))
                     (figure("Faults", faults, "injected", false))
@@ -83,12 +85,12 @@ fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {
     html! {
         @if !notes.is_empty() {
             h2 { (heading) }
-            ul { @for (reason, times) in notes { li { (reason) " (" (times) " times)" } } }
+            ul { @for (reason, count) in notes { li { (reason) " (" (count) " times)" } } }
         }
     }
 }
 
-/// One headline number with its name and caption.
+/// One headline number with its name and caption. `is_bad` highlights the number as a failure.
 fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Markup {
     html! { div { dt { (name) } dd class=[is_bad.then_some("bad")] { (count) } dd.about { (caption) } } }
 }
@@ -117,25 +119,26 @@ fn inconclusive_list(report: &Report) -> Markup {
         .collect();
     // `oddities` counts the errors that kept an operation from completing.
     let incomplete_checks = notes.oddities.iter();
-    entries.extend(incomplete_checks.map(|(reason, times)| format!("{reason} ({times} times)")));
+    entries.extend(incomplete_checks.map(|(reason, count)| format!("{reason} ({count} times)")));
     entries.extend(report.hints());
     let unknowns = &report.verdict.unknowns;
     entries.extend(unknowns.iter().take(LISTED_MAX).map(|unknown| {
         let (rule, subject) = (unknown.rule.name(), &unknown.subject);
         format!("{rule} of {subject}: {}", unknown.reason)
     }));
-    let more = unknowns.len().saturating_sub(LISTED_MAX);
+    let unlisted_count = unknowns.len().saturating_sub(LISTED_MAX);
     html! {
         @if !entries.is_empty() {
             h2 { "Not judged" }
             ul {
                 @for entry in &entries { li { (entry) } }
-                @if more > 0 { li { "and " (more) " more" } }
+                @if unlisted_count > 0 { li { "and " (unlisted_count) " more" } }
             }
         }
     }
 }
 
+/// The table of call counts and latencies by operation.
 fn operations(report: &Report) -> Markup {
     let ms = |us: u64| format!("{:.1}", us as f64 / 1e3);
     html! {

@@ -3,8 +3,8 @@ use tokio::net::TcpListener;
 
 use super::*;
 
-/// Starts a server that sends these responses on each successive connection, one per request, and then closes it. A `|`
-/// splits a response into separate writes.
+/// Starts a server that accepts one connection for each list in `connections`. It sends that list's responses, one per
+/// request, and then closes the connection. A `|` splits a response into separate writes.
 async fn start_scripted_server(connections: Vec<Vec<&'static str>>) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
@@ -25,7 +25,7 @@ async fn start_scripted_server(connections: Vec<Vec<&'static str>>) -> SocketAdd
     address
 }
 
-async fn body_of(answer: &'static str) -> (u16, String) {
+async fn receive_status_and_body(answer: &'static str) -> (u16, String) {
     let mut connection = Connection::new(start_scripted_server(vec![vec![answer]]).await);
     let status = connection.send(b"x").await.unwrap();
     (
@@ -43,7 +43,11 @@ async fn all_body_framings_are_read() {
         "HTTP/1.0 200 OK\r\n\r\nhe|llo",
         "HTTP/1.1 100 Continue\r\n\r\n|HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello",
     ] {
-        assert_eq!(body_of(answer).await, (200, "hello".to_owned()), "{answer}");
+        assert_eq!(
+            receive_status_and_body(answer).await,
+            (200, "hello".to_owned()),
+            "{answer}"
+        );
     }
 }
 
