@@ -1,4 +1,4 @@
-//! How much a difference matters: data, behaviour or wording.
+//! Severity tiers: whether a difference between the expected and the actual answer concerns data, behaviour or wording.
 //!
 //! A case does not declare tiers. They are derived from what a step compares, so they also apply to users' own cases.
 //!
@@ -28,12 +28,12 @@ const ITEM_READS: [&str; 5] = [
     "Query",
     "Scan",
 ];
-/// The members of their answers that hold or count the items.
+/// The members of those operations' answers that hold or count the items.
 const ITEM_MEMBERS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
 /// The members that hold the items in the JSON document that an `export` step builds from the exported files.
 const EXPORT_MEMBERS: [&str; 3] = ["Items", "items", "records"];
 
-/// The `expected` text of a difference for a member that `$members` or `$exactly` does not list.
+/// The `expected` text of a difference about an extra JSON member: one that a `$members` or `$exactly` pattern does not list.
 pub(crate) const NO_SUCH_MEMBER: &str = "no such member";
 
 /// What an expectation compares, the most important first.
@@ -55,7 +55,7 @@ pub enum Tier {
 impl Tier {
     pub(crate) const ALL: [Self; 3] = [Self::Data, Self::Behaviour, Self::Wording];
 
-    /// Its name in reports and on the command line.
+    /// The tier's name in reports and on the command line.
     pub fn word(self) -> &'static str {
         match self {
             Self::Data => "data",
@@ -109,12 +109,14 @@ impl FromStr for Tier {
 fn is_data(label: &str, at: &str, expected: &str) -> bool {
     let top_level_member = at.split('/').nth(1).unwrap_or_default();
     let words: Vec<&str> = label.split(' ').collect();
+    // A label starts with the kind of step (`items`, `export`, `all pages of OPERATION`) or with an operation. A location in
+    // parentheses, such as `(status)`, is outside the response body.
     match words.as_slice() {
         // A Query or a parallel Scan is sent only after a plain Scan has returned the right items, so its rejection loses no
         // data.
         ["items", ..] => {
-            let is_second_read = at.ends_with("/Query") || at.ends_with("/segments");
-            !(is_second_read && expected.ends_with(" to succeed"))
+            let is_query_or_parallel_scan = at.ends_with("/Query") || at.ends_with("/segments");
+            !(is_query_or_parallel_scan && expected.ends_with(" to succeed"))
         }
         ["export", ..] => {
             let is_time = at.ends_with("/at_s") || at.ends_with("/at_us");

@@ -1,6 +1,7 @@
 //! Regression check of the history checker: recorded histories must keep their known verdicts.
 //!
-//! `corpus/traces/NAME.jsonl` is a history, and `corpus/traces/NAME.verdict.json` its [`ExpectedVerdict`].
+//! A history (or trace) is the log of a run's calls and answers. `corpus/traces/NAME.jsonl` is one, and
+//! `corpus/traces/NAME.verdict.json` its [`ExpectedVerdict`].
 
 use lookback_checker::history;
 use lookback_checker::judged::ExpectedVerdict;
@@ -12,7 +13,7 @@ use crate::corpus::{CorpusError, Source};
 /// The result of rechecking one history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replayed {
-    /// Its file name without the extension.
+    /// The history's file name without the extension.
     pub name: String,
     /// How the verdict differs from the expected one, if it does.
     pub difference: Option<String>,
@@ -32,6 +33,7 @@ pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
             path: source.display(path),
             reason,
         };
+        // 1 is the newest supported version of the file format.
         let expected: ExpectedVerdict =
             lookback_files::read(&text, 1).map_err(|error| malformed(&path, error.to_string()))?;
         let contract = expected.contract.contract();

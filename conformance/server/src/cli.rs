@@ -242,12 +242,12 @@ pub async fn run_with(args: &Args, more: &MoreArgs) -> ExitCode {
 
 /// Waits until standard input ends. Uses a plain thread, because a blocking task would delay the runtime's shutdown.
 async fn end_of_input() {
-    let (ended, end) = tokio::sync::oneshot::channel();
+    let (eof_sender, eof_receiver) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
         let _read = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
-        let _ = ended.send(());
+        let _ = eof_sender.send(());
     });
-    let _ended = end.await;
+    let _ended = eof_receiver.await;
 }
 
 fn fail(text: &str) -> ExitCode {
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_are_loopback_real_time_and_exact_choices() {
+    fn the_defaults_are_loopback_real_time_and_the_simplest_model_behaviour() {
         let config = parse(&[]).unwrap().config();
         assert_eq!(config.listen, "127.0.0.1:8000".parse().unwrap());
         assert_eq!((config.clock, config.start_us), (ClockKind::Real, None));
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn adversarial_choices_are_drawn_from_the_seed() {
+    fn adversarial_mode_uses_the_given_seed() {
         let args = parse(&["--choices", "adversarial", "--seed", "3"]).unwrap();
         assert_eq!(args.config().settings.choices, Choices::adversarial(3));
     }
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn only_loopback_addresses_go_without_a_warning() {
+    fn listening_on_a_non_loopback_address_causes_a_warning() {
         assert_eq!(exposure_warning("127.0.0.1".parse().unwrap()), None);
         assert_eq!(exposure_warning("::1".parse().unwrap()), None);
         assert!(

@@ -1,4 +1,4 @@
-//! The reference server: the model behind DynamoDB's HTTP protocol, with the S3 API that exports and imports need.
+//! The reference server: Lookback's model of DynamoDB, served over HTTP, with the S3 API that exports and imports need.
 //!
 //! - [`server::Server`] starts a server inside a program or a test.
 //! - [`cli`] is the `lookback serve` command.

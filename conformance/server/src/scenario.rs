@@ -1,4 +1,5 @@
-//! The faults and choices of one run of `lookback rehearse`, and the file that `--replay` reads.
+//! The faults and choices of one run of `lookback rehearse`, which tests a user's program against a troublesome server, and the
+//! file that `lookback serve --replay` reads.
 //!
 //! A *choice* is a behaviour that DynamoDB's documentation leaves open. It is either *exact* (the simplest behaviour) or
 //! *adversarial* (the worst legal one).
@@ -56,16 +57,19 @@ impl std::str::FromStr for Exclusion {
 }
 
 impl Exclusion {
-    /// The name of what is left out.
+    /// The name of the excluded operation, kind of fault or choice.
     pub fn name(&self) -> &str {
         &self.0
     }
 
-    fn covers(&self, placed: &PlacedFault) -> bool {
-        self.0 == placed.operation || faults::KINDS.contains(&(self.name(), placed.fault.clone()))
+    /// Whether this exclusion names the fault's operation or its kind.
+    fn covers(&self, planned_fault: &PlacedFault) -> bool {
+        self.0 == planned_fault.operation
+            || faults::KINDS.contains(&(self.name(), planned_fault.fault.clone()))
     }
 }
 
+/// The JSON form of a [`Scenario`]. `F` is the type of a fault: [`Entry`] when writing, [`ValidFault`] when reading.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File<F> {
@@ -153,11 +157,11 @@ impl Scenario {
     /// # Errors
     /// The file cannot be written.
     pub fn save(&self, path: &Path) -> Result<(), CommandError> {
-        let entry = |placed: &PlacedFault| {
+        let entry = |planned_fault: &PlacedFault| {
             faults::entry(Rule {
-                operation: Some(placed.operation.clone()),
-                when: When::Nth(placed.nth),
-                fault: placed.fault.clone(),
+                operation: Some(planned_fault.operation.clone()),
+                when: When::Nth(planned_fault.nth),
+                fault: planned_fault.fault.clone(),
             })
         };
         let file = File {

@@ -149,14 +149,14 @@ impl Server {
         Self::start_on(None, config, backend, None).await
     }
 
-    /// Like [`Server::start_with`], optionally on dedicated threads.
+    /// Like [`Server::start_with`], optionally on dedicated `threads`, and with the faults of a scenario's `session`.
     pub(crate) async fn start_on(
         threads: Option<Threads>,
         config: Config,
         mut backend: Box<dyn Backend>,
         session: Option<Arc<Session>>,
     ) -> Result<Running, Error> {
-        // Export ids can collide with those of an earlier run only if the start time is fixed.
+        // Export ids can collide with those of an earlier run only if the start time is fixed. `files()` is the backend's model.
         if let (Some(_), Location::Folder(folder)) = (config.start_us, &config.s3)
             && let Some(service) = backend.files()
         {

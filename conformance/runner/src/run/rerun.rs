@@ -14,7 +14,7 @@ use super::{CaseRun, Options, TargetLost, Verdict};
 use crate::case::Case;
 use crate::target::Target;
 
-/// Cases that wait longer than this many seconds are rerun concurrently, to save time.
+/// Cases that wait longer than this many real seconds are rerun together, so that their waits overlap.
 const SEQUENTIAL_WAIT_S_MAX: f64 = 10.0;
 /// The minimum time budget for all reruns, in seconds.
 const RERUN_BUDGET_S_MIN: f64 = 120.0;
@@ -37,7 +37,7 @@ impl fmt::Debug for RerunPolicy {
 }
 
 impl Options {
-    /// Whether the rerun policy, if there is one, accepts this result.
+    /// Whether the rerun policy (the field `expecting`) accepts this result; true if there is no policy.
     fn expects(&self, run: &CaseRun) -> bool {
         let policy = self.expecting.as_ref();
         policy.is_none_or(|policy| (policy.expects)(run))
@@ -46,16 +46,15 @@ impl Options {
     /// Whether a verdict may have a cause outside its case.
     fn needs_rerun(&self, run: &CaseRun) -> bool {
         let was_disturbed = run.is_server_error() || run.lost_its_connection();
-        // A resumed case would take days to repeat.
-        // `keeper` is the state file of `--resume`.
+        // A case that was resumed from the state file of `--resume` (`keeper`) would take days to repeat.
         let store = self.keeper.as_ref();
-        let was_continued = store.is_some_and(|store| store.was_continued(&run.id));
-        // A poll that timed out would also time out alone.
+        let was_resumed = store.is_some_and(|store| store.was_continued(&run.id));
+        // A poll that hit the run's time limit would hit it again if its case ran alone.
         let is_suspect = match &self.expecting {
             Some(_) => !self.expects(run) && !run.is_cut_short(),
             None => was_disturbed,
         };
-        is_suspect && !was_continued && run.verdict != Verdict::Pending
+        is_suspect && !was_resumed && run.verdict != Verdict::Pending
     }
 }
 
@@ -67,19 +66,20 @@ pub(super) async fn rerun_suspects(
     options: &Options,
     health: &Health,
 ) -> Result<(), TargetLost> {
-    let find = |id: &str| cases.iter().copied().find(|case| case.id == id);
+    let case_by_id = |id: &str| cases.iter().copied().find(|case| case.id == id);
+    // Each suspect's index in `runs`, its case, and the seconds that its first run took.
     let mut suspects: Vec<(usize, &Case, f64)> = Vec::new();
     for (index, run) in runs.iter().enumerate() {
         if options.needs_rerun(run)
-            && let Some(case) = find(&run.id)
+            && let Some(case) = case_by_id(&run.id)
         {
             suspects.push((index, case, run.took_s));
         }
     }
     suspects.sort_by(|(.., a_s), (.., b_s)| a_s.total_cmp(b_s));
     let is_long = |case: &Case| {
-        let is_virtual = target().describe().movable_clock;
-        !is_virtual && case.waits_s() > SEQUENTIAL_WAIT_S_MAX
+        let has_movable_clock = target().describe().movable_clock;
+        !has_movable_clock && case.waits_s() > SEQUENTIAL_WAIT_S_MAX
     };
     let (concurrent, sequential): (Vec<_>, Vec<_>) =
         suspects.into_iter().partition(|(_, case, _)| is_long(case));
@@ -103,6 +103,7 @@ pub(super) async fn rerun_suspects(
             .iter()
             .map(|(index, case, _)| (case.id.as_str(), *index))
             .collect();
+        // A case's number is part of its resource names, so a rerun gets a number that the first run did not use.
         let numbered = group.iter().filter_map(|(_, case, _)| {
             let number = cases.iter().position(|it| it.id == case.id)?;
             Some((cases.len() + number, *case))
@@ -121,7 +122,7 @@ pub(super) async fn rerun_suspects(
     Ok(())
 }
 
-/// Merges the results of the first and the second run.
+/// Returns the second result, with the leftover resources of both runs and a note if only the second run passed.
 fn merge(first: &CaseRun, mut second: CaseRun) -> CaseRun {
     second.leftovers.extend(first.leftovers.iter().cloned());
     if second.verdict == Verdict::Pass && first.verdict != Verdict::Pass {

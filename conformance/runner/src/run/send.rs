@@ -15,13 +15,13 @@ use crate::target::retry::Backoff;
 use crate::target::{Request, Unreachable};
 
 /// Connection attempts before a target is given up. They allow for the restart of a crashed service.
-const TRIES: u32 = 6;
+const CONNECTION_ATTEMPTS_MAX: u32 = 6;
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
 
 /// Whether too many restores, exports, imports or table operations are running in the account.
-fn is_concurrency_quota(answer: &Answer) -> bool {
+fn is_concurrency_quota_error(answer: &Answer) -> bool {
     let message = answer.message().unwrap_or_default().to_ascii_lowercase();
     answer.error() == Some("LimitExceededException")
         && (message.contains("simultaneous") || message.contains("concurrent"))
@@ -31,7 +31,7 @@ fn is_concurrency_quota(answer: &Answer) -> bool {
 /// Pauses with exponential backoff before a reconnection. Returns false if no attempt is left.
 pub async fn wait_to_reconnect(options: &Options, tries: &mut u32) -> bool {
     *tries += 1;
-    if *tries >= TRIES {
+    if *tries >= CONNECTION_ATTEMPTS_MAX {
         return false;
     }
     tokio::time::sleep(options.reconnect_pause * (1 << (*tries - 1))).await;
@@ -39,23 +39,24 @@ pub async fn wait_to_reconnect(options: &Options, tries: &mut u32) -> bool {
 }
 
 impl Session<'_> {
-    /// Sends a request, retrying throttles and server errors, except error types that are `expected`. A write of items must be
-    /// idempotent.
+    /// Sends a request, retrying throttles and server errors, except error types that are `expected`. The caller must make
+    /// sure that a request which writes items is idempotent.
     pub async fn send(
         &mut self,
         request: Request,
         expected: impl Fn(&str) -> bool,
     ) -> Result<Answer, Stop> {
-        let is_repeatable = request.operation.contains("Item");
+        let is_idempotent = request.operation.contains("Item");
         let expected = move |answer: &Answer| answer.error().is_some_and(&expected);
-        self.exchange(&request, is_repeatable, expected).await
+        self.exchange(&request, is_idempotent, expected).await
     }
 
-    /// Like [`Self::send`], with a predicate on the whole answer. `is_repeatable`: the request is idempotent.
+    /// Like [`Self::send`], with a predicate on the whole answer. `is_idempotent` says that a retry after HTTP 5xx cannot
+    /// change the result.
     pub(super) async fn exchange(
         &mut self,
         request: &Request,
-        is_repeatable: bool,
+        is_idempotent: bool,
         expected: impl Fn(&Answer) -> bool,
     ) -> Result<Answer, Stop> {
         self.check_interrupted()?;
@@ -71,6 +72,7 @@ impl Session<'_> {
         self.attempt.tape.mark(|| Event::Step(self.step()));
         let mut quota_waited_s = 0.0;
         let mut backoff = Backoff::new(self.options.reconnect_pause / 50);
+        // The failure and HTTP status of the last 5xx answer to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
         let mut may_wait_a_minute = request.operation == "DescribeLimits";
@@ -86,7 +88,7 @@ impl Session<'_> {
                 )));
             }
             // A real account shares these quotas between all cases and its other users.
-            if self.target.describe().name == "aws" && is_concurrency_quota(&answer) {
+            if self.target.describe().name == "aws" && is_concurrency_quota_error(&answer) {
                 if quota_waited_s >= self.options.poll_s_max() {
                     return Err(Stop::Indeterminate(format!(
                         "{}: {}",
@@ -106,7 +108,7 @@ impl Session<'_> {
             if !retries.map_err(|error| Stop::Indeterminate(error.to_string()))? {
                 break answer;
             }
-            if answer.raw.status >= 500 && !is_repeatable && !is_read(&request.operation) {
+            if answer.raw.status >= 500 && !is_idempotent && !is_read(&request.operation) {
                 let difference = Difference::words("(status)", "no server error", answer.outline());
                 server_error = Some((self.fail(vec![difference]), answer.raw.status));
             }
@@ -166,7 +168,7 @@ impl Session<'_> {
         Ok(answer)
     }
 
-    /// Accounts for what a try that got HTTP 5xx may have created. `answer` is that of the last try.
+    /// Tracks for clean-up the resources that a request may have created despite HTTP 5xx. `answer` is that of its last retry.
     async fn track_possibly_created(&mut self, request: &Request, answer: &Answer) {
         if matches!(
             answer.error(),
@@ -197,7 +199,7 @@ impl Session<'_> {
             return None;
         }
         let body: Value = serde_json::from_slice(&request.body).ok()?;
-        // It may be given by its ARN.
+        // The table may be given by its ARN.
         let name = body.get("TableName")?.as_str()?.rsplit('/').next()?;
         name.starts_with(&self.prefix).then(|| name.to_owned())
     }

@@ -20,15 +20,16 @@ pub async fn service_now_s(target: &dyn Target) -> Result<f64, Unreachable> {
     }
 }
 
-/// Smaller clock offsets are ignored, because the header has a resolution of one second.
+/// Smaller clock offsets are ignored, because the Date header has a resolution of one second.
 const TOLERANCE_S: f64 = 1.5;
 
 /// How far the target's clock is ahead of [`Target::now`], in seconds; 0 within the tolerance.
 pub async fn clock_ahead_s(target: &dyn Target) -> Result<f64, Unreachable> {
     let before_s = target.now().await?;
-    let middle_s = service_now_s(target).await? + 0.5;
+    // The Date header is rounded down, so the best estimate is the middle of its second.
+    let service_time_s = service_now_s(target).await? + 0.5;
     // The header was written at some time during the call, so latency must not count as an offset.
-    let ahead_s = middle_s - middle_s.max(before_s).min(target.now().await?);
+    let ahead_s = service_time_s - service_time_s.max(before_s).min(target.now().await?);
     Ok(if ahead_s.abs() > TOLERANCE_S {
         ahead_s
     } else {

@@ -1,4 +1,4 @@
-//! The state of a running case: its bindings, its resources and its current step.
+//! The state of a running case: its variables, its resources and its current step.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -52,7 +52,7 @@ pub(super) struct Session<'a> {
     pub target: &'a dyn Target,
     pub case: &'a Case,
     pub options: &'a Options,
-    /// Its concurrency slot.
+    /// The case's permission to run, which limits the number of concurrent cases.
     pub slot: &'a Slot,
     pub attempt: Attempt<'a>,
     /// The prefix of the case's resource names, which steps refer to as `${case}`.
@@ -68,9 +68,9 @@ pub(super) struct Session<'a> {
     pub omitted_indexes: OmittedIndexes,
     /// The expected items of the generated data that the case has used.
     pub datasets: ContentsCache,
-    /// The name that the current step needed and that is not bound.
+    /// The `${name}` variable that the current step needed and that has no value.
     pub missing_name: Option<String>,
-    /// The current position for messages, including the current values of `each`.
+    /// The current position for messages, including the current values of loop variables.
     pub step_location: Vec<String>,
     /// The current position as indices into the case's nested steps. A loop (`each`) adds its iteration and the index in its
     /// body.
@@ -79,9 +79,9 @@ pub(super) struct Session<'a> {
     pub resume_point: Option<ResumePoint>,
     /// How late the case was resumed, in seconds.
     pub late_s: f64,
-    /// What the current step does.
+    /// A short description of the current step, such as `CreateBackup`.
     pub label: String,
-    /// When each operation with a propagation delay last succeeded, on the target's clock.
+    /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's clock.
     pub last_success_s: BTreeMap<String, f64>,
     /// Whether generated items are being read. `last_exchange` then keeps only a page's raw bytes, because cloning its parsed
     /// JSON is slow.
@@ -150,7 +150,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// The clock of this run in seconds: the target's where it can be moved, else this machine's.
+    /// The current time in seconds: from the target's clock if that is movable, else from this machine's.
     pub async fn clock_s(&self) -> Result<f64, Stop> {
         let now = self.target.now().await;
         now.map_err(|error| Stop::Indeterminate(error.to_string()))
@@ -186,7 +186,7 @@ impl Session<'_> {
         }
     }
 
-    /// Resolves a number that may be given as `${name}`.
+    /// Resolves a number that may be given as `${name}`; `default` if the step omits it.
     pub async fn quantity(
         &mut self,
         quantity: Option<&Quantity>,

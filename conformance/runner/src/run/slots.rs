@@ -1,7 +1,7 @@
 //! Limits the number of cases that run concurrently.
 //!
 //! A case releases its slot while it only waits, so that waits overlap. Afterwards it must continue promptly, or the wait would
-//! be longer than the case says. So it goes ahead of all unstarted cases, and borrows the slot of a case that only polls.
+//! be longer than the case specifies. So it goes ahead of all unstarted cases, and may borrow the slot of a case that is polling.
 
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -63,7 +63,7 @@ impl Slots {
     }
 }
 
-/// The permission of one case to run. The default belongs to no run and never blocks.
+/// The permission of one case to run. `Slot::default()` belongs to no pool and never blocks.
 #[derive(Debug, Default)]
 pub(super) struct Slot {
     pool: Option<Arc<Pool>>,
@@ -72,6 +72,7 @@ pub(super) struct Slot {
 
 #[derive(Debug, Default)]
 struct State {
+    /// Whether the case is counted in `Pool::active`.
     is_active: bool,
     permit: Option<OwnedSemaphorePermit>,
 }

@@ -13,13 +13,14 @@ impl Session<'_> {
         steps: &'s [Step],
     ) -> BoxFuture<'s, Result<(), Stop>> {
         Box::pin(async move {
-            let first = self.next_resume_index().unwrap_or(0);
-            for (index, step) in steps.iter().enumerate().skip(first) {
+            let first_index = self.next_resume_index().unwrap_or(0);
+            for (index, step) in steps.iter().enumerate().skip(first_index) {
                 self.check_interrupted()?;
                 self.step_location.push(index.to_string());
                 self.path.push(index);
                 self.label = step.label();
                 match self.run_step(step).await {
+                    // A case whose right answer is unknown (`unspecified`) does not continue after a mismatch.
                     Err(Stop::Fail(failure)) if self.case.unspecified.is_none() => {
                         self.handle_step_failure(step, *failure)?
                     }
@@ -34,7 +35,7 @@ impl Session<'_> {
 
     async fn run_step(&mut self, step: &Step) -> Result<(), Stop> {
         match step {
-            Step::Call(step) => self.run_call_continuing_poll(step).await,
+            Step::Call(step) => self.run_call_past_invariant_failure(step).await,
             Step::Wait(step) => self.run_wait(step).await,
             Step::Table(step) => self.run_table(step).await,
             Step::Items(step) => self.run_items(step).await,
@@ -50,7 +51,7 @@ impl Session<'_> {
 
     /// Runs a `call` step. If an intermediate answer of its poll violates the invariant in `always`, that is recorded and the
     /// poll continues without the invariant, because later steps need the awaited state.
-    async fn run_call_continuing_poll(&mut self, step: &CallStep) -> Result<(), Stop> {
+    async fn run_call_past_invariant_failure(&mut self, step: &CallStep) -> Result<(), Stop> {
         let outcome = self.run_call(step).await;
         let (Err(Stop::Fail(failure)), Some(always), None) =
             (&outcome, &step.always, &self.case.unspecified)
@@ -62,6 +63,7 @@ impl Session<'_> {
             .last_exchange
             .as_ref()
             .and_then(|(_, answer)| answer.as_ref());
+        // Return any failure that the invariant did not cause.
         if answer.is_none_or(|it| judge::differences(&always, it) != failure.differences) {
             return outcome;
         }

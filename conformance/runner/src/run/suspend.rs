@@ -15,25 +15,25 @@ use crate::resume::state::ExistingTable;
 use crate::resume::{ResumeStore, Waiting};
 use crate::target::{Request, Target};
 
-/// The minimum grace period for resuming a case, in seconds.
+/// The minimum grace period, in seconds: how long after the end of its wait a case may be resumed without counting as late.
 const GRACE_S_MIN: f64 = 30.0;
-/// The grace period as a share of the wait. It is below the margins that cases leave before the service's deadlines (34 of 35
-/// days, 9 of 10 minutes).
+/// The grace period as a share of the wait. It is below the margins that cases leave before the service's deadlines: they wait 34
+/// days to test a limit of 35 days, and 9 minutes to test one of 10.
 const GRACE_FRACTION: f64 = 0.01;
 
 /// The reason for suspending a case.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Suspension {
-    /// A `wait_s` step.
+    /// A `wait_s` step with `left_s` seconds to go.
     Wait { left_s: f64 },
-    /// A poll that has used `polled_s` of its `within_s`.
+    /// A poll that has used `polled_s` seconds of its time limit, `within_s`.
     Poll { polled_s: f64, within_s: f64 },
 }
 
 /// The position and remaining time of the suspended step.
 #[derive(Clone, Debug)]
 pub(super) struct ResumePoint {
-    /// The indices of the nested steps and `each` rounds that remain to be entered.
+    /// The indices of the nested steps and loop iterations that remain to be entered.
     path: VecDeque<usize>,
     /// What is left of a wait, in seconds.
     pub left_s: f64,
@@ -42,7 +42,7 @@ pub(super) struct ResumePoint {
 }
 
 impl Session<'_> {
-    /// While a case is being resumed, the index at which to enter the next list of steps or rounds.
+    /// While a case is being resumed, the index at which to enter the next list of steps or loop iterations.
     pub(super) fn next_resume_index(&mut self) -> Option<usize> {
         self.resume_point.as_mut()?.path.pop_front()
     }
@@ -94,11 +94,11 @@ impl Session<'_> {
         suspension: Suspension,
         started: Instant,
     ) -> Result<CaseRun, Stop> {
-        let unreachable =
+        let indeterminate =
             |error: crate::target::Unreachable| Stop::Indeterminate(error.to_string());
         let tables = existing_tables(self.target, &self.created).await?;
         // Rounds up, because the service reports whole seconds.
-        let now_s = service_now_s(self.target).await.map_err(unreachable)? + 1.0;
+        let now_s = service_now_s(self.target).await.map_err(indeterminate)? + 1.0;
         let (due_s, until_s, polled_s) = match suspension {
             Suspension::Wait { left_s } => {
                 let grace_s = (left_s * GRACE_FRACTION).max(GRACE_S_MIN);

@@ -1,4 +1,4 @@
-//! `table`: polls DescribeTable until the table has a status, or is gone.
+//! The `table` step of a case: polls DescribeTable until the table has a status, or is gone.
 
 use serde_json::{Value, json};
 
@@ -10,18 +10,20 @@ use crate::pattern::Difference;
 use crate::target::Request;
 
 /// The default time limit of the step (`within_s`), in seconds.
-const WITHIN_S: f64 = 60.0;
+const DEFAULT_WITHIN_S: f64 = 60.0;
 
 impl Session<'_> {
     pub(super) async fn run_table(&mut self, step: &TableStep) -> Result<(), Stop> {
         let name = self.text(&step.table).await?;
-        let within_s = self.quantity(step.within_s.as_ref(), WITHIN_S).await?;
+        let within_s = self
+            .quantity(step.within_s.as_ref(), DEFAULT_WITHIN_S)
+            .await?;
         self.table_becomes(&name, &step.becomes, within_s)
             .await
             .map(drop)
     }
 
-    /// Polls until the table has the status, and returns that answer.
+    /// Polls until the table has `status`, and returns the last answer. The status `GONE` means that the table does not exist.
     pub(super) async fn table_becomes(
         &mut self,
         name: &str,

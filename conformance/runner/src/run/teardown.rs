@@ -17,9 +17,9 @@ use crate::target::buckets::{Buckets, S3Error};
 use crate::target::{Caller, Request, Target, Unreachable, retry};
 
 /// The maximum number of attempts to delete one table or backup.
-const TRIES: u32 = 60;
-/// The number of retries for a bucket that is not empty. Each pause is one second longer.
-const BUCKET_PAUSES: u64 = 4;
+const DELETE_ATTEMPTS_MAX: u32 = 60;
+/// The number of retries for a bucket that is not empty. The pause before the nth retry is n seconds.
+const BUCKET_RETRIES_MAX: u64 = 4;
 
 /// The tables, backups and buckets that a case has created and not yet deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,15 +62,15 @@ impl CreatedResources {
             .map(|(caller, name)| (*caller, name.as_str()))
     }
 
-    /// Adds the listed backups of these tables, in case the answer to a CreateBackup was lost. Unlisted ones are left to
-    /// `lookback sweep`, which deletes leftovers by name.
+    /// Adds the backups that ListBackups shows for the tracked tables, in case the answer to a CreateBackup was lost. Backups
+    /// that it does not show are left to `lookback sweep`, which deletes leftovers by name.
     pub async fn find_backups(&mut self, target: &dyn Target) {
         for (caller, name) in self.tables.clone() {
             self.track_listed_backups(target, caller, &name).await;
         }
     }
 
-    /// Adds the backups that a listing shows of one table; returns those that were not known.
+    /// Adds the backups that ListBackups shows for one table, and returns those that were not tracked before.
     pub(super) async fn track_listed_backups(
         &mut self,
         target: &dyn Target,
@@ -90,11 +90,11 @@ impl CreatedResources {
     pub(super) fn note_sent_if_prefixed(&mut self, request: &Request, prefix: &str) {
         let mut sent = Self::default();
         sent.note_sent(request);
-        let own = sent
+        let prefixed_tables = sent
             .tables
             .into_iter()
             .filter(|(_, name)| name.starts_with(prefix));
-        self.tables.extend(own);
+        self.tables.extend(prefixed_tables);
     }
 
     /// Adds a bucket that may have been created.
@@ -119,9 +119,9 @@ impl CreatedResources {
             return;
         }
         // A restore with an empty OnDemandThroughputOverride is known to return TableInUseException and still create the table.
-        let restoring = request.operation.starts_with("RestoreTable")
+        let may_have_restored = request.operation.starts_with("RestoreTable")
             && answer.error() == Some("TableInUseException");
-        if answer.is_ok() || restoring {
+        if answer.is_ok() || may_have_restored {
             self.note_sent(request);
         }
         if !answer.is_ok() {
@@ -132,7 +132,7 @@ impl CreatedResources {
         if pointer.is_some_and(|pointer| body.pointer(pointer).is_none_or(Value::is_null)) {
             self.nameless.insert(request.caller);
         }
-        let named = |member: &str| {
+        let resource_in = |member: &str| {
             body.get(member)
                 .and_then(Value::as_str)
                 .map(|name| (request.caller, name.to_owned()))
@@ -145,19 +145,28 @@ impl CreatedResources {
                 self.backups
                     .extend(arn.map(|arn| (request.caller, arn.to_owned())));
             }
-            "DeleteBackup" => drop(named("BackupArn").map(|backup| self.backups.remove(&backup))),
-            "DeleteTable" => drop(named("TableName").map(|table| self.tables.remove(&table))),
+            "DeleteBackup" => {
+                drop(resource_in("BackupArn").map(|backup| self.backups.remove(&backup)))
+            }
+            "DeleteTable" => drop(resource_in("TableName").map(|table| self.tables.remove(&table))),
             _ => {}
         }
     }
 
     /// Deletes everything, and returns a message for each resource that remains.
     pub async fn delete(self, target: &dyn Target, options: &Options) -> Vec<String> {
-        // `tries` is shared, so that an unreachable target is waited for only once.
-        let (mut leftovers, mut tries) = (Vec::new(), 0);
+        // All deletions share the count of connection failures, so that an unreachable target is waited for only once.
+        let (mut leftovers, mut connection_failures) = (Vec::new(), 0);
         for (caller, arn) in &self.backups {
             let body = json!({ "BackupArn": arn });
-            let deleted = delete(target, options, "DeleteBackup", *caller, &body, &mut tries);
+            let deleted = delete(
+                target,
+                options,
+                "DeleteBackup",
+                *caller,
+                &body,
+                &mut connection_failures,
+            );
             if let Err(why) = deleted.await {
                 leftovers.push(format!("backup {arn}: {why}"));
             }
@@ -175,7 +184,14 @@ impl CreatedResources {
         for (caller, name) in named.chain(nameless) {
             let body = json!({ "TableName": name });
             let name = name.unwrap_or("without a name");
-            let deleted = delete(target, options, "DeleteTable", *caller, &body, &mut tries);
+            let deleted = delete(
+                target,
+                options,
+                "DeleteTable",
+                *caller,
+                &body,
+                &mut connection_failures,
+            );
             if let Err(why) = deleted.await {
                 leftovers.push(format!("table {name}: {why}"));
             }
@@ -190,7 +206,7 @@ async fn remove_bucket(
     buckets: &dyn Buckets,
     name: &str,
 ) -> Result<(), S3Error> {
-    let mut pauses = 1..=BUCKET_PAUSES;
+    let mut pauses = 1..=BUCKET_RETRIES_MAX;
     loop {
         let removed = buckets.remove(name).await;
         let is_not_empty = removed.as_ref().is_err_and(S3Error::is_bucket_not_empty);
@@ -217,7 +233,7 @@ async fn delete(
     let started = Instant::now();
     let mut why = String::new();
     let mut is_protection_disabled = false;
-    for attempt in 0..TRIES {
+    for attempt in 0..DELETE_ATTEMPTS_MAX {
         let answer = match retry::call(target, &request).await {
             Ok(answer) => {
                 *connection_failures = 0;
@@ -240,10 +256,11 @@ async fn delete(
             return Ok(());
         }
         why = answer.outline();
-        let protected = operation == "DeleteTable" && answer.error() == Some("ValidationException");
+        let may_be_protected =
+            operation == "DeleteTable" && answer.error() == Some("ValidationException");
         let busy =
             answer.is_throttle() || answer.error().is_some_and(|error| error.contains("InUse"));
-        if protected && !is_protection_disabled {
+        if may_be_protected && !is_protection_disabled {
             is_protection_disabled = true;
             disable_deletion_protection(target, caller, body).await;
         } else if !busy && answer.error() != Some("LimitExceededException") {
@@ -266,7 +283,7 @@ async fn delete(
     Err(why)
 }
 
-/// Disables deletion protection.
+/// Disables deletion protection of the table that `body`, a DeleteTable request, names.
 async fn disable_deletion_protection(target: &dyn Target, caller: Caller, body: &Value) {
     let update = json!({ "TableName": body.get("TableName"), "DeletionProtectionEnabled": false });
     let request = Request {

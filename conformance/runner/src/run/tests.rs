@@ -1,4 +1,4 @@
-//! The runner against a target that answers from a script.
+//! Tests of the case runner, against a mock target that returns scripted answers.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
@@ -239,11 +239,12 @@ async fn a_call_is_polled_until_its_expectation_holds() {
     ]);
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
     assert_eq!(scripted.operations().len(), 3);
+    // The pause between polls starts at 0.25 s and grows by half.
     assert_eq!(*scripted.waited_s.lock().unwrap(), 0.25 + 0.375);
 }
 
 #[tokio::test]
-async fn the_always_expectation_is_checked_on_intermediate_answers() {
+async fn a_poll_fails_if_an_intermediate_answer_violates_its_invariant() {
     let steps =
         r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "always": {"body": {"n": 1}}}]"#;
     let scripted = ScriptedTarget::new([
@@ -288,6 +289,7 @@ async fn a_poll_shortened_by_the_run_limit_is_indeterminate() {
 async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_run_limit() {
     let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
     scripted.description.movable_clock = false;
+    // `else_unspecified` makes the step a precondition: if it does not hold, the case has not reached the state that it tests.
     let steps = r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10, "else_unspecified": "no n"}]"#;
     let options = Options {
         wait_s_max: 0.0,
@@ -329,7 +331,7 @@ async fn a_case_with_an_unmet_prerequisite_is_unsupported() {
 }
 
 #[tokio::test]
-async fn an_unspecified_case_never_fails_and_records_the_answer() {
+async fn a_case_whose_right_answer_is_unknown_records_the_answer_and_never_fails() {
     let scripted = ScriptedTarget::new([error(400, "ValidationException")]);
     let run = try_run(
         &scripted,
@@ -363,7 +365,7 @@ async fn an_answer_without_the_value_to_bind_fails_the_case() {
 }
 
 #[tokio::test]
-async fn a_request_is_sent_as_it_is_written() {
+async fn a_raw_request_overrides_body_headers_method_and_path() {
     let steps = r#"[{"call": "ListTables", "as": "other_account",
         "raw": {"body": "no json ${case}", "headers": {"Content-Type": null, "x-amz-target": "T"}, "method": "GET", "path": "/p"}}]"#;
     let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
@@ -424,12 +426,12 @@ async fn clean_up_waits_only_once_for_an_unreachable_target() {
     let refused = Err(Unreachable::Refused("refused".to_owned()));
     let scripted = ScriptedTarget::new([created(), created(), refused]);
     assert_eq!(run_steps(&scripted, steps).await.leftovers.len(), 2);
-    // Six times for the first table, once for the second.
+    // Two creations, then six attempts to delete the first table and one to delete the second.
     assert_eq!(scripted.requests.lock().unwrap().len(), 2 + 6 + 1);
 }
 
 #[tokio::test]
-async fn pages_are_followed_and_judged_together() {
+async fn a_pages_step_follows_the_cursor_and_checks_the_concatenated_pages() {
     let steps = r#"[{"pages": "ListBackups", "in": {"Limit": 1}, "collect": "/S", "cursor": "/C", "as_input": "E",
                      "expect": {"body": {"$length": 2}}, "bind": {"second": "/1/a"}}]"#;
     let scripted = ScriptedTarget::new([
@@ -455,7 +457,7 @@ async fn an_each_step_iterates_its_lists_in_lockstep() {
 }
 
 #[tokio::test]
-async fn values_are_computed_from_each_other_and_from_the_clock() {
+async fn let_variables_may_refer_to_each_other_and_to_the_clock() {
     let steps = r#"[{"let": {"a": {"$add": ["${b}", 1]}, "b": {"$add": ["${now}", 0]}}},
                     {"call": "ListTables", "in": {"a": "${a}"}}]"#;
     let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
@@ -465,7 +467,7 @@ async fn values_are_computed_from_each_other_and_from_the_clock() {
 }
 
 #[tokio::test]
-async fn a_rejection_during_preparation_is_labelled() {
+async fn a_failure_to_create_the_tables_of_a_case_is_labelled_as_preparation() {
     let run = try_run(
         &ScriptedTarget::new([error(400, "ValidationException")]),
         &case(r#", "tables": {"t": {}}"#, LIST_TABLES_STEPS),

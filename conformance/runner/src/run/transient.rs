@@ -1,8 +1,9 @@
 //! A step that relies on a transient status fails only with proof that the status still held.
 //!
 //! No minimum duration is promised for CREATING, UPDATING, DELETING or IN_PROGRESS, so a slow network can deliver a request after
-//! the status has ended. The proof is a description that still shows the status after the mismatch. Where the request itself may
-//! have ended the status, the proof is a control [`attempt`](super::attempt) without the request.
+//! the status has ended. The proof is a DescribeTable or DescribeImport answer that still shows the status after the mismatch.
+//! Where the request itself may have ended the status, the proof is a control experiment: another [`attempt`](super::attempt) at
+//! the case, which omits the request and measures how long the status lasts.
 
 use std::time::Duration;
 
@@ -15,10 +16,10 @@ use crate::case::{CallStep, Expectation};
 use crate::pattern::Difference;
 use crate::target::Request;
 
-/// In a control attempt, the status has to last this many times as long as the request took to be answered.
+/// In a control attempt, the status has to last this many times the interval from its start to the answer of the omitted request.
 const DURATION_MARGIN: f64 = 4.0;
 
-/// The operations that trigger a transient status, each with the pointer to its table name and the status.
+/// The operations that trigger a transient status, each with the JSON pointer to the table name in its request, and the status.
 const TRIGGERS: [(&str, &str, &str); 6] = [
     ("CreateTable", "/TableName", "CREATING"),
     ("RestoreTableFromBackup", "/TargetTableName", "CREATING"),
@@ -41,9 +42,9 @@ pub(super) struct Transient {
     index: Option<Value>,
     /// The request whose answer shows the status.
     describe: Request,
-    /// The target's clock before the call.
+    /// The target's time just before the call that triggered the status.
     triggered_at_s: f64,
-    /// Whether the answer to the call showed the status.
+    /// Whether the answer to the triggering call showed the status.
     was_reported: bool,
     /// Whether a step has asserted the status, which makes it part of the behaviour under test.
     is_asserted_by_case: bool,
@@ -52,9 +53,9 @@ pub(super) struct Transient {
 /// How a further attempt treats a step whose request may itself have ended the status.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub(super) enum Probe {
-    /// Omits the request, and checks that the status lasts for `lasts_s`.
+    /// Omits the request of the step at `path`, and checks that the status lasts for `lasts_s` seconds.
     Control { path: Vec<usize>, lasts_s: f64 },
-    /// Relies on the result of that check.
+    /// Sends the request, knowing from a control attempt that the status lasts for `lasts_s` seconds.
     Measured { lasts_s: f64 },
 }
 
@@ -62,13 +63,16 @@ fn body(request: &Request) -> Value {
     serde_json::from_slice(&request.body).unwrap_or_default()
 }
 
-/// Whether a pattern requires this status, and allows no other.
-fn requires(pattern: &Value, status: &str) -> bool {
+/// Whether the expected JSON of a step (`pattern`) requires this status, and allows no other.
+fn requires_status(pattern: &Value, status: &str) -> bool {
     match pattern {
         Value::String(text) => text == status,
-        Value::Array(patterns) => patterns.iter().any(|pattern| requires(pattern, status)),
+        Value::Array(patterns) => patterns
+            .iter()
+            .any(|pattern| requires_status(pattern, status)),
         Value::Object(members) => members.iter().any(|(name, pattern)| {
-            !matches!(name.as_str(), "$one_of" | "$not" | "$lacks") && requires(pattern, status)
+            !matches!(name.as_str(), "$one_of" | "$not" | "$lacks")
+                && requires_status(pattern, status)
         }),
         _ => false,
     }
@@ -128,7 +132,9 @@ impl Transient {
     /// Adjusts the tracked status before a step. A new index also makes its table UPDATING, which the step may be testing.
     pub fn before_step(self, step: &CallStep) -> Self {
         let pattern = step.expect.as_ref().and_then(|expect| expect.body.as_ref());
-        if self.index.is_some() && pattern.is_some_and(|pattern| requires(pattern, "UPDATING")) {
+        if self.index.is_some()
+            && pattern.is_some_and(|pattern| requires_status(pattern, "UPDATING"))
+        {
             return Self {
                 status: "UPDATING",
                 index: None,
@@ -149,7 +155,7 @@ impl Transient {
     /// Whether an expectation demands this status.
     fn is_required(&self, expectation: &Expectation) -> bool {
         let pattern = expectation.body.as_ref();
-        pattern.is_some_and(|pattern| requires(pattern, self.status))
+        pattern.is_some_and(|pattern| requires_status(pattern, self.status))
     }
 
     /// Whether the right answer to a step depends on the status.
@@ -232,9 +238,9 @@ impl Session<'_> {
         let held = if step.call == transient.describe.operation {
             transient.is_reported_in(answer)
         } else if answer.is_ok() {
-            let passed_s = (self.clock_s().await? - transient.triggered_at_s).max(0.0);
+            let elapsed_s = (self.clock_s().await? - transient.triggered_at_s).max(0.0);
             (!transient.is_replaced_by(request) && self.still_holds(transient).await?)
-                || self.control_confirms_duration(step, passed_s)
+                || self.control_confirms_duration(step, elapsed_s)
         } else {
             self.still_holds(transient).await?
         };
@@ -245,19 +251,20 @@ impl Session<'_> {
         Err(transient.missed_status_stop(step))
     }
 
-    /// Whether a control attempt has shown that the status outlasts `passed_s`. Schedules one if there was none.
-    fn control_confirms_duration(&mut self, step: &CallStep, passed_s: f64) -> bool {
+    /// Whether a control attempt has shown that the status outlasts `elapsed_s`. Schedules such an attempt if none has run.
+    fn control_confirms_duration(&mut self, step: &CallStep, elapsed_s: f64) -> bool {
         if self.attempt.plan.probe.is_none() && step.else_unspecified.is_none() {
             self.attempt.next_probe = Some(Probe::Control {
                 path: self.path.clone(),
-                lasts_s: passed_s * DURATION_MARGIN,
+                lasts_s: elapsed_s * DURATION_MARGIN,
             });
         }
-        // Half of the margin allows for a slower request, the other half for a shorter status.
-        matches!(self.attempt.plan.probe, Some(Probe::Measured { lasts_s }) if passed_s <= lasts_s / 2.0)
+        // Of the factor 4 in `DURATION_MARGIN`, a factor 2 allows for a slower request, and the other for a shorter status.
+        matches!(self.attempt.plan.probe, Some(Probe::Measured { lasts_s }) if elapsed_s <= lasts_s / 2.0)
     }
 
-    /// Ends a control attempt when it reaches the step being measured.
+    /// If this is a control attempt and has reached the step to omit: waits, checks whether the status has lasted, and ends the
+    /// attempt. Otherwise does nothing.
     pub(super) async fn run_control_attempt(
         &mut self,
         transient: &Transient,
@@ -279,7 +286,7 @@ impl Session<'_> {
 
     /// Asks the service whether the resource is still in this status.
     async fn still_holds(&mut self, transient: &Transient) -> Result<bool, Stop> {
-        // A failure shows the step's own request and answer.
+        // Preserve `last_exchange`, so that a failure shows the step's request and answer rather than this check's.
         let last = self.last_exchange.take();
         let answer = self.send(transient.describe.clone(), |_| false).await?;
         self.last_exchange = last;

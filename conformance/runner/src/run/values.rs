@@ -1,4 +1,4 @@
-//! `let` and `bind`: assigns computed values and parts of answers to names.
+//! Sets the `${name}` variables of a case: to computed values (a `let` step), or to parts of an answer (a step's `bind` member).
 
 use std::collections::BTreeMap;
 
@@ -12,33 +12,34 @@ use crate::pattern::Difference;
 
 impl Session<'_> {
     pub(super) async fn run_let(&mut self, step: &LetStep) -> Result<(), Stop> {
-        let all: Vec<&Value> = step.values.values().collect();
-        self.read_clock(&all).await?;
+        let expressions: Vec<&Value> = step.values.values().collect();
+        self.read_clock(&expressions).await?;
         let mut pending: Vec<(&String, &Value)> = step.values.iter().collect();
         // Values may refer to each other, so those with unresolved names are retried in the next pass.
         while !pending.is_empty() {
             let pending_count = pending.len();
-            let mut waiting = Vec::new();
-            let mut problem = None;
+            let mut unresolved = Vec::new();
+            let mut cycle_message = None;
             for (name, expression) in pending {
                 match compute::value(&self.bindings, expression) {
                     Ok(value) => self.bindings.set(name, value),
                     Err(BindError::Unknown(missing)) if step.values.contains_key(&missing) => {
-                        waiting.push((name, expression));
-                        problem = Some(format!("{name} and {missing} wait for each other"));
+                        unresolved.push((name, expression));
+                        cycle_message = Some(format!("{name} and {missing} wait for each other"));
                     }
                     Err(error) => return Err(self.fail_to_bind("a value", &error)),
                 }
             }
-            if waiting.len() == pending_count {
-                return Err(self.fail_with("a value", &problem.unwrap_or_default()));
+            if unresolved.len() == pending_count {
+                return Err(self.fail_with("a value", &cycle_message.unwrap_or_default()));
             }
-            pending = waiting;
+            pending = unresolved;
         }
         Ok(())
     }
 
-    /// Binds the values at the JSON pointers. A missing value fails the case, or becomes null if `lenient`.
+    /// Sets each variable in `pointers` to the value at its JSON pointer in the answer. A missing value fails the case, or
+    /// becomes null if `lenient`.
     pub(super) fn bind(
         &mut self,
         pointers: &BTreeMap<String, String>,
@@ -56,7 +57,7 @@ impl Session<'_> {
     }
 }
 
-/// The difference of an answer that lacks a value to bind.
+/// The mismatch to report when an answer has no value at `pointer` for the variable `name`.
 pub(super) fn nothing_to_bind(name: &str, pointer: &str) -> Difference {
     Difference::new(pointer, format!("a value to bind as {name}"), None)
 }

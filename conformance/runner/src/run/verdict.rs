@@ -37,7 +37,7 @@ impl Verdict {
         Self::Pending,
     ];
 
-    /// Its name in reports.
+    /// The verdict's name in reports.
     pub fn word(self) -> &'static str {
         match self {
             Self::Pass => "pass",
@@ -105,16 +105,16 @@ pub struct CaseRun {
     pub took_s: f64,
 }
 
-/// Reason prefix: the run's time limit ended a poll before the case's own limit.
+/// The start of [`CaseRun::reason`] when the run's time limit ended a poll before the case's own limit.
 pub const CUT_SHORT: &str = "not settled in time";
 
-/// Reason prefix: the target never reached the state that the case tests.
+/// The start of [`CaseRun::reason`] when the target never reached the state that the case tests.
 pub const NOT_SHOWN: &str = "not shown: ";
 
-/// Reason prefix: a transient status ended before the request that tests it was answered.
+/// The start of [`CaseRun::reason`] when a transient status ended before the request that tests it was answered.
 pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";
 
-/// Reason prefix: a suspended case was resumed too late for its failure to count.
+/// The start of [`CaseRun::reason`] when a suspended case was resumed too late for its failure to count.
 pub const CONTINUED_LATE: &str = "continued too late";
 
 impl CaseRun {
@@ -137,7 +137,8 @@ impl CaseRun {
                 .is_some_and(|reason| reason.starts_with(NOT_SHOWN))
     }
 
-    /// Whether nothing was judged because a transient status ended too soon. That depends on latency and load.
+    /// Whether the case checked nothing because a transient status, such as CREATING, ended too soon. That depends on latency
+    /// and load.
     pub(crate) fn missed_transient_status(&self) -> bool {
         self.is_not_shown()
             && self
@@ -155,17 +156,17 @@ impl CaseRun {
         answer.is_some_and(|answer| answer.starts_with("HTTP 5"))
     }
 
-    /// Whether there is no verdict because the connection broke: a target may close one that another case has used.
+    /// Whether there is no verdict because the connection broke. A target may close a connection that another case has used.
     pub fn lost_its_connection(&self) -> bool {
-        let broke = Unreachable::Broken(String::new()).to_string();
+        let broken_connection_text = Unreachable::Broken(String::new()).to_string();
         self.verdict == Verdict::Indeterminate
             && self
                 .reason
                 .as_deref()
-                .is_some_and(|reason| reason.contains(&broke))
+                .is_some_and(|reason| reason.contains(&broken_connection_text))
     }
 
-    /// Whether there is no verdict only because the run allowed less time than the case.
+    /// Whether there is no verdict only because the run's time limit ended a poll before the case's own limit.
     pub fn is_cut_short(&self) -> bool {
         self.verdict == Verdict::Indeterminate
             && self

@@ -1,4 +1,4 @@
-//! `wait_s`: lets time pass.
+//! The `wait_s` step of a case: lets time pass.
 
 use std::time::{Duration, Instant};
 
@@ -13,6 +13,7 @@ const INTERRUPT_CHECK_S: f64 = 0.5;
 
 impl Session<'_> {
     pub(super) async fn run_wait(&mut self, step: &WaitStep) -> Result<(), Stop> {
+        // After a wait, later steps no longer rely on a temporary status such as CREATING.
         self.attempt.transient = None;
         let seconds = match self.resume_point.take() {
             Some(resume_point) => resume_point.left_s,
@@ -41,9 +42,11 @@ impl Session<'_> {
         waited
     }
 
+    /// Waits in short sleeps, and ends the case if the run is interrupted meanwhile.
     pub(super) async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
         let (started, mut left_s) = (Instant::now(), seconds);
-        // A cost estimate simulates waits of months, which must not take millions of steps.
+        // Sleep only once in a replay, and without a wait limit: a run that estimates costs simulates waits of months, which
+        // must not take millions of sleeps.
         let interval_s = if self.options.wait_s_max.is_finite() && !self.attempt.tape.is_replay() {
             INTERRUPT_CHECK_S
         } else {
@@ -62,7 +65,7 @@ impl Session<'_> {
     }
 
     async fn sleep(&self, seconds: f64) -> Result<(), Stop> {
-        let passed = self.target.wait(Duration::from_secs_f64(seconds)).await;
-        passed.map_err(|error| Stop::Indeterminate(error.to_string()))
+        let waited = self.target.wait(Duration::from_secs_f64(seconds)).await;
+        waited.map_err(|error| Stop::Indeterminate(error.to_string()))
     }
 }

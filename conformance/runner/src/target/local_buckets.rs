@@ -1,4 +1,4 @@
-//! The buckets of the in-process model, behind the interface that remote ones have.
+//! Implements [`Buckets`], the interface to a target's S3, for the in-process reference model.
 
 use std::sync::Arc;
 
@@ -15,10 +15,10 @@ fn s3_error(error: StoreError) -> S3Error {
     }
 }
 
-/// Buckets in this process, of one account.
+/// One account's view of an in-process S3 store.
 #[derive(Clone, Debug)]
 pub struct LocalBuckets {
-    /// The buckets.
+    /// The store that holds the buckets of all accounts.
     pub store: Arc<Store>,
     /// The account that owns newly created buckets.
     pub owner: String,

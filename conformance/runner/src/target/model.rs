@@ -1,4 +1,4 @@
-//! The reference model in process: no sockets, a clock of its own, the same answers in every run.
+//! The reference model as an in-process target. It uses no sockets and a simulated clock, and answers alike in every run.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -15,13 +15,13 @@ use lookback_server::storage::{ModelHandle, Store, has_due_transfers, run_due_tr
 /// Where the clock starts: 1 January 2026, in microseconds since the Unix epoch.
 const START_US: i64 = 1_767_225_600_000_000;
 /// How far each call advances the clock, so that no two calls share a millisecond.
-const CALL_US: i64 = 1_000;
+const CLOCK_STEP_PER_CALL_US: i64 = 1_000;
 
 /// The reference model, or another backend, as an in-process [`Target`].
 pub struct Model {
     description: Description,
     state: Arc<Mutex<State>>,
-    local: LocalBuckets,
+    local_buckets: LocalBuckets,
 }
 
 struct State {
@@ -46,7 +46,7 @@ impl Model {
             lacks: [].into(),
             identities: Identities::default(),
         };
-        let local = LocalBuckets {
+        let local_buckets = LocalBuckets {
             store: Arc::new(Store::memory()),
             owner: description.identities.access_key.clone(),
         };
@@ -56,24 +56,24 @@ impl Model {
                 backend,
                 now_us: START_US,
             })),
-            local,
+            local_buckets,
         }
     }
 
     /// Replaces the in-memory buckets.
     #[must_use]
     pub fn with_store(mut self, store: Store) -> Self {
-        self.local.store = Arc::new(store);
+        self.local_buckets.store = Arc::new(store);
         self
     }
 
     /// Runs the exports and imports that are due, on a blocking thread.
-    async fn run_due_jobs(&self) -> Result<(), Unreachable> {
+    async fn run_due_exports_and_imports(&self) -> Result<(), Unreachable> {
         let shared = SharedState(Arc::clone(&self.state));
         if !has_due_transfers(&shared) {
             return Ok(());
         }
-        let (store, runtime) = (Arc::clone(&self.local.store), Handle::current());
+        let (store, runtime) = (Arc::clone(&self.local_buckets.store), Handle::current());
         let work =
             tokio::task::spawn_blocking(move || run_due_transfers(&shared, &store, &runtime));
         work.await
@@ -85,7 +85,7 @@ impl Model {
         let (account, _, region) = self.description.identities.of(request.caller);
         let caller = ModelCaller::new(account, region);
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.now_us += CALL_US;
+        state.now_us += CLOCK_STEP_PER_CALL_US;
         let now_us = state.now_us;
         let answer =
             state
@@ -107,10 +107,10 @@ impl Target for Model {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
-            self.run_due_jobs().await?;
+            self.run_due_exports_and_imports().await?;
             let answer = self.answer(request);
             // If the request started an export, write its `_started` marker before returning.
-            self.run_due_jobs().await?;
+            self.run_due_exports_and_imports().await?;
             Ok(answer)
         })
     }
@@ -120,7 +120,7 @@ impl Target for Model {
         let passed_us = i64::try_from(time.as_micros()).unwrap_or(i64::MAX);
         state.now_us = state.now_us.saturating_add(passed_us);
         drop(state);
-        Box::pin(self.run_due_jobs())
+        Box::pin(self.run_due_exports_and_imports())
     }
 
     fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
@@ -129,7 +129,7 @@ impl Target for Model {
     }
 
     fn buckets(&self) -> Option<&dyn Buckets> {
-        Some(&self.local)
+        Some(&self.local_buckets)
     }
 }
 

@@ -12,26 +12,35 @@ use crate::case::{Need, TableSpec};
 
 /// How far the clock is advanced between the two tables, in seconds.
 const ADVANCE_S: u64 = 60;
-/// How much of that may be lost in rounding, in seconds.
+/// How much of the advance may be lost by rounding of the creation times, in seconds.
 const TOLERANCE_S: f64 = 2.0;
 /// The maximum number of attempts to delete one table.
-const TRIES: u32 = 20;
+const DELETE_ATTEMPTS_MAX: u32 = 20;
 
 /// Advances the clock by a minute and checks that the minute passes for every caller. Creates and deletes tables whose names start
 /// with `prefix`.
 ///
 /// # Errors
-/// The clock cannot be advanced, or time stands still for some caller, which the text names.
+/// The clock cannot be advanced, or time stands still for some caller. The error message names that caller.
 pub async fn check(target: &dyn Target, prefix: &str) -> Result<(), Unreachable> {
     let callers = callers(target);
     let mut before = Vec::new();
     for caller in &callers {
-        before.push(created_s(target, *caller, &table_name(prefix, *caller, "before")).await);
+        before.push(
+            create_table_and_get_creation_s(
+                target,
+                *caller,
+                &table_name(prefix, *caller, "before"),
+            )
+            .await,
+        );
     }
     target.wait(Duration::from_secs(ADVANCE_S)).await?;
     let mut elapsed_by_caller = Vec::new();
     for (caller, before_s) in callers.iter().zip(&before) {
-        let after_s = created_s(target, *caller, &table_name(prefix, *caller, "after")).await;
+        let after_s =
+            create_table_and_get_creation_s(target, *caller, &table_name(prefix, *caller, "after"))
+                .await;
         // Skip callers that cannot create tables: their time cannot be observed.
         if let (Some(before_s), Some(after_s)) = (before_s, after_s) {
             elapsed_by_caller.push((*caller, after_s - before_s));
@@ -45,6 +54,7 @@ pub async fn check(target: &dyn Target, prefix: &str) -> Result<(), Unreachable>
     check_elapsed(target, &elapsed_by_caller)
 }
 
+/// The run's own caller, plus a second account and a second region if the target offers them.
 fn callers(target: &dyn Target) -> Vec<Caller> {
     let lacks = &target.describe().lacks;
     let others = [
@@ -71,10 +81,10 @@ fn check_elapsed(
     target: &dyn Target,
     elapsed_by_caller: &[(Caller, f64)],
 ) -> Result<(), Unreachable> {
-    let lags = |passed_s: f64| passed_s < ADVANCE_S as f64 - TOLERANCE_S;
+    let is_behind = |passed_s: f64| passed_s < ADVANCE_S as f64 - TOLERANCE_S;
     let (behind, advanced): (Vec<_>, Vec<_>) = elapsed_by_caller
         .iter()
-        .partition(|(_, passed_s)| lags(*passed_s));
+        .partition(|(_, passed_s)| is_behind(*passed_s));
     let Some((caller, behind_s)) = behind.first() else {
         return Ok(());
     };
@@ -111,7 +121,11 @@ fn check_elapsed(
 }
 
 /// Creates a table and returns its CreationDateTime.
-async fn created_s(target: &dyn Target, caller: Caller, name: &str) -> Option<f64> {
+async fn create_table_and_get_creation_s(
+    target: &dyn Target,
+    caller: Caller,
+    name: &str,
+) -> Option<f64> {
     let spec: TableSpec = serde_json::from_value(json!({})).ok()?;
     let answer = send(target, caller, "CreateTable", &spec.create_body(name)).await?;
     answer
@@ -121,7 +135,7 @@ async fn created_s(target: &dyn Target, caller: Caller, name: &str) -> Option<f6
 
 /// Deletes a table, waiting while it is CREATING. Failures are left to `lookback sweep`.
 async fn delete(target: &dyn Target, caller: Caller, name: &str) {
-    for _ in 0..TRIES {
+    for _ in 0..DELETE_ATTEMPTS_MAX {
         let answer = send(target, caller, "DeleteTable", &json!({ "TableName": name })).await;
         let error = answer.and_then(|answer| Some(answer.get("__type")?.as_str()?.to_owned()));
         let is_busy = error.is_some_and(|error| error.contains("InUse"));
@@ -150,13 +164,14 @@ mod tests {
     use lookback_server::server::clock::ClockKind;
     use lookback_server::server::{Config, Running, Server};
 
-    /// The model, whose time stands still for some callers.
+    /// A backend on which time stands still for some callers.
     struct PartlyFrozenBackend {
+        /// Serves the callers for which time passes.
         model: Service,
         /// Serves the remaining callers, always at the time of the first request.
-        others: Service,
+        frozen_model: Service,
         /// Selects the callers for which time passes.
-        moves_for: fn(&ModelCaller) -> bool,
+        time_passes_for: fn(&ModelCaller) -> bool,
         first_us: Option<i64>,
     }
 
@@ -169,10 +184,10 @@ mod tests {
             body: &[u8],
         ) -> Answer {
             let first_us = *self.first_us.get_or_insert(now_us);
-            if (self.moves_for)(caller) {
+            if (self.time_passes_for)(caller) {
                 self.model.answer(now_us, caller, target, body)
             } else {
-                self.others.answer(first_us, caller, target, body)
+                self.frozen_model.answer(first_us, caller, target, body)
             }
         }
 
@@ -181,12 +196,12 @@ mod tests {
         }
     }
 
-    /// Starts a server on which time passes only for the callers that `moves_for` selects.
-    async fn service(moves_for: fn(&ModelCaller) -> bool) -> (Running, Endpoint) {
+    /// Starts a server on which time passes only for the callers that `time_passes_for` selects.
+    async fn start_server(time_passes_for: fn(&ModelCaller) -> bool) -> (Running, Endpoint) {
         let backend = PartlyFrozenBackend {
             model: Service::new(Settings::default()),
-            others: Service::new(Settings::default()),
-            moves_for,
+            frozen_model: Service::new(Settings::default()),
+            time_passes_for,
             first_us: None,
         };
         let config = Config {
@@ -198,9 +213,9 @@ mod tests {
         (running, endpoint.unwrap())
     }
 
-    /// The error message of the check against such a server, or `none`.
-    async fn fault(moves_for: fn(&ModelCaller) -> bool) -> String {
-        let (running, endpoint) = service(moves_for).await;
+    /// Runs [`check`] against a server from [`start_server`], and returns its error message, or `none` if it passes.
+    async fn fault(time_passes_for: fn(&ModelCaller) -> bool) -> String {
+        let (running, endpoint) = start_server(time_passes_for).await;
         match check(&endpoint, "lb-mlz5s0ao-0").await {
             Ok(()) => "none".to_owned(),
             Err(error) => error.to_string().replace(&running.url(), "URL"),
@@ -209,7 +224,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_shared_clock_passes_and_no_table_is_left() {
-        let (_running, endpoint) = service(|_| true).await;
+        let (_running, endpoint) = start_server(|_| true).await;
         check(&endpoint, "lb-mlz5s0ao-0").await.unwrap();
         endpoint.wait(Duration::from_secs(60)).await.unwrap();
         for caller in [Caller::Own, Caller::OtherAccount, Caller::OtherRegion] {
@@ -257,7 +272,7 @@ mod tests {
     #[tokio::test]
     async fn missing_accounts_and_regions_are_not_probed() {
         let (_running, endpoint) =
-            service(|who| who.account == "111122223333" && who.region == "us-east-1").await;
+            start_server(|who| who.account == "111122223333" && who.region == "us-east-1").await;
         let endpoint = endpoint.without([Need::TwoAccounts, Need::TwoRegions]);
         check(&endpoint, "lb-mlz5s0ao-0").await.unwrap();
     }

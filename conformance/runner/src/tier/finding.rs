@@ -25,6 +25,7 @@ pub struct Finding<'a> {
     /// responses (`any_of`), the closest one is named in front.
     pub location: &'a str,
     pub expected: &'a str,
+    /// The actual value, or the reason why the check could not be made.
     pub got: &'a str,
 }
 
@@ -33,7 +34,8 @@ pub fn in_step(step: &str, difference: Difference) -> Difference {
     difference.below(&format!("{}{SEPARATOR}", step.replace(SEPARATOR, " > ")))
 }
 
-/// The placeholder location, such as `(unsupported)`, for a case that ended with neither pass nor fail after an earlier mismatch.
+/// The placeholder location, such as `(unsupported)`, for a case that continued after a mismatch and then ended with neither
+/// pass nor fail.
 pub fn early_end_location(verdict: Verdict) -> String {
     format!("({})", verdict.word())
 }
@@ -58,7 +60,8 @@ pub fn all(failure: &Failure) -> Vec<Finding<'_>> {
         .collect()
 }
 
-/// The verdict and its reason if only some findings count. A check that was not made never becomes a pass.
+/// The verdict and its reason if only the findings that `is_counted` selects can fail the case. A check that was not made never
+/// becomes a pass.
 pub fn verdict_counting_only(
     failure: &Failure,
     is_counted: impl Fn(&Finding<'_>) -> bool,
@@ -96,7 +99,7 @@ pub fn verdict_counting_only(
 }
 
 impl<'a> Finding<'a> {
-    /// The JSON pointer into the response.
+    /// The JSON pointer into the response, or a placeholder such as `(status)`: the location without `(closest of ...)` prefixes.
     pub fn pointer(&self) -> &'a str {
         let mut at = self.location;
         while let Some((_, inner)) = at
@@ -117,6 +120,7 @@ impl<'a> Finding<'a> {
 
     /// The step's label, without its position in the case file.
     pub fn label(&self) -> &'a str {
+        // Skip the loop variables, which may contain spaces, as in `steps/0/do[e="B", n=2]/0 ListTables`.
         let rest = self
             .step
             .rsplit_once("]/")

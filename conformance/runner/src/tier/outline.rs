@@ -8,11 +8,11 @@ use crate::run::{Failure, Verdict};
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct StepDifference {
-    /// The position of the top-level step; `None` for the preparation.
+    /// The index of the top-level step in its case; `None` for the creation of the case's tables before the first step.
     pub step: Option<usize>,
-    /// Its severity: data, behaviour or wording.
+    /// The severity: data, behaviour or wording.
     pub tier: Tier,
-    /// Whether it comes from a comparison of items.
+    /// Whether the difference comes from a comparison of items.
     pub is_about_items: bool,
     /// What differs, without names, times, values or messages.
     pub cause: String,
@@ -27,6 +27,8 @@ impl Failure {
             .into_iter()
             .filter(|it| it.location != NOT_RETURNED);
         let differences = findings.filter_map(|it| {
+            // Item comparisons report at `/Items/KIND` or `/Items/KIND/READ`. KIND is, for example, `missing` or `changed`.
+            // READ is an operation, `segments` for a parallel Scan, or starts with the name of an index.
             let cause = match it
                 .pointer()
                 .strip_prefix("/Items/")
@@ -60,7 +62,7 @@ impl Failure {
         differences
     }
 
-    /// The verdict and its reason, if the case continued after a difference and then ended with neither pass nor fail.
+    /// If the case continued after a difference and then ended early with neither pass nor fail: that verdict and its reason.
     pub fn ending(&self) -> Option<(Verdict, &str)> {
         finding::all(self)
             .into_iter()

@@ -18,7 +18,7 @@ pub enum RecoveryPath {
     Import,
 }
 
-/// Whether a case belongs to a `data-*` group, which sends edge-case data through a recovery path.
+/// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
 pub fn is_data_case_id(id: &str) -> bool {
     id.starts_with("data-")
 }
@@ -70,7 +70,7 @@ impl RecoveryPath {
         }
     }
 
-    /// The `data-*` group that tests this path.
+    /// The group of cases (the first part of their ids) that sends edge-case data through this path.
     pub fn group(self) -> &'static str {
         match self {
             Self::Backup => "data-backup",
@@ -105,6 +105,7 @@ impl RecoveryPath {
         {
             return None;
         }
+        // A restore uses a SYSTEM backup if the case creates no backup itself, or takes the ARN from a listing of SYSTEM backups.
         let is_system =
             || !calls(case, "CreateBackup") || uses_listed_system_backup(case, &call.input);
         let is_incremental = || {

@@ -1,7 +1,8 @@
 //! Determines how strong the evidence for a failure is.
 //!
-//! A case is reported under its first clause (requirement), which may be only inferred and so count as weak evidence. Wrong items
-//! also violate the documented guarantee of their backup, export or import, which then sets the strength.
+//! A case is reported under the first clause (requirement) that it cites. If that clause is only inferred, a failure counts as
+//! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the strength of
+//! that guarantee then applies instead.
 
 use super::Tier;
 use super::finding::{self, Finding, NOT_RETURNED};
@@ -16,7 +17,7 @@ pub struct CaseEvidence {
     /// How well the case's own expectations are supported.
     pub case_strength: Strength,
     /// The best supported requirement that the case cites, with its id.
-    cited: Option<(Strength, String)>,
+    strongest_cited: Option<(Strength, String)>,
     /// For each kind of backup, export or import, how well its guarantee of right items is supported.
     guarantees: Vec<(RecoveryPath, Strength)>,
 }
@@ -30,22 +31,25 @@ impl CaseEvidence {
         let applies = |path: &RecoveryPath| {
             !is_disputed || case.clauses.iter().any(|id| id == path.guarantee_clause())
         };
-        let cited = case
+        let strongest_cited = case
             .clauses
             .iter()
             .filter_map(|id| Some((strength(id)?, id.clone())));
         let paths = RecoveryPath::ALL.into_iter().filter(applies);
         Self {
             case_strength,
-            cited: cited.min().filter(|_| !is_disputed),
+            strongest_cited: strongest_cited.min().filter(|_| !is_disputed),
             guarantees: paths
                 .filter_map(|path| Some((path, strength(path.guarantee_clause())?)))
                 .collect(),
         }
     }
 
-    /// If the case's own expectations are only weakly supported, a well supported requirement that wrong data also violates, with
-    /// its id. The guarantee of `path` applies only if `were_items_returned`, because it does not say which requests are valid.
+    /// Finds a well supported requirement that wrong data violates, and returns its strength and id. Returns `None` if there is
+    /// none, or if the case's own expectations are already well supported.
+    ///
+    /// The guarantee of `path` applies only if `were_items_returned`: it says which items are right, not which requests must be
+    /// accepted.
     pub fn stronger_clause_for_wrong_data(
         &self,
         path: Option<RecoveryPath>,
@@ -56,11 +60,11 @@ impl CaseEvidence {
             .iter()
             .find(|(it, _)| were_items_returned && Some(*it) == path);
         let guarantee = guarantee.map(|(path, strength)| (*strength, path.guarantee_clause()));
-        let cited = self
-            .cited
+        let strongest_cited = self
+            .strongest_cited
             .as_ref()
             .map(|(strength, id)| (*strength, id.as_str()));
-        let mut clauses = guarantee.into_iter().chain(cited);
+        let mut clauses = guarantee.into_iter().chain(strongest_cited);
         clauses.find(|(strength, _)| self.case_strength.is_weak() && !strength.is_weak())
     }
 
@@ -89,7 +93,7 @@ mod tests {
     use crate::corpus::Source;
 
     #[test]
-    fn an_unknown_clause_does_not_make_lost_items_weak() {
+    fn wrong_items_are_strong_evidence_even_if_the_case_cites_an_unknown_clause() {
         let text = r#"{"title": "t", "clauses": ["OURS-1"], "steps": [{"call": "ListTables"}]}"#;
         let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
         let case_evidence = CaseEvidence::of(&Corpus::load(&Source::BuiltIn).unwrap(), &case);

@@ -18,7 +18,7 @@ use service::{CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, report, ru
 const RESTORE_CASE: &str = "restore/all-items";
 const IMPORT_CASE: &str = "import/a-wrong-item-is-left-out-alone";
 
-fn remove(body: &mut Value, at: &str, member: &str) {
+fn remove_member(body: &mut Value, at: &str, member: &str) {
     if let Some(Value::Object(members)) = body.pointer_mut(at) {
         members.remove(member);
     }
@@ -46,7 +46,8 @@ fn reword(value: &mut Value) {
     }
 }
 
-const DROP_FAILURE_CODE: Defect = |_, body| remove(body, "/ImportTableDescription", "FailureCode");
+const DROP_FAILURE_CODE: Defect =
+    |_, body| remove_member(body, "/ImportTableDescription", "FailureCode");
 const DROP_ALL_ITEMS: Defect = |_, body| keep_items(body, 0);
 const KEEP_TWO_ITEMS: Defect = |_, body| keep_items(body, 2);
 /// Rejects every restore from a backup, with a message that holds control codes and GitHub workflow commands.
@@ -62,7 +63,7 @@ fn default_report(runs: &[CaseRun]) -> Report {
     report(runs, None, Tier::Wording)
 }
 
-/// The text in the row's column for on-demand backups.
+/// The cell for on-demand backups in a service's row of the Markdown table that shows which recovery paths return right data.
 fn backup_cell(row: Row) -> String {
     let table = paths::markdown(&[row]);
     table
@@ -86,8 +87,8 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
         Level::of(case).is_some()
     })
     .await;
-    let all = default_report(&runs);
-    assert!(all.figures.fail > 10);
+    let strict = default_report(&runs);
+    assert!(strict.figures.fail > 10);
     let lenient = report(&runs, None, Tier::Behaviour);
     assert_eq!(
         (lenient.exit_status(), lenient.figures.fail_weak),
@@ -96,11 +97,11 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
         terminal::text(&lenient, false)
     );
     assert!(
-        all.levels.iter().all(|it| it.passed == it.cases),
+        strict.levels.iter().all(|it| it.passed == it.cases),
         "{:?}",
-        all.levels
+        strict.levels
     );
-    assert_eq!(backup_cell(Row::of_report(&CORPUS, &all)), "right data");
+    assert_eq!(backup_cell(Row::of_report(&CORPUS, &strict)), "right data");
 
     // Selects the cases that a service can run without a simulated clock, point-in-time recovery or exports.
     let runs_anywhere = |run: &CaseRun| {
@@ -112,6 +113,7 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
                 .all(|it| *it == RecoveryPath::Backup)
     };
     let levels = default_report(&runs.into_iter().filter(runs_anywhere).collect::<Vec<_>>()).levels;
+    // Those cases are enough for the second conformance level, but not for the third.
     assert!(
         levels[1].is_reached() && !levels[2].is_reached(),
         "{levels:?}"
@@ -139,6 +141,7 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
             1
         );
     }
+    // `moved::outcome` compares an earlier report with a later one. Its exit status is 1 for a regression.
     assert_eq!(
         moved::outcome(&default_report(&before), &default_report(&repeated_runs)).status,
         0
@@ -163,7 +166,7 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
         moved::outcome(&not_offered, &default_report(&runs_with_data_loss)).status,
         1
     );
-    // A file of an earlier release accepts any failure of a listed case.
+    // A known-failures file without differences, as earlier releases wrote it, accepts any failure of a listed case.
     known.differences.clear();
     assert_eq!(
         report(&runs_with_data_loss, Some(&known), Tier::Wording).exit_status(),
@@ -209,11 +212,12 @@ async fn data_is_not_reported_as_correct_without_the_edge_case_datasets() {
         )
         .await,
     );
+    // Exit status 3: neither a pass nor a failure.
     assert_eq!(default_report(&runs).exit_status(), 3);
 }
 
 #[test]
-fn only_large_counts_of_missing_items_may_vary() {
+fn a_known_failure_tolerates_a_changed_count_only_if_many_items_are_missing() {
     let failure = |kind: &str, count: u32| Failure {
         step: "steps/4 items of ${t} (backup)".to_owned(),
         differences: vec![Difference::words(
@@ -248,19 +252,19 @@ async fn wrong_items_count_as_weak_evidence_only_where_the_sources_disagree() {
             "{path:?}"
         );
     }
-    let inferred =
+    let inferred_clause_report =
         default_report(&run(&[DROP_ALL_ITEMS], "restored-settings/every-type-of-value").await);
     assert_eq!(
         (
-            inferred.exit_status(),
-            inferred.figures.fail,
-            inferred.levels[1].failed
+            inferred_clause_report.exit_status(),
+            inferred_clause_report.figures.fail,
+            inferred_clause_report.levels[1].failed
         ),
         (1, 1, 1)
     );
-    let ambiguous =
+    let ambiguous_clause_report =
         default_report(&run(&[DROP_ALL_ITEMS], "consistency/two-instants-are-monotone").await);
-    assert_eq!(ambiguous.cases[0].standing, Standing::Weak);
+    assert_eq!(ambiguous_clause_report.cases[0].standing, Standing::Weak);
 }
 
 #[tokio::test]
@@ -315,6 +319,7 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
         (no_backups, "not offered"),
     ] {
         let runs = run(&[defect], RESTORE_CASE).await;
+        // Exit status 3: neither a pass nor a failure.
         assert_eq!(report(&runs, None, Tier::Data).exit_status(), 3);
         assert_eq!(
             backup_cell(Row::of_report(&CORPUS, &default_report(&runs))),
@@ -348,14 +353,14 @@ async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
 #[tokio::test]
 async fn service_messages_cannot_inject_control_codes_or_workflow_commands() {
     let report = default_report(&run(&[REJECT_RESTORE], RESTORE_CASE).await);
-    let log = Layout {
+    let actions_log_layout = Layout {
         verbose: true,
         columns: Some(40),
         groups: true,
     };
     for (text, legitimate_commands) in [
         (terminal::text(&report, true), 0),
-        (terminal::with_layout(&report, log), 2),
+        (terminal::with_layout(&report, actions_log_layout), 2),
         (actions::annotations(&report), 1),
         (actions::summary(&report, None), 0),
         (junit::text(&report).unwrap(), 0),

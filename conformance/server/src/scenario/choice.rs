@@ -51,11 +51,11 @@ impl Choice {
         CHOICES.map(|(_, name, _)| name).join(", ")
     }
 
-    /// Picks the adversarial choices for a seed at random. Some stay exact, because one long delay can hide the effect of
+    /// Picks at random the choices that a seed enables. Some are left out, because one long delay can hide the effect of
     /// another choice.
     pub(super) fn random_subset(seed: u64) -> Vec<Self> {
         let mut rng = Rand64::new(seed.into());
-        // An SDK waiter that does not find its table sleeps for 20 real seconds.
+        // `Visibility` is picked rarely, because an SDK waiter that does not find its table sleeps for 20 real seconds.
         let probability = |choice: &Self| {
             if choice.kind == Kind::Visibility {
                 0.05

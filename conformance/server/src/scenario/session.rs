@@ -14,7 +14,8 @@ use crate::server::clock::{ClockKind, machine_us};
 use crate::server::scheduler::Scheduler;
 use crate::server::{Config, Error, Running, Server, faults, new_service};
 
-/// SDKs make three attempts by default, and a correct program must not run out of them.
+/// The most random faults for one request and its retries. SDKs make three attempts by default, and a correct program must not
+/// run out of them.
 const FAULTS_PER_REQUEST_MAX: u8 = 2;
 /// Elapsed real time is added to the clock in steps of at least this size, so that a quick run sees the same times in every
 /// repetition.
@@ -22,7 +23,7 @@ const REAL_STEP_MIN: Duration = Duration::from_secs(1);
 /// How far a poll for LatestRestorableDateTime moves the clock: the usual lag.
 const RESTORABLE_STEP_US: i64 = 5 * MINUTE_US;
 /// The most read requests that are remembered. A repeated read counts as a poll.
-const READS_MAX: usize = 10_000;
+const REMEMBERED_READS_MAX: usize = 10_000;
 
 /// What the clients of a session have done so far.
 #[derive(Clone, Debug, Default)]
@@ -47,7 +48,7 @@ pub struct Session {
 
 #[derive(Debug)]
 enum FaultSource {
-    Listed(Vec<PlacedFault>),
+    Fixed(Vec<PlacedFault>),
     Random { exclusions: Vec<Exclusion> },
 }
 
@@ -55,11 +56,12 @@ enum FaultSource {
 struct State {
     activity: Activity,
     calls_by_operation: BTreeMap<String, u64>,
+    /// The number of faults injected so far, by the hash of the request's operation and content.
     faults_by_request: BTreeMap<u64, u8>,
     /// The hashes of the reads that were answered since the last write.
     reads: BTreeSet<u64>,
-    /// The real time up to which the clock has been advanced.
-    counted_until: Instant,
+    /// The real instant up to which elapsed time has been added to the server's clock.
+    clock_synced_at: Instant,
 }
 
 impl Session {
@@ -68,7 +70,7 @@ impl Session {
         Self::new(
             scenario.seed,
             scenario.choices.clone(),
-            FaultSource::Listed(scenario.faults.clone()),
+            FaultSource::Fixed(scenario.faults.clone()),
         )
     }
 
@@ -98,7 +100,7 @@ impl Session {
             calls_by_operation: BTreeMap::new(),
             faults_by_request: BTreeMap::new(),
             reads: BTreeSet::new(),
-            counted_until: Instant::now(),
+            clock_synced_at: Instant::now(),
         });
         Arc::new(Self { source, state })
     }
@@ -141,7 +143,8 @@ impl Session {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Prepares for a call and returns its fault. `content` is the same for each retry of a request.
+    /// Counts a call, advances the automatic clock and returns the fault to inject, if any. `content` (the body, or the URI of an
+    /// S3 call) identifies retries of the same request.
     pub(crate) async fn before_call(
         &self,
         scheduler: &Scheduler,
@@ -157,7 +160,7 @@ impl Session {
         fault
     }
 
-    /// Prepares for a request to the clock route.
+    /// Records that a client uses the clock route, and first adds the elapsed real time to the automatic clock.
     pub(crate) async fn before_clock_request(&self, scheduler: &Scheduler, body: &[u8]) {
         self.state().activity.used_clock = true;
         // Advancing the clock now could take it past the time that the client is about to set.
@@ -181,7 +184,7 @@ impl Session {
         *nth += 1;
         let earlier_faults = state.faults_by_request.remove(&request).unwrap_or(0);
         let planned_fault = match &self.source {
-            FaultSource::Listed(faults) => faults
+            FaultSource::Fixed(faults) => faults
                 .iter()
                 .find(|it| it.nth == *nth && it.operation == operation)
                 .cloned(),
@@ -197,7 +200,7 @@ impl Session {
             state.faults_by_request.insert(request, faults);
         }
         let is_read = is_read(operation);
-        if !is_read || state.reads.len() >= READS_MAX {
+        if !is_read || state.reads.len() >= REMEMBERED_READS_MAX {
             state.reads.clear();
         }
         let is_poll = is_read && planned_fault.is_none() && !state.reads.insert(request);
@@ -208,22 +211,23 @@ impl Session {
         )
     }
 
-    /// Adds to the automatic clock the time that a client has slept, and the time that a poll waits for.
-    async fn advance_auto_clock(&self, scheduler: &Scheduler, polled: Option<&str>) {
+    /// Adds to the automatic clock the real time that has elapsed. If the call is a poll (`polled_operation`), also
+    /// skips ahead to the event that the client is probably waiting for.
+    async fn advance_auto_clock(&self, scheduler: &Scheduler, polled_operation: Option<&str>) {
         let mut model = scheduler.lock().await;
         if model.clock.kind() != ClockKind::Auto {
             return;
         }
         let mut state = self.state();
-        let elapsed = state.counted_until.elapsed();
+        let elapsed = state.clock_synced_at.elapsed();
         let mut now_us = model.clock.now_us();
         if elapsed >= REAL_STEP_MIN {
-            state.counted_until += elapsed;
+            state.clock_synced_at += elapsed;
             now_us += elapsed.as_micros() as i64;
         }
-        let awaited_us = match polled {
+        let awaited_us = match polled_operation {
             Some("DescribeContinuousBackups") => Some(now_us + RESTORABLE_STEP_US),
-            // Later events are expiries, which polling must not trigger.
+            // Events more than an hour away are expiries, which polling must not trigger.
             Some(_) => model
                 .backend
                 .next_due(now_us)
@@ -267,7 +271,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn three_attempts_are_enough_for_every_request() {
+    fn one_request_gets_at_most_two_random_faults() {
         let faults = |seed| {
             let session = Session::drawn(seed, &[]);
             (0..10)

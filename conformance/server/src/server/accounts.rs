@@ -21,6 +21,7 @@ pub struct Accounts {
     pub account: Option<String>,
 }
 
+/// Parses an account number, which has twelve digits.
 pub(super) fn account_number(text: &str) -> Result<String, &'static str> {
     let account = Caller::account_of(text);
     (account == text)
@@ -35,7 +36,8 @@ impl Accounts {
         self.account.as_deref().or(default)
     }
 
-    /// Records the shared account as the request's [`Signer`], if the request's key belongs to it.
+    /// Records the shared account as the request's [`Signer`], if the request's access key belongs to that account. A key that
+    /// is itself an account number does so only with `--single-account`.
     pub(super) fn assign(&self, parts: &mut Parts) {
         if let Some(account) = self.shared()
             && let Some(key) = access_key(parts)

@@ -13,7 +13,8 @@ pub trait Backend: Send + 'static {
     /// by itself, or `None` if nothing is pending. The automatic clock jumps there.
     fn next_due(&self, now_us: i64) -> Option<i64>;
 
-    /// The underlying model, if there is one. The server runs its exports, imports and background work.
+    /// The underlying reference model, if there is one. The server uses it to write export files, read import files and do
+    /// background work.
     fn files(&mut self) -> Option<&mut Service> {
         None
     }

@@ -27,6 +27,7 @@ pub struct Clock {
     offset_us: i64,
     /// When the model last executed a call; initially just before the start.
     last_call_us: i64,
+    /// Reads the system time. Tests replace it.
     machine_us: fn() -> i64,
 }
 
@@ -47,10 +48,10 @@ pub enum ClockError {
 impl Clock {
     /// A clock that starts at `start_us`, or at this machine's time.
     pub fn new(kind: ClockKind, start_us: Option<i64>) -> Self {
-        Self::with_machine(kind, start_us, machine_us)
+        Self::with_system_time(kind, start_us, machine_us)
     }
 
-    fn with_machine(kind: ClockKind, start_us: Option<i64>, machine_us: fn() -> i64) -> Self {
+    fn with_system_time(kind: ClockKind, start_us: Option<i64>, machine_us: fn() -> i64) -> Self {
         let machine_now_us = machine_us();
         let latest_us = start_us.unwrap_or(machine_now_us).clamp(0, END_US);
         Self {
@@ -96,7 +97,8 @@ impl Clock {
         self.last_call_us = self.last_call_us.max(now_us);
     }
 
-    /// Returns a whole second that is after all earlier calls and before all later ones. Some SDKs send no fractions.
+    /// Returns a whole second that is after all earlier calls and before all later ones. Some SDKs send timestamps without
+    /// fractions of a second.
     pub(super) fn separating_second(&mut self) -> Result<i64, ClockError> {
         let now_us = self.now_us();
         self.separating_instant(now_us, now_us, SECOND_US)
@@ -105,11 +107,13 @@ impl Clock {
     /// Like [`Self::separating_second`], with a whole millisecond, the resolution of restores.
     pub(super) fn separating_millisecond(&mut self) -> Result<i64, ClockError> {
         let now_us = self.now_us();
-        // An earlier call leaves the clock a millisecond past its result. Repeating it must not move the clock again.
+        // This method leaves the clock a millisecond past its result. Starting a millisecond back makes a repetition return the
+        // same result without moving the clock again.
         self.separating_instant(now_us, now_us - MILLISECOND_US, MILLISECOND_US)
     }
 
-    /// Rounds `wanted_us` down to a multiple of `unit_us`, but to one after the last call, and moves the clock past the result.
+    /// Returns `wanted_us` rounded down to a multiple of `unit_us`, or the first multiple after the last call if that is later.
+    /// Moves the clock to at least a millisecond past the result.
     fn separating_instant(
         &mut self,
         now_us: i64,
@@ -170,11 +174,11 @@ mod tests {
 
     fn clock(kind: ClockKind, machine_us: i64) -> Clock {
         MACHINE_US.set(machine_us);
-        Clock::with_machine(kind, None, || MACHINE_US.get())
+        Clock::with_system_time(kind, None, || MACHINE_US.get())
     }
 
     #[test]
-    fn a_real_clock_runs_with_the_machine() {
+    fn a_real_clock_follows_the_system_time() {
         let mut clock = clock(ClockKind::Real, 1_000);
         MACHINE_US.set(1_500);
         assert_eq!(clock.now_us(), 1_500);
@@ -187,7 +191,7 @@ mod tests {
             MACHINE_US.set(MACHINE_US.get() + 1);
             MACHINE_US.get()
         };
-        let mut clock = Clock::with_machine(ClockKind::Real, None, running);
+        let mut clock = Clock::with_system_time(ClockKind::Real, None, running);
         for _ in 0..3 {
             let before_us = clock.now_us();
             assert_eq!(clock.advance(0), Ok(before_us + 1));
@@ -223,16 +227,16 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_can_start_anywhere() {
+    fn a_real_clock_runs_from_a_given_start_time() {
         MACHINE_US.set(9_000);
-        let mut clock = Clock::with_machine(ClockKind::Real, Some(500), || MACHINE_US.get());
+        let mut clock = Clock::with_system_time(ClockKind::Real, Some(500), || MACHINE_US.get());
         assert_eq!(clock.now_us(), 500);
         MACHINE_US.set(9_001);
         assert_eq!(clock.now_us(), 501);
     }
 
     #[test]
-    fn no_clock_goes_back_or_past_its_end() {
+    fn a_clock_cannot_be_moved_backwards_or_past_its_maximum() {
         let mut clock = clock(ClockKind::Manual, 2_500_000);
         assert_eq!(
             clock.set(2_499_999),

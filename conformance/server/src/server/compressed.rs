@@ -32,16 +32,16 @@ pub fn decompress(
         "deflate" if !body.is_empty() => Box::new(ZlibDecoder::new(&*body)),
         _ => return Err(DecompressError::InvalidEncoding),
     };
-    let mut plain = Vec::new();
+    let mut decompressed = Vec::new();
     let read_limit = bytes_max as u64 + 1;
     decoder
         .take(read_limit)
-        .read_to_end(&mut plain)
+        .read_to_end(&mut decompressed)
         .map_err(|_| DecompressError::InvalidEncoding)?;
-    if plain.len() > bytes_max {
+    if decompressed.len() > bytes_max {
         return Err(DecompressError::TooLarge);
     }
-    Ok(plain.into())
+    Ok(decompressed.into())
 }
 
 #[cfg(test)]
@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn deflate_is_a_whole_zlib_stream() {
+    fn deflate_requires_a_complete_zlib_stream() {
         let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
         encoder.write_all(b"{}").unwrap();
         let body = encoder.finish().unwrap();

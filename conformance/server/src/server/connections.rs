@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 use super::http::{State, respond};
 use super::threads::Threads;
 
-/// How long to wait for the connection that is to be rejected.
+/// At the open-file limit, how long to wait for the pending connection in order to close it.
 const REJECT_TIMEOUT: Duration = Duration::from_millis(20);
 /// Minimum interval between warnings about rejected connections.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
@@ -96,10 +96,11 @@ impl SpareDescriptor {
         }
     }
 
+    /// Handles a failed `accept`: unless only one connection failed, uses the spare descriptor to accept and close the next one.
     async fn reject_next(&mut self, listener: &TcpListener, error: &std::io::Error) {
         use std::io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
-        let gone = [ConnectionAborted, ConnectionRefused, ConnectionReset];
-        if gone.contains(&error.kind()) {
+        let connection_errors = [ConnectionAborted, ConnectionRefused, ConnectionReset];
+        if connection_errors.contains(&error.kind()) {
             // Only this connection failed; descriptors are not exhausted.
             return;
         }

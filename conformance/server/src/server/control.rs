@@ -1,4 +1,4 @@
-//! The protocol that moves the clock: small enough for any emulator to offer it.
+//! The HTTP route that reads and moves the server's clock. It is small enough for any emulator to offer it.
 //!
 //! | request | answer |
 //! |---|---|

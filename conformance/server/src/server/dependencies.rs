@@ -1,8 +1,8 @@
 //! Decides which unfinished work a request could observe, and must therefore wait for.
 //!
 //! A request can reach a table's items only by naming the table, directly or in an ARN. So every string in the body is treated
-//! as a possible table name. A false match only costs a wait, whereas a list of members per operation could miss one and expose
-//! a half-restored table.
+//! as a possible table name. A false match only costs a wait, whereas a per-operation list of the request members that name
+//! tables could be incomplete and expose a half-restored table.
 
 use std::sync::OnceLock;
 
@@ -41,7 +41,8 @@ impl<'a> Dependencies<'a> {
             }
     }
 
-    /// Copies one batch into a restored table or a new index that the request needs. Returns false once all are complete.
+    /// Copies one batch of items into a restored table or a new index that the request needs. Returns false once all are
+    /// complete.
     pub fn prepare_tables(&self, service: &mut Service, now_us: i64) -> bool {
         if !service.has_due_restores(now_us) && !self.reads_index() {
             return false;

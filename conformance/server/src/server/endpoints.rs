@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-/// The operation.
+/// The name of the operation whose responses are rewritten.
 pub const OPERATION: &str = "DescribeEndpoints";
 
 /// Replaces the AWS address in the response with `host`.

@@ -3,8 +3,8 @@
 //! | request | answer |
 //! |---|---|
 //! | `GET /_lookback/faults` | `{"faults": [...]}`: the remaining faults, with `nth` counted from now |
-//! | `POST /_lookback/faults` with `[{"operation": "PutItem", "nth": 1, "kind": "lose_answer"}]` | the same shape, with these added |
-//! | `DELETE /_lookback/faults` | the same shape, empty |
+//! | `POST /_lookback/faults` with `[{"operation": "PutItem", "nth": 1, "kind": "lose_answer"}]` | the same list, with these added |
+//! | `DELETE /_lookback/faults` | the same list, now empty |
 //! | anything else | HTTP 400 with `{"error": "what to send"}`; nothing is added |
 //!
 //! Requests carry no signature. Each kind is a variant of [`lookback_faults::Fault`].
@@ -77,6 +77,7 @@ pub(crate) fn is_operation(name: &str) -> bool {
         || super::s3_faults::is_operation(name)
 }
 
+/// Validates the JSON form of a rule, and converts it.
 pub(crate) fn rule(entry: Entry) -> Result<Rule, String> {
     if let Some(name) = &entry.operation
         && !is_operation(name)
@@ -109,7 +110,7 @@ pub(crate) fn rule(entry: Entry) -> Result<Rule, String> {
     })
 }
 
-/// Returns `None` for a fault that has no JSON form.
+/// Converts a rule to its JSON form. Returns `None` for a fault that has no JSON form.
 pub(crate) fn entry(rule: Rule) -> Option<Entry> {
     let (nth, rate, seed) = match rule.when {
         When::Nth(nth) => (Some(nth), None, None),

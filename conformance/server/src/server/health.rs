@@ -4,7 +4,7 @@ use axum::body::Body;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
 
-/// The path.
+/// The URL path of the health check.
 pub const PATH: &str = "/_lookback/health";
 
 /// HTTP 200 with the version of the server.

@@ -35,10 +35,10 @@ pub const BODY_BYTES_MAX: usize = lookback_reference::BODY_BYTES_MAX;
 /// The largest header block and the longest request line, in bytes: 16 KB each (WIRE-015).
 pub const HEAD_BYTES_MAX: usize = 16 * 1024;
 
-const TARGET: HeaderName = HeaderName::from_static("x-amz-target");
+const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
 
 /// Sent by clients that move the clock themselves: `Describe*` returns the current status without waiting.
-const AT_ONCE: HeaderName = HeaderName::from_static("x-lookback-at-once");
+const NO_WAIT_HEADER: HeaderName = HeaderName::from_static("x-lookback-at-once");
 
 /// The clock offset from which an SDK may start to correct for clock skew.
 const CLOCK_SKEW_US: u64 = 60_000_000;
@@ -51,8 +51,8 @@ pub struct State {
     /// The `lookback rehearse` scenario being run, whose faults apply in addition to `plan`.
     session: Option<Arc<Session>>,
     /// The seed of request ids, chosen to differ between servers.
-    ids_seed: u64,
-    requests: AtomicU64,
+    request_id_seed: u64,
+    request_count: AtomicU64,
     accounts: Accounts,
     /// The S3 API, unless the buckets are at an external endpoint.
     s3: Option<S3Api>,
@@ -66,8 +66,8 @@ impl State {
             .duration_since(UNIX_EPOCH)
             .map_or(0, |time| time.as_nanos() as u64);
         Self {
-            ids_seed: started_ns ^ u64::from(std::process::id()).rotate_left(32),
-            requests: AtomicU64::new(0),
+            request_id_seed: started_ns ^ u64::from(std::process::id()).rotate_left(32),
+            request_count: AtomicU64::new(0),
             accounts: Accounts::default(),
             s3: store.is_local().then(|| S3Api::new(Arc::clone(&store))),
             clock_kind: clock.kind(),
@@ -86,6 +86,7 @@ impl State {
 struct Reply {
     status: StatusCode,
     content_type: &'static str,
+    /// The Allow header of an HTTP 405 response.
     allow: Option<&'static str>,
     body: Vec<u8>,
     /// The service time of the response, in microseconds.
@@ -100,12 +101,14 @@ pub fn router(state: Arc<State>) -> Router {
     Router::new().fallback(move |request: Request| {
         let state = Arc::clone(&state);
         async move {
-            let broken = |lost: ConnectionDropped| {
+            let failing_response = |lost: ConnectionDropped| {
                 Response::new(Body::from_stream(futures::stream::iter([Err::<Bytes, _>(
                     lost,
                 )])))
             };
-            respond(&state, request).await.unwrap_or_else(broken)
+            respond(&state, request)
+                .await
+                .unwrap_or_else(failing_response)
         }
     })
 }
@@ -123,7 +126,11 @@ pub(super) async fn respond(
     }
     if let Err(text) = origin::check(request.headers()) {
         let body = control::error_body(text);
-        return Ok(state.to_response(json(StatusCode::FORBIDDEN, body, state.now_us().await)));
+        return Ok(state.to_response(json_reply(
+            StatusCode::FORBIDDEN,
+            body,
+            state.now_us().await,
+        )));
     }
     let (mut parts, body) = request.into_parts();
     state.accounts.assign(&mut parts);
@@ -161,38 +168,40 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
             .await;
     }
     match (&parts.method, parts.uri.path()) {
-        (&Method::POST, "/") => operation(state, &parts, body).await,
-        (&Method::GET, "/") => state.healthy(&parts).await,
-        (_, "/") => state.wrong_method("GET, POST").await,
+        (&Method::POST, "/") => handle_operation(state, &parts, body).await,
+        (&Method::GET, "/") => state.health_reply(&parts).await,
+        (_, "/") => state.wrong_method_reply("GET, POST").await,
         (&Method::GET, control::PATH) => {
             state.before_clock_request(&[]).await;
-            state.control(|clock| Ok(control::show(clock))).await
+            state.clock_reply(|clock| Ok(control::show(clock))).await
         }
         (&Method::POST, control::PATH) => match read(body, control::BODY_BYTES_MAX).await {
             Ok(body) => {
                 state.before_clock_request(&body).await;
-                let reply = state.control(|clock| control::apply(clock, &body)).await;
+                let reply = state
+                    .clock_reply(|clock| control::apply(clock, &body))
+                    .await;
                 // A client that moves the clock expects the files of all exports that became due.
                 state.scheduler.wait_for_all_transfers().await;
                 reply
             }
-            Err(error) => state.control(|_| Err(error.to_string())).await,
+            Err(error) => state.clock_reply(|_| Err(error.to_string())).await,
         },
-        (_, control::PATH) => state.wrong_method("GET, POST").await,
-        (&Method::GET, faults::PATH) => state.faults(|plan| Ok(faults::show(plan))).await,
+        (_, control::PATH) => state.wrong_method_reply("GET, POST").await,
+        (&Method::GET, faults::PATH) => state.faults_reply(|plan| Ok(faults::show(plan))).await,
         (&Method::POST, faults::PATH) => match read(body, faults::BODY_BYTES_MAX).await {
-            Ok(body) => state.faults(|plan| faults::add(plan, &body)).await,
-            Err(error) => state.faults(|_| Err(error.to_string())).await,
+            Ok(body) => state.faults_reply(|plan| faults::add(plan, &body)).await,
+            Err(error) => state.faults_reply(|_| Err(error.to_string())).await,
         },
         (&Method::DELETE, faults::PATH) => {
             let clear = |plan: &mut Plan| {
                 *plan = Plan::default();
                 Ok(faults::show(plan))
             };
-            state.faults(clear).await
+            state.faults_reply(clear).await
         }
-        (_, faults::PATH) => state.wrong_method("GET, POST, DELETE").await,
-        (_, health::PATH) => state.wrong_method("GET").await,
+        (_, faults::PATH) => state.wrong_method_reply("GET, POST, DELETE").await,
+        (_, health::PATH) => state.wrong_method_reply("GET").await,
         (_, path) => {
             let text = format!("no such path {path:?}: operations are sent as POST to \"/\"");
             state
@@ -207,30 +216,31 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
 
 /// Request line and header block are at most 16 KB each (WIRE-015).
 fn check_head(parts: &Parts) -> Result<(), &'static str> {
-    // Only the target is counted, not the method and the HTTP version.
-    let line = parts
+    // Only the path and query are counted, not the method and the HTTP version.
+    let request_line_bytes = parts
         .uri
         .path_and_query()
         .map_or(0, |target| target.as_str().len());
-    if line > HEAD_BYTES_MAX {
+    if request_line_bytes > HEAD_BYTES_MAX {
         return Err("The request line is longer than 16384 bytes");
     }
     // Each header is sent as "name: value\r\n".
-    let block: usize = parts
+    let header_bytes: usize = parts
         .headers
         .iter()
         .map(|(name, value)| name.as_str().len() + value.len() + 4)
         .sum();
-    if block > HEAD_BYTES_MAX {
+    if header_bytes > HEAD_BYTES_MAX {
         return Err("The headers are longer than 16384 bytes");
     }
     Ok(())
 }
 
-async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
+/// Answers `POST /`: a DynamoDB or STS operation.
+async fn handle_operation(state: &State, parts: &Parts, body: Body) -> Reply {
     let body = match read(body, BODY_BYTES_MAX).await {
         Ok(body) => body,
-        Err(ReadError::TooLarge(_)) => return state.too_large().await,
+        Err(ReadError::TooLarge(_)) => return state.too_large_reply().await,
         Err(error @ ReadError::Broken(_)) => {
             return state
                 .error_reply(
@@ -240,7 +250,7 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
                 .await;
         }
     };
-    let target = text(&parts.headers, &TARGET);
+    let target = header_text(&parts.headers, &TARGET_HEADER);
     // DynamoDB names the operation in a header, STS in the body.
     if let Some(account) = target.is_none().then(|| sts::account(parts)).flatten() {
         let assumed = sts::role::assume(&body, &state.accounts, state.now_us().await);
@@ -254,10 +264,10 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
             fault: None,
         };
     }
-    let encoding = text(&parts.headers, &header::CONTENT_ENCODING);
+    let encoding = header_text(&parts.headers, &header::CONTENT_ENCODING);
     let body = match compressed::decompress(encoding.as_deref(), body, BODY_BYTES_MAX) {
         Ok(body) => body,
-        Err(DecompressError::TooLarge) => return state.too_large().await,
+        Err(DecompressError::TooLarge) => return state.too_large_reply().await,
         Err(DecompressError::InvalidEncoding) => {
             let encoding = encoding.unwrap_or_default();
             tracing::info!(%encoding, "a body is neither valid gzip nor valid deflate: the live service answers HTTP 500, too");
@@ -279,7 +289,7 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
         target: target.map(Cow::into_owned),
         body,
         fault,
-        skips_waiting: parts.headers.contains_key(AT_ONCE),
+        skips_waiting: parts.headers.contains_key(NO_WAIT_HEADER),
     };
     let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {
         tracing::error!("an operation failed inside the server; this is a defect of Lookback");
@@ -288,11 +298,12 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
             .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
             .await;
     };
+    // There is no answer only if an injected fault kept the request from the model.
     let answer = attempt.answer.unwrap_or(Answer {
         status: 200,
         body: Vec::new(),
     });
-    let host = text(&parts.headers, &header::HOST);
+    let host = header_text(&parts.headers, &header::HOST);
     let body = match (endpoints::OPERATION == request.name(), host) {
         (true, Some(host)) => endpoints::with_host(&host, answer.body),
         _ => answer.body,
@@ -309,7 +320,7 @@ async fn operation(state: &State, parts: &Parts, body: Body) -> Reply {
 
 /// Identifies the caller from the Authorization header or, without one, from a presigned URL.
 fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
-    let header = text(&parts.headers, &header::AUTHORIZATION);
+    let header = header_text(&parts.headers, &header::AUTHORIZATION);
     let presigned = || {
         let credential = credential(parts)?;
         Some(format!("AWS4-HMAC-SHA256 Credential={credential}").into())
@@ -322,14 +333,14 @@ fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
 }
 
 /// A header's text. Invalid UTF-8 is replaced, and later validation rejects it.
-fn text<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Option<Cow<'h, str>> {
+fn header_text<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Option<Cow<'h, str>> {
     let value = headers.get(name)?;
     // Strict validation is faster than the lossy conversion.
     let bytes = value.as_bytes();
     Some(std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed))
 }
 
-fn reply(status: StatusCode, error: &ServiceError, now_us: i64) -> Reply {
+fn error_reply_at(status: StatusCode, error: &ServiceError, now_us: i64) -> Reply {
     Reply {
         status,
         content_type: CONTENT_TYPE,
@@ -341,7 +352,7 @@ fn reply(status: StatusCode, error: &ServiceError, now_us: i64) -> Reply {
 }
 
 /// A response of a control route.
-fn json(status: StatusCode, body: String, now_us: i64) -> Reply {
+fn json_reply(status: StatusCode, body: String, now_us: i64) -> Reply {
     Reply {
         status,
         content_type: "application/json",
@@ -362,11 +373,11 @@ impl State {
     }
 
     async fn error_reply(&self, status: StatusCode, error: &ServiceError) -> Reply {
-        reply(status, error, self.now_us().await)
+        error_reply_at(status, error, self.now_us().await)
     }
 
     /// The answer to a body that is too long (WIRE-015).
-    async fn too_large(&self) -> Reply {
+    async fn too_large_reply(&self) -> Reply {
         let error = ServiceError::new(
             ErrorCode::RequestEntityTooLargeException,
             format!("The request body is longer than {BODY_BYTES_MAX} bytes"),
@@ -375,7 +386,7 @@ impl State {
             .await
     }
 
-    async fn wrong_method(&self, allow: &'static str) -> Reply {
+    async fn wrong_method_reply(&self, allow: &'static str) -> Reply {
         let error = ServiceError::new(
             ErrorCode::UnknownOperationException,
             format!("use one of the methods {allow}"),
@@ -389,7 +400,7 @@ impl State {
     }
 
     /// Answers `GET /`, DynamoDB's health check.
-    async fn healthy(&self, parts: &Parts) -> Reply {
+    async fn health_reply(&self, parts: &Parts) -> Reply {
         let region = caller(parts).map_or_else(|_| "us-east-1".to_owned(), |caller| caller.region);
         let body = format!("healthy: dynamodb.{region}.amazonaws.com ").into_bytes();
         Reply {
@@ -402,26 +413,34 @@ impl State {
         }
     }
 
-    async fn control(&self, handler: impl FnOnce(&mut Clock) -> Result<String, String>) -> Reply {
+    /// Runs a handler of the clock route. Its error message becomes HTTP 400.
+    async fn clock_reply(
+        &self,
+        handler: impl FnOnce(&mut Clock) -> Result<String, String>,
+    ) -> Reply {
         let mut model = self.scheduler.lock().await;
         let (status, body) = match handler(&mut model.clock) {
             Ok(body) => (StatusCode::OK, body),
             Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
         };
-        json(status, body, model.clock.now_us())
+        json_reply(status, body, model.clock.now_us())
     }
 
     fn plan(&self) -> MutexGuard<'_, Plan> {
         self.plan.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn faults(&self, handler: impl FnOnce(&mut Plan) -> Result<String, String>) -> Reply {
+    /// Runs a handler of the fault injection route. Its error message becomes HTTP 400.
+    async fn faults_reply(
+        &self,
+        handler: impl FnOnce(&mut Plan) -> Result<String, String>,
+    ) -> Reply {
         let result = handler(&mut self.plan());
         let (status, body) = match result {
             Ok(body) => (StatusCode::OK, body),
             Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
         };
-        json(status, body, self.now_us().await)
+        json_reply(status, body, self.now_us().await)
     }
 
     /// The fault to inject into this call, if any.
@@ -457,8 +476,8 @@ impl State {
 
     /// Adds the common headers to a reply.
     fn to_response(&self, reply: Reply) -> Response {
-        let count = self.requests.fetch_add(1, Ordering::Relaxed);
-        let id = request_id(self.ids_seed, count);
+        let count = self.request_count.fetch_add(1, Ordering::Relaxed);
+        let id = request_id(self.request_id_seed, count);
         let mut headers = HeaderMap::with_capacity(6);
         for (name, value) in answer_headers(id, reply.now_us, reply.content_type, &reply.body) {
             if let Ok(value) = HeaderValue::from_str(&value) {

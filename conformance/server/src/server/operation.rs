@@ -1,7 +1,8 @@
 //! Executes one DynamoDB operation.
 //!
 //! An SDK waiter polls immediately and then sleeps for 20 seconds. To spare it that sleep, a `Describe*` call that finds a
-//! transitional status is repeated: after a short wait on the real clock, or after a jump of the automatic clock.
+//! transitional status is repeated: after a short wait on the real clock, or after the automatic clock has jumped to the
+//! time at which the status changes.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -24,12 +25,13 @@ const JUMP_US_MAX: i64 = HOUR_US;
 /// How far the automatic clock advances after a throttled call.
 const THROTTLE_ADVANCE_US: i64 = SECOND_US;
 /// Requests with larger bodies run on the blocking thread pool.
-const QUICK_BYTES_MAX: usize = 64 * 1024;
+const INLINE_BODY_BYTES_MAX: usize = 64 * 1024;
 
 /// A DynamoDB request.
 #[derive(Clone)]
 pub struct OperationRequest {
     pub caller: Caller,
+    /// The X-Amz-Target header, which names the operation.
     pub target: Option<String>,
     pub body: Bytes,
     /// The fault to inject.
@@ -81,7 +83,7 @@ impl OperationRequest {
         ];
         let name = self.name();
         let describes = name.starts_with("Describe") || name.starts_with("List");
-        self.body.len() <= QUICK_BYTES_MAX && (describes || ITEM_OPERATIONS.contains(&name))
+        self.body.len() <= INLINE_BODY_BYTES_MAX && (describes || ITEM_OPERATIONS.contains(&name))
     }
 
     /// Executes the request, repeating it while it shows a transitional status. Returns `None` if the model panicked.
@@ -90,17 +92,19 @@ impl OperationRequest {
         let is_virtual = clock != ClockKind::Real;
         let mut since_us = None;
         loop {
-            // On the real clock a transfer may simply be in progress. In virtual time, what is due must appear complete.
+            // On the real clock, a first attempt may find an export or import still in progress. On a simulated clock, one whose
+            // completion time has passed must appear complete.
             let waits_for_transfers = is_virtual || since_us.is_some();
             let (model, now_us) = scheduler.lock_for(&dependencies, waits_for_transfers).await;
-            let first_us = *since_us.get_or_insert(now_us);
+            let first_attempt_us = *since_us.get_or_insert(now_us);
             // Tokio's lock is not poisoned by a panic.
             let run = move |mut model: OwnedMutexGuard<Model>,
                             request: &Self,
                             scheduler: &Arc<Scheduler>| {
-                let attempt =
-                    catch_unwind(AssertUnwindSafe(|| model.answer(request, now_us, first_us)))
-                        .ok()?;
+                let attempt = catch_unwind(AssertUnwindSafe(|| {
+                    model.answer(request, now_us, first_attempt_us)
+                }))
+                .ok()?;
                 let after_us = if is_virtual {
                     model.clock.now_us()
                 } else {
@@ -134,6 +138,7 @@ impl Model {
         self.clock.record_call(now_us);
         let (backend, target) = (&mut self.backend, request.target.as_deref());
         let (caller, body) = (&request.caller, &*request.body);
+        // A fault may ask for only part of a batch to be executed, which needs the underlying model (`files()`).
         let mut execute = |extent| match backend.files() {
             Some(model) if extent == Extent::Part => {
                 model.answer_in_part(now_us, caller, target, body)
@@ -144,12 +149,13 @@ impl Model {
             Some(fault) => fault.apply(request.name(), execute),
             None => Some(execute(Extent::Whole)),
         };
+        // A manual clock never waits or jumps, which is what `skips_waiting` asks for.
         let kind = if request.skips_waiting {
             ClockKind::Manual
         } else {
             self.clock.kind()
         };
-        let waits = kind != ClockKind::Manual
+        let should_repeat = kind != ClockKind::Manual
             && request.name().starts_with("Describe")
             && answer
                 .as_ref()
@@ -160,7 +166,7 @@ impl Model {
             DESCRIBE_WAIT_US_MAX
         });
         let mut retry_after = None;
-        if waits || kind == ClockKind::Auto {
+        if should_repeat || kind == ClockKind::Auto {
             let due_us = self.backend.next_due(now_us);
             let due_us = due_us.filter(|due_us| (now_us + 1..=limit_us).contains(due_us));
             if kind == ClockKind::Auto {
@@ -176,7 +182,7 @@ impl Model {
                 if rejected.is_none() && request.name() == "UpdateContinuousBackups" {
                     let _ = self.clock.set(now_us.saturating_add(MILLISECOND_US));
                 }
-                retry_after = due_us.filter(|_| waits).map(|_| Duration::ZERO);
+                retry_after = due_us.filter(|_| should_repeat).map(|_| Duration::ZERO);
             } else {
                 let wait = |due_us: i64| Duration::from_micros((due_us - now_us).unsigned_abs());
                 retry_after = due_us.map(wait);

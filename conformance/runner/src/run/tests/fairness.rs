@@ -95,14 +95,14 @@ fn case_by_id(id: &str) -> &'static Case {
 
 /// The cases whose id contains a keyword, except the slow `data-*` ones; with `LOOKBACK_FAIRNESS=all`, every case.
 fn selected_cases(keywords: &[&str]) -> Vec<&'static Case> {
-    let is_all = std::env::var("LOOKBACK_FAIRNESS").is_ok_and(|value| value == "all");
+    let runs_all_cases = std::env::var("LOOKBACK_FAIRNESS").is_ok_and(|value| value == "all");
     let is_sensitive = |case: &Case| {
         !case.id.starts_with("data-") && keywords.iter().any(|word| case.id.contains(word))
     };
     let cases: Vec<_> = CORPUS
         .cases
         .iter()
-        .filter(|case| is_all || is_sensitive(case))
+        .filter(|case| runs_all_cases || is_sensitive(case))
         .collect();
     assert!(!cases.is_empty());
     cases
@@ -178,6 +178,7 @@ async fn occasional_500s_fail_no_case_and_leave_nothing_behind() {
         let calls = calls.clone();
         let network = faulty_network(move |_| {
             let call = calls.fetch_add(1, Ordering::Relaxed);
+            // Pseudo-random but repeatable: about one call in 49 gets each kind of fault.
             match crc32fast::hash(call.to_string().as_bytes()) % 49 {
                 0 => Delivery::RespondWith(http_500()),
                 1 => Delivery::AppliedWith500,
@@ -268,7 +269,7 @@ async fn a_wrong_answer_during_a_transient_status_still_fails() {
 }
 
 #[tokio::test]
-async fn a_rejected_capability_is_suggested_and_can_be_declared_missing() {
+async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_missing() {
     let network = faulty_network(|request| match request.operation.as_str() {
         "UpdateContinuousBackups" => {
             Delivery::RespondWith(error(400, "ContinuousBackupsUnavailableException"))
@@ -283,7 +284,9 @@ async fn a_rejected_capability_is_suggested_and_can_be_declared_missing() {
             .verdict,
         Verdict::Fail
     );
+    // The runner suggests declaring point-in-time recovery (`pitr`) as not offered.
     assert!(undeclared.shared.lacks().suggestions(1)["pitr"].ends_with("--lacks pitr"));
+    // `--lacks` accepts a feature, an operation, a request member, a group of cases or one case.
     let names = [
         "pitr",
         "UpdateContinuousBackups",
@@ -349,7 +352,7 @@ async fn a_case_that_breaks_the_target_runs_last_and_is_reported_as_the_cause() 
 }
 
 #[tokio::test]
-async fn shortened_poll_fails_only_on_terminal_response() {
+async fn a_poll_cut_short_by_the_run_limit_fails_only_if_waiting_longer_cannot_help() {
     let table = |status| Ok((200, json!({ "Table": { "TableStatus": status } })));
     for (operation, within_s, answer, verdict) in [
         ("DescribeTable", 300, table("ACTIVE"), Verdict::Fail),
@@ -410,8 +413,9 @@ async fn pagination_stops_at_a_repeated_cursor() {
 }
 
 #[tokio::test]
-async fn data_cases_run_without_the_indexes_that_the_target_lacks() {
-    for (kind, id, loses_items, verdict) in [
+async fn data_cases_omit_the_kind_of_index_that_the_target_does_not_offer() {
+    // `kind` is the kind of secondary index that the target does not offer.
+    for (kind, id, index_loses_items, verdict) in [
         (
             "Local",
             "data-backup/with-overrides-numbers",
@@ -443,7 +447,7 @@ async fn data_cases_run_without_the_indexes_that_the_target_lacks() {
             let body = String::from_utf8_lossy(&request.body);
             assert!(!body.contains(&format!("{kind}SecondaryIndex")), "{body}");
             // The other kind of index is still read.
-            match loses_items && request.operation == "Scan" && body.contains("IndexName") {
+            match index_loses_items && request.operation == "Scan" && body.contains("IndexName") {
                 true => Delivery::RespondWith(Ok((200, json!({ "Items": [] })))),
                 false => Delivery::Delivered,
             }

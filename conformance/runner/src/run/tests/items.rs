@@ -1,4 +1,4 @@
-//! Differences of the items and records that a step lists.
+//! Tests how actual items and incremental-export records are compared with those that a step expects.
 
 use super::*;
 use crate::bind::records;
@@ -19,7 +19,7 @@ fn compare(lists: Value, items: &[Value]) -> Vec<Difference> {
     ListedItems { are, contain, lack }.differences(&case, items)
 }
 
-/// The messages, without their appended checksums.
+/// The text of each difference, without the trailing `[id ...]` checksum that identifies it in the list of known failures.
 fn texts(differences: &[Difference]) -> Vec<String> {
     let without_checksums =
         |it: &Difference| it.to_string().split(" [id ").next().unwrap().to_owned();
@@ -63,10 +63,10 @@ fn a_difference_names_key_attribute_and_counts() {
 
 #[test]
 fn partial_item_lists_compare_only_the_listed_attributes() {
-    let (items, part) = ([item("a", "1")], json!([{ "n": { "N": "1" } }]));
-    assert_eq!(compare(json!({ "contain": part }), &items), []);
+    let (items, partial_items) = ([item("a", "1")], json!([{ "n": { "N": "1" } }]));
+    assert_eq!(compare(json!({ "contain": partial_items }), &items), []);
     let differences = compare(
-        json!({ "contain": [item("a", "2"), item("b", "1")], "lack": [part[0], items[0]] }),
+        json!({ "contain": [item("a", "2"), item("b", "1")], "lack": [partial_items[0], items[0]] }),
         &items,
     );
     assert!(differences[0].expected.contains(r#"attribute "n""#));
@@ -78,7 +78,7 @@ fn partial_item_lists_compare_only_the_listed_attributes() {
 }
 
 #[test]
-fn existing_expectation_files_still_match() {
+fn differences_still_match_known_failures_saved_in_the_legacy_wording() {
     let (old, new) = (item("a", "1"), item("a", "2"));
     let legacy_differences = [
         (format!("the item {old}"), format!("1 items: [{new}]")),
@@ -105,7 +105,7 @@ fn existing_expectation_files_still_match() {
 }
 
 #[test]
-fn a_changed_record_names_its_image_and_keeps_its_expectation_checksum() {
+fn a_changed_export_record_names_its_image_and_still_matches_known_failures() {
     let [expected, found] = ["1", "2"]
         .map(|number| json!([{ "keys": { "id": { "S": "a" } }, "old": item("a", number) }]));
     let differences = record_differences(&expected, Some(&found));

@@ -56,7 +56,7 @@ impl Target for Rendezvous {
 }
 
 #[tokio::test]
-async fn long_waits_overlap_even_with_one_job() {
+async fn long_waits_overlap_even_with_a_concurrency_of_one() {
     let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
     scripted.description.movable_clock = false;
     let barrier = tokio::sync::Barrier::new(2);
@@ -69,7 +69,7 @@ async fn long_waits_overlap_even_with_one_job() {
         )
     };
     let (first_case, second_case) = (waiting_case("g/one"), waiting_case("g/other"));
-    // Without a limit, each case sleeps exactly once.
+    // Without a wait limit, each case calls `Target::wait` exactly once, so the two meet at the barrier.
     let options = Options {
         wait_s_max: f64::INFINITY,
         ..Options::new()
@@ -77,7 +77,9 @@ async fn long_waits_overlap_even_with_one_job() {
     let cases = [&first_case, &second_case];
     let runs = run_many(|| target.clone(), &cases, 1, &options, |_| {});
     let runs = tokio::time::timeout(Duration::from_secs(60), runs).await;
-    let runs = runs.expect("one waits for the other to end").unwrap();
+    let runs = runs
+        .expect("the waits of the two cases should overlap")
+        .unwrap();
     assert!(runs.iter().all(|run| run.verdict == Verdict::Pass));
 }
 
@@ -88,6 +90,7 @@ async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseRun {
         error(400, "ValidationException"),
         next_answer,
     ]));
+    // Rerun every case that does not pass, and stop rerunning after one confirmed failure.
     let options = Options {
         expecting: Some(RerunPolicy {
             expects: Arc::new(|run| run.verdict == Verdict::Pass),
@@ -130,16 +133,16 @@ async fn a_case_that_has_waited_overtakes_unstarted_ones() {
 }
 
 #[tokio::test]
-async fn a_slow_case_delays_new_cases_but_not_one_that_has_waited() {
+async fn a_lent_slot_admits_a_case_that_has_finished_waiting_but_no_new_case() {
     let slots = Slots::new(1);
     let resumed = slots.acquire_new().await;
     resumed.release();
-    let restoring = slots.acquire_new().await;
-    restoring.lend();
+    let lender = slots.acquire_new().await;
+    lender.lend();
     let mut next = pin!(slots.acquire_new());
     assert!(poll!(&mut next).is_pending());
     assert!(poll!(pin!(resumed.acquire())).is_ready());
-    drop(restoring);
+    drop(lender);
     assert!(poll!(&mut next).is_pending());
     drop(resumed);
     assert!(poll!(&mut next).is_ready());
@@ -147,7 +150,7 @@ async fn a_slow_case_delays_new_cases_but_not_one_that_has_waited() {
 
 #[tokio::test]
 async fn a_concurrency_quota_of_aws_never_fails_a_case() {
-    let quota = || {
+    let quota_error = || {
         Ok((
             400,
             json!({ "__type": "LimitExceededException", "message": "Only 50 restore operations can be done simultaneously" }),
@@ -155,10 +158,10 @@ async fn a_concurrency_quota_of_aws_never_fails_a_case() {
     };
     for (name, next_answer, verdict) in [
         ("aws", Ok((200, json!({}))), Verdict::Pass),
-        ("aws", quota(), Verdict::Indeterminate),
-        ("emulator", quota(), Verdict::Fail),
+        ("aws", quota_error(), Verdict::Indeterminate),
+        ("emulator", quota_error(), Verdict::Fail),
     ] {
-        let mut scripted = ScriptedTarget::new([quota(), next_answer]);
+        let mut scripted = ScriptedTarget::new([quota_error(), next_answer]);
         name.clone_into(&mut scripted.description.name);
         let run = run_case(&scripted, &case("", LIST_TABLES_STEPS), 0, &Options::new()).await;
         assert_eq!(run.unwrap().verdict, verdict);

@@ -49,19 +49,19 @@ async fn an_error_without_a_preceding_change_is_not_retried() {
 
 #[tokio::test]
 async fn a_listing_may_lack_a_new_backup_for_a_moment() {
-    let listed = |names: Value| Ok((200, json!({ "BackupSummaries": names })));
+    let listing = |names: Value| Ok((200, json!({ "BackupSummaries": names })));
     for list in [
         r#"{"call": "ListBackups", "expect": {"body": {"BackupSummaries": ["a"]}}}"#,
         r#"{"pages": "ListBackups", "collect": "/BackupSummaries", "cursor": "/C", "as_input": "C", "expect": {"body": ["a"]}}"#,
     ] {
         let steps = format!(r#"[{{"call": "CreateBackup"}}, {list}]"#);
         let eventually_listed =
-            ScriptedTarget::new([ok(), listed(json!([])), listed(json!(["a"]))]);
+            ScriptedTarget::new([ok(), listing(json!([])), listing(json!(["a"]))]);
         assert_eq!(
             run_steps(&eventually_listed, &steps).await.verdict,
             Verdict::Pass
         );
-        let never_listed = ScriptedTarget::new([ok(), listed(json!([]))]);
+        let never_listed = ScriptedTarget::new([ok(), listing(json!([]))]);
         assert_eq!(
             run_steps(&never_listed, &steps).await.verdict,
             Verdict::Fail

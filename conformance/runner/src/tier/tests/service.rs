@@ -1,4 +1,4 @@
-//! The model with defects in its answers, and helpers that run the built-in cases on it.
+//! The reference model with defects injected into its answers, and helpers that run the built-in cases on it.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -30,13 +30,13 @@ pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
     corpus
 });
 
-/// Changes the answer to an operation. An answer that gets a `__type` becomes an error.
+/// Takes an operation's name and changes the JSON body of its answer. A body that gets a `__type` member becomes an error.
 pub type Defect = fn(&str, &mut Value);
 
 /// The reference model, with the defects applied to each answer.
-struct Defective(Model, Vec<Defect>);
+struct DefectiveModel(Model, Vec<Defect>);
 
-impl Target for Defective {
+impl Target for DefectiveModel {
     fn describe(&self) -> &Description {
         self.0.describe()
     }
@@ -78,7 +78,7 @@ impl Target for Defective {
 pub async fn run_where(defects: &[Defect], is_chosen: impl Fn(&Case) -> bool) -> Vec<CaseRun> {
     let (options, mut runs) = (Options::new(), Vec::new());
     for case in CORPUS.cases.iter().filter(|case| is_chosen(case)) {
-        let target = Defective(Model::new(Default::default()), defects.to_vec());
+        let target = DefectiveModel(Model::new(Default::default()), defects.to_vec());
         runs.push(run_case(&target, case, runs.len(), &options).await.unwrap());
     }
     assert!(!runs.is_empty());
@@ -90,7 +90,7 @@ pub async fn run(defects: &[Defect], id: &str) -> Vec<CaseRun> {
     run_where(defects, |case| case.id == id).await
 }
 
-/// The expectation file that `--update-expectations` would write for these runs.
+/// The list of known failures that `--update-expectations` would write for these runs.
 pub fn expectations_from(runs: &[CaseRun]) -> Expectations {
     let mut known = Expectations::default();
     known.update(runs, &CORPUS.cases, "unused", "2026-01-01");
