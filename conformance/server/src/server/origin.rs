@@ -1,24 +1,25 @@
-//! Keeps foreign web pages out. The server verifies no signature, and a browser lets any page send requests to loopback.
+//! Rejects cross-site requests from web pages. The server verifies no signatures, and a browser lets any page send
+//! requests to loopback.
 
 use axum::http::{HeaderMap, header};
 use url::{Host, Url};
 
-/// Top-level domains that cannot be registered, so a foreign page cannot point them at this machine.
+/// Top-level domains that cannot be registered, so another site cannot make them resolve to this machine.
 const PRIVATE_DOMAINS: [&str; 4] = ["localhost", "local", "internal", "test"];
 
 /// Rejects a request that a browser sends for a page which is not served from this machine.
 pub(super) fn check(headers: &HeaderMap) -> Result<(), &'static str> {
-    let text = |name| Some(headers.get(name)?.to_str().unwrap_or_default());
-    // An Origin that equals the Host proves nothing: DNS rebinding produces just that.
-    if text(header::ORIGIN).is_some_and(|origin| !is_loopback(origin)) {
+    let header_text = |name| Some(headers.get(name)?.to_str().unwrap_or_default());
+    // An Origin that equals the Host proves nothing: DNS rebinding makes the two equal as well.
+    if header_text(header::ORIGIN).is_some_and(|origin| !is_loopback(origin)) {
         return Err(
             "the Origin is a foreign web page; send the request from a program, or from a page on localhost",
         );
     }
     // After DNS rebinding a GET has no Origin. Programs may use any Host: containers and proxies have arbitrary names.
     let is_browser = headers.contains_key(header::REFERER)
-        || text(header::USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"));
-    if is_browser && text(header::HOST).is_some_and(|host| !is_private(host)) {
+        || header_text(header::USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"));
+    if is_browser && header_text(header::HOST).is_some_and(|host| !is_private(host)) {
         return Err(
             "a browser cannot use this Host; use localhost or the IP address of the server",
         );
@@ -35,10 +36,10 @@ fn is_loopback(origin: &str) -> bool {
     })
 }
 
-/// Whether a host is an address, or a name outside the public DNS.
+/// Whether a host is an IP address, or a name outside the public DNS.
 fn is_private(host: &str) -> bool {
     Url::parse(&format!("http://{host}")).is_ok_and(|url| {
         let labels = url.domain().and_then(|name| name.rsplit_once('.'));
-        labels.is_none_or(|(_, top)| PRIVATE_DOMAINS.contains(&top))
+        labels.is_none_or(|(_, top_level_domain)| PRIVATE_DOMAINS.contains(&top_level_domain))
     })
 }

@@ -11,10 +11,10 @@ use super::body::read;
 use super::s3_api::request::credential;
 use super::{control, operation, xml};
 
-const CODE: &str = "UnknownOperationException";
-/// A body is only searched for the operation's name.
+const ERROR_CODE: &str = "UnknownOperationException";
+/// The largest request body that is read. The body is only needed to find the operation's name.
 const BODY_BYTES_MAX: usize = 1024 * 1024;
-/// How much of a name from the request is repeated in the message.
+/// Service and operation names are truncated to this length in the error message.
 const NAME_CHARS_MAX: usize = 200;
 
 fn header_text<'a>(parts: &'a Parts, name: &str) -> Option<&'a str> {
@@ -40,7 +40,7 @@ pub fn action(form: &[u8]) -> Option<String> {
     Some(action.into_owned())
 }
 
-/// Names the operation and says what to do instead.
+/// The error message for an unsupported operation, including a workaround.
 pub fn message(service: &str, operation: &str) -> String {
     format!(
         "Lookback does not serve {operation:.NAME_CHARS_MAX$} of {service:.NAME_CHARS_MAX$}. Stub this call, or send it to \
@@ -85,18 +85,18 @@ pub async fn reject(service: &str, parts: &Parts, body: Body) -> Response {
             status,
             format!(
                 "<Response><Errors>{}</Errors></Response>",
-                xml::error(CODE, &text)
+                xml::error(ERROR_CODE, &text)
             ),
         )
     } else if uses_xml {
-        xml::response(status, xml::error_response(CODE, &text))
+        xml::response(status, xml::error_response(ERROR_CODE, &text))
     } else {
-        let body = serde_json::json!({"__type": CODE, "message": text}).to_string();
+        let body = serde_json::json!({"__type": ERROR_CODE, "message": text}).to_string();
         (
             status,
             [
                 ("content-type", "application/json"),
-                ("x-amzn-errortype", CODE),
+                ("x-amzn-errortype", ERROR_CODE),
             ],
             body,
         )
@@ -109,7 +109,7 @@ fn cbor_error(message: &str) -> Vec<u8> {
     const MAP_OF_TWO: u8 = 0xa2;
     const TEXT_WITH_U32_LENGTH: u8 = 0x7a;
     let mut bytes = vec![MAP_OF_TWO];
-    for text in ["__type", CODE, "message", message] {
+    for text in ["__type", ERROR_CODE, "message", message] {
         bytes.push(TEXT_WITH_U32_LENGTH);
         bytes.extend((text.len() as u32).to_be_bytes());
         bytes.extend(text.bytes());

@@ -11,6 +11,7 @@ use super::connections::ConnectionDropped;
 use super::s3_api::S3Api;
 use super::xml;
 
+/// What a request addresses.
 #[derive(Clone, Copy, PartialEq)]
 enum Resource {
     Service,
@@ -20,7 +21,7 @@ enum Resource {
     Copy,
 }
 
-/// The operations that can get a fault: name, method, resource and identifying query parameter.
+/// The operations into which faults can be injected: name, method, resource and identifying query parameter.
 const OPERATIONS: [(&str, &str, Resource, Option<&str>); 20] = [
     ("ListBuckets", "GET", Resource::Service, None),
     ("CreateBucket", "PUT", Resource::Bucket, None),
@@ -69,12 +70,12 @@ const OPERATIONS: [(&str, &str, Resource, Option<&str>); 20] = [
     ),
 ];
 
-/// Whether faults can name this S3 operation.
+/// Whether faults can be injected into the S3 operation with this name.
 pub fn is_operation(name: &str) -> bool {
     OPERATIONS.iter().any(|operation| operation.0 == name)
 }
 
-/// The operation of an S3 request, if it can get a fault. s3s does not expose its router.
+/// The operation of an S3 request, if faults can be injected into it. Needed because `s3s` does not expose its router.
 pub fn operation(parts: &Parts) -> Option<&'static str> {
     let path = parts.uri.path().strip_prefix('/')?;
     let resource = match path.split_once('/').unwrap_or((path, "")) {
@@ -83,8 +84,8 @@ pub fn operation(parts: &Parts) -> Option<&'static str> {
         _ if parts.headers.contains_key("x-amz-copy-source") => Resource::Copy,
         _ => Resource::Object,
     };
-    // A subresource such as `?acl` has no value, but neither has an empty option of a listing.
-    let options = [
+    // A subresource such as `?acl` is a parameter without a value. These listing parameters can be empty too.
+    let listing_parameters = [
         "prefix",
         "delimiter",
         "marker",
@@ -93,7 +94,7 @@ pub fn operation(parts: &Parts) -> Option<&'static str> {
     ];
     let query = parts.uri.query().unwrap_or_default();
     let parameter = url::form_urlencoded::parse(query.as_bytes()).find_map(|(name, value)| {
-        let is_subresource = value.is_empty() && !options.contains(&&*name);
+        let is_subresource = value.is_empty() && !listing_parameters.contains(&&*name);
         (is_subresource || name == "uploadId" || name == "list-type").then_some(name)
     });
     let wanted = (parts.method.as_str(), resource, parameter.as_deref());
@@ -156,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_named_like_the_sdk_calls() {
+    fn requests_map_to_their_sdk_operation_names() {
         for (method, uri, expected) in [
             ("GET", "/", Some("ListBuckets")),
             ("PUT", "/b/", Some("CreateBucket")),

@@ -1,8 +1,8 @@
-//! Shares the model between requests and long-running work.
+//! Shares the model (the in-memory DynamoDB implementation) between requests and long-running work.
 //!
 //! Transfers (exports and imports) run one at a time on a worker thread. Restores and index backfills are copied by a
-//! background task, or by a request that needs the table. All of them lock the model for one batch at a time. The lock is fair,
-//! so other requests run between batches.
+//! background task, or by a request that needs the table. All this work locks the model for one batch at a time. The lock is
+//! fair, so other requests run between batches.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -19,10 +19,10 @@ use super::dependencies::Dependencies;
 use crate::storage::{ModelHandle, Store, run_due_transfers};
 
 /// Interval between checks for background work.
-const TICK: Duration = Duration::from_millis(100);
+const BACKGROUND_INTERVAL: Duration = Duration::from_millis(100);
 /// The longest wait for a transfer, below the usual client timeout of a minute. The transfer continues afterwards.
 const TRANSFER_WAIT_MAX: Duration = Duration::from_secs(50);
-/// Attempts to take the lock before sleeping. It is usually held for less time than sleeping and waking up take.
+/// Attempts to take the lock before sleeping. The lock is usually held for less time than sleeping and waking up take.
 const LOCK_SPINS: usize = 200;
 
 /// The state behind the lock.
@@ -78,7 +78,8 @@ impl Scheduler {
 
     /// Locks the model once the work that a request depends on is complete.
     ///
-    /// The request must be answered at the returned time: at any later time, another restore may be due.
+    /// The request must be answered at the returned clock reading (in microseconds): at any later time, another restore may be
+    /// due.
     pub(super) async fn lock_for(
         self: &Arc<Self>,
         request: &Dependencies<'_>,
@@ -86,10 +87,11 @@ impl Scheduler {
     ) -> (OwnedMutexGuard<Model>, i64) {
         loop {
             let (mut model, now_us) = self
-                .lock_after(|service, now_us| {
-                    let blocks =
-                        |it: PendingTransfer<'_>| it.due_us <= now_us && request.observes(&it);
-                    waits_for_transfers && service.pending_transfers().any(blocks)
+                .lock_after_waiting_while(|service, now_us| {
+                    let blocks_request = |transfer: PendingTransfer<'_>| {
+                        transfer.due_us <= now_us && request.observes(&transfer)
+                    };
+                    waits_for_transfers && service.pending_transfers().any(blocks_request)
                 })
                 .await;
             let service = model.backend.files();
@@ -103,19 +105,23 @@ impl Scheduler {
 
     /// Waits until all due transfers are complete.
     pub async fn wait_for_all_transfers(self: &Arc<Self>) {
-        self.lock_after(|_, _| true).await;
+        self.lock_after_waiting_while(|_, _| true).await;
     }
 
     /// Waits until the worker has nothing left to do in a bucket.
     pub async fn wait_for_bucket(self: &Arc<Self>, bucket: &str) {
-        // An export that is not due yet counts too, because its start marker may be unwritten.
-        self.lock_after(|service, _| service.pending_transfers().any(|it| it.bucket == bucket))
-            .await;
+        // An export that is not due yet counts too, because its `_started` marker object may not be written yet.
+        self.lock_after_waiting_while(|service, _| {
+            service
+                .pending_transfers()
+                .any(|transfer| transfer.bucket == bucket)
+        })
+        .await;
     }
 
     /// Locks the model and reads the clock, after waiting until the export and import worker is idle or `must_wait` returns
     /// false.
-    async fn lock_after(
+    async fn lock_after_waiting_while(
         self: &Arc<Self>,
         must_wait: impl Fn(&Service, i64) -> bool,
     ) -> (OwnedMutexGuard<Model>, i64) {
@@ -124,13 +130,13 @@ impl Scheduler {
             let mut model = self.lock().await;
             let now_us = model.clock.now_us();
             self.start_worker(&mut model, now_us);
-            let waits = model.is_worker_running
+            let should_wait = model.is_worker_running
                 && deadline.is_none_or(|deadline| Instant::now() < deadline)
                 && model
                     .backend
                     .files()
                     .is_some_and(|service| must_wait(service, now_us));
-            if !waits {
+            if !should_wait {
                 return (model, now_us);
             }
             // Subscribe before unlocking, so that no signal is missed.
@@ -166,14 +172,14 @@ impl Scheduler {
 
     /// Starts due transfers and does one batch of the model's background work. Returns whether more remains.
     async fn background_step(self: &Arc<Self>) -> bool {
-        let (mut model, _) = self.lock_after(|_, _| false).await;
+        let (mut model, _) = self.lock_after_waiting_while(|_, _| false).await;
         model.backend.files().is_some_and(Service::work_ahead)
     }
 }
 
 /// Does background work until the scheduler is dropped.
 pub(super) async fn run_background_work(scheduler: Weak<Scheduler>) {
-    let mut ticks = interval(TICK);
+    let mut ticks = interval(BACKGROUND_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;

@@ -1,4 +1,5 @@
-//! STS GetCallerIdentity, which programs call to build ARNs and Terraform calls on start-up, and AssumeRole.
+//! The STS operations GetCallerIdentity and AssumeRole. Programs call the former to build ARNs, and Terraform calls it
+//! on start-up.
 
 pub mod role;
 
@@ -17,7 +18,7 @@ pub fn account(parts: &Parts) -> Option<String> {
     signing_account(parts).filter(|_| is_sts)
 }
 
-/// The answer to a form `Action=NAME&...`.
+/// Answers GetCallerIdentity and rejects any other action. `form` is the request body, `Action=NAME&...`.
 pub fn answer(account: &str, form: &[u8]) -> (StatusCode, String) {
     let action = other_services::action(form).unwrap_or_else(|| "this request".to_owned());
     if action != "GetCallerIdentity" {

@@ -21,14 +21,15 @@ mod s3;
 use super::{Config, Running, Server};
 use crate::server::clock::ClockKind;
 
-/// The start time of the test clock.
+/// The start time of the test clock: 2025-11-20 12:00:00.25 UTC.
 const START_US: i64 = 1_763_640_000_250_000;
 
+/// Starts a server with the test double as its backend.
 async fn start(clock: ClockKind) -> Running {
     start_gated(clock).await.0
 }
 
-/// Also returns the gate that blocks the double's `Slow` operation.
+/// Starts a server with the test double as its backend. Also returns the gate that blocks the double's `Slow` operation.
 async fn start_gated(clock: ClockKind) -> (Running, double::Gate) {
     let config = Config {
         clock,

@@ -22,8 +22,8 @@ pub struct Threads {
 }
 
 impl Threads {
-    /// Starts one thread for every two cores. The clients run on the same machine, and a thread that they preempt while it
-    /// holds the model's lock stalls all others.
+    /// Starts one thread for every two cores. The clients run on the same machine, and if they preempt a thread that
+    /// holds the model's lock, all other threads stall.
     ///
     /// # Errors
     /// A thread or its runtime cannot be created.
@@ -49,7 +49,8 @@ impl Threads {
 
     /// The runtime for the next connection, round-robin.
     pub fn next(&self) -> Option<&Handle> {
-        let turn = self.next.fetch_add(1, Ordering::Relaxed);
-        self.handles.get(turn % self.handles.len().max(1))
+        let connection_number = self.next.fetch_add(1, Ordering::Relaxed);
+        self.handles
+            .get(connection_number % self.handles.len().max(1))
     }
 }

@@ -1,6 +1,7 @@
 //! Per-version object metadata that the underlying stores cannot hold: ETags and attributes.
 //!
-//! Folder storage also saves them to disk. An annotation lapses when its object is replaced, even by another program.
+//! Folder storage also saves them to disk. An annotation becomes invalid when its object is replaced, even by another
+//! program.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,21 +11,22 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use object_store::ObjectMeta;
 use object_store::path::Path;
 
-/// One kind of annotation, by path.
+/// One kind of extra object metadata (ETags or attributes), by object path.
 #[derive(Debug, Default)]
 pub struct Annotations {
+    /// Each object's annotation, and the object version to which it applies.
     cache: Mutex<BTreeMap<Path, (Version, String)>>,
-    /// Where they are saved.
+    /// The folder in which annotations are saved, or `None` to keep them only in memory.
     folder: Option<PathBuf>,
 }
 
-/// Identifies a version of an object: the store's own tag, the size and the modification time.
+/// Identifies a version of an object: the underlying store's ETag, the size and the modification time.
 type Version = String;
 
 fn version(meta: &ObjectMeta) -> Version {
-    let written_us = meta.last_modified.timestamp_micros();
+    let modified_us = meta.last_modified.timestamp_micros();
     format!(
-        "{} {} {written_us}",
+        "{} {} {modified_us}",
         meta.e_tag.as_deref().unwrap_or_default(),
         meta.size
     )
@@ -62,8 +64,8 @@ impl Annotations {
             return (*stored_version == version).then(|| text.clone());
         }
         self.files(&meta.location).into_iter().find_map(|file| {
-            let written = fs::read_to_string(file).ok()?;
-            let (stored_version, text) = written.split_once('\n')?;
+            let saved = fs::read_to_string(file).ok()?;
+            let (stored_version, text) = saved.split_once('\n')?;
             (stored_version == version).then(|| text.to_owned())
         })
     }
@@ -85,7 +87,7 @@ impl Annotations {
         self.cache().insert(meta.location.clone(), (version, text));
     }
 
-    /// Forgets an object.
+    /// Removes an object's annotation.
     pub fn forget(&self, path: &Path) {
         for file in self.files(path) {
             // A leftover file is harmless: it matches no later version.
@@ -94,7 +96,7 @@ impl Annotations {
         self.cache().remove(path);
     }
 
-    /// Forgets a bucket, which has no objects.
+    /// Removes the saved annotations of a bucket. The bucket must be empty.
     pub fn forget_bucket(&self, bucket: &str) {
         if let Some(folder) = &self.folder {
             let _ = fs::remove_dir_all(folder.join(bucket));

@@ -15,30 +15,35 @@ use tokio::runtime::Handle;
 use super::error::StoreError;
 use super::store::Store;
 
-/// Writes the empty `_started` marker, which tests that the bucket is writable (EXPORT-FORMAT-004).
+/// Writes the empty `_started` marker object, which tests that the bucket is writable (EXPORT-FORMAT-004).
 ///
 /// # Errors
 /// The export's FailureCode and FailureMessage (EXPORT-FULL-013).
-pub fn begin(store: &Store, begun: &BegunExport, runtime: &Handle) -> Result<(), Failure> {
+pub fn begin(store: &Store, new_export: &BegunExport, runtime: &Handle) -> Result<(), Failure> {
     let writer = ExportWriter {
         store,
-        bucket: &begun.bucket,
+        bucket: &new_export.bucket,
         runtime,
     };
-    let owner = begun.bucket_owner.as_deref();
-    check_bucket_owner(store, &begun.bucket, account(&begun.arn), owner)
-        .and_then(|()| writer.check_unused(&begun.started))
-        .and_then(|()| writer.put(&begun.started, |_| Ok(())).map(drop))
-        .map_err(|error| error.failure())
+    let owner = new_export.bucket_owner.as_deref();
+    check_bucket_owner(
+        store,
+        &new_export.bucket,
+        account_of_arn(&new_export.arn),
+        owner,
+    )
+    .and_then(|()| writer.check_marker_is_absent(&new_export.started))
+    .and_then(|()| writer.put(&new_export.started, |_| Ok(())).map(drop))
+    .map_err(|error| error.failure())
 }
 
 /// Writes the data files in parallel and, if all succeed, the manifests.
 ///
 /// # Errors
 /// The export's FailureCode and FailureMessage. No manifest is left behind (EXPORT-FULL-013, EXPORT-FORMAT-026).
-pub fn write(store: &Store, due: &DueExport, runtime: &Handle) -> Result<(), Failure> {
-    let description = &due.description;
-    let plan = ExportPlan::new(description, &due.key);
+pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<(), Failure> {
+    let description = &due_export.description;
+    let plan = ExportPlan::new(description, &due_export.key);
     let plan = plan.map_err(|error| Failure::new("UNKNOWN", error.to_string()))?;
     let bucket = description.s3_bucket.as_deref().unwrap_or_default();
     let arn = description.export_arn.as_deref().unwrap_or_default();
@@ -50,16 +55,16 @@ pub fn write(store: &Store, due: &DueExport, runtime: &Handle) -> Result<(), Fai
     check_bucket_owner(
         store,
         bucket,
-        account(arn),
+        account_of_arn(arn),
         description.s3_bucket_owner.as_deref(),
     )
-    .and_then(|()| writer.write_data_files(&plan, due))
+    .and_then(|()| writer.write_data_files(&plan, due_export))
     .and_then(|entries| writer.write_manifests(&plan, &entries))
     .map_err(|error| error.failure())
 }
 
 /// The account in an ARN.
-pub(super) fn account(arn: &str) -> &str {
+pub(super) fn account_of_arn(arn: &str) -> &str {
     arn.split(':').nth(4).unwrap_or_default()
 }
 
@@ -71,11 +76,11 @@ pub(super) fn check_bucket_owner(
     store: &Store,
     bucket: &str,
     account: &str,
-    named_owner: Option<&str>,
+    requested_owner: Option<&str>,
 ) -> Result<(), StoreError> {
     let owner = store.bucket(bucket)?.owner;
     match owner {
-        Some(owner) if owner != named_owner.unwrap_or(account) => {
+        Some(owner) if owner != requested_owner.unwrap_or(account) => {
             Err(StoreError::Denied(bucket.to_owned()))
         }
         _ => Ok(()),
@@ -91,9 +96,9 @@ struct ExportWriter<'a> {
 }
 
 impl ExportWriter<'_> {
-    /// Avoids overwriting an earlier export with the same id that the server did not see at start-up, such as one at an S3
-    /// endpoint.
-    fn check_unused(&self, marker_key: &str) -> Result<(), StoreError> {
+    /// Fails if the `_started` marker exists. This avoids overwriting an earlier export with the same id that the server did
+    /// not see at start-up, such as one at an S3 endpoint.
+    fn check_marker_is_absent(&self, marker_key: &str) -> Result<(), StoreError> {
         match self
             .runtime
             .block_on(self.store.head(self.bucket, marker_key))
@@ -141,13 +146,13 @@ impl ExportWriter<'_> {
     fn write_data_file(
         &self,
         plan: &ExportPlan,
-        due: &DueExport,
+        due_export: &DueExport,
         number: usize,
         range: Range<usize>,
     ) -> Result<FileEntry, StoreError> {
         let to_error = |error: FormatError| StoreError::Broken(error.to_string());
         let key = plan.data_files().get(number).map_or("", String::as_str);
-        let records = due.within(range);
+        let records = due_export.within(range);
         let (count, md5) = self.put(key, |out| plan.write_data_file(records, out))?;
         plan.entry(number, count, md5).map_err(to_error)
     }
@@ -156,24 +161,24 @@ impl ExportWriter<'_> {
     fn write_data_files(
         &self,
         plan: &ExportPlan,
-        due: &DueExport,
+        due_export: &DueExport,
     ) -> Result<Vec<FileEntry>, StoreError> {
-        let parts = plan.parts(due);
-        let next = AtomicUsize::new(0);
+        let ranges = plan.parts(due_export);
+        let next_file_number = AtomicUsize::new(0);
         let cores = thread::available_parallelism().map_or(1, NonZero::get);
         let write_remaining = || {
             let mut written = Vec::new();
             loop {
-                let number = next.fetch_add(1, Ordering::Relaxed);
-                let Some(range) = parts.get(number) else {
+                let number = next_file_number.fetch_add(1, Ordering::Relaxed);
+                let Some(range) = ranges.get(number) else {
                     return Ok(written);
                 };
-                let entry = self.write_data_file(plan, due, number, range.clone())?;
+                let entry = self.write_data_file(plan, due_export, number, range.clone())?;
                 written.push((number, entry));
             }
         };
         let written: Vec<Result<Vec<(usize, FileEntry)>, StoreError>> = thread::scope(|scope| {
-            let workers = 0..cores.min(parts.len());
+            let workers = 0..cores.min(ranges.len());
             let workers: Vec<_> = workers.map(|_| scope.spawn(write_remaining)).collect();
             let to_error = || Err(StoreError::Broken("a data file was not written".to_owned()));
             workers
@@ -182,8 +187,8 @@ impl ExportWriter<'_> {
                 .collect()
         });
         let mut entries = Vec::new();
-        for part in written {
-            entries.extend(part?);
+        for worker_entries in written {
+            entries.extend(worker_entries?);
         }
         entries.sort_by_key(|(number, _)| *number);
         Ok(entries.into_iter().map(|(_, entry)| entry).collect())

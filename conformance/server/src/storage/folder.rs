@@ -1,6 +1,6 @@
 //! Objects as ordinary files, which users also read and copy in by hand.
 //!
-//! `object_store`'s own local store does not fit: it hides names such as `dump#1`, and cannot hold every key of S3.
+//! `object_store`'s own local store is unsuitable: it hides names such as `dump#1`, and cannot hold every key of S3.
 
 mod bucket;
 mod names;
@@ -29,7 +29,8 @@ use super::keys;
 pub(super) use bucket::BucketFolder;
 use bucket::if_present;
 
-/// A folder with one folder for each bucket. It offers what [`super::Store`] needs; paths are those of [`keys::path`].
+/// An object store in a folder, with one subfolder per bucket. It implements only the operations that [`super::Store`]
+/// needs, and expects paths built by [`keys::path`].
 #[derive(Clone, Debug)]
 pub(crate) struct FolderStore(pub PathBuf);
 
@@ -47,18 +48,18 @@ impl FolderStore {
                     .parent()
                     .is_some_and(|parent| parent.ends_with("AWSDynamoDB"))
             })
-            .map(|entry| names::segment(entry.file_name()))
+            .map(|entry| names::to_key_segment(entry.file_name()))
     }
 
-    /// Runs blocking work with the bucket and the key of a path.
+    /// Splits `location` into a bucket folder and a key, and calls `work` with them on a blocking thread.
     async fn with_key<T: Send + 'static>(
         &self,
         location: &Path,
         work: impl FnOnce(BucketFolder, String) -> io::Result<T> + Send + 'static,
     ) -> Result<T> {
-        let (bucket, key) = split(location);
+        let (bucket, key) = split_bucket_and_key(location);
         let bucket = BucketFolder(self.0.join(bucket));
-        blocking(location.clone(), move || {
+        run_blocking(location.clone(), move || {
             work(bucket, key.unwrap_or_default())
         })
         .await
@@ -79,15 +80,15 @@ impl std::fmt::Display for FolderStore {
 }
 
 /// The bucket of a path, and its key if it has one.
-fn split(location: &Path) -> (String, Option<String>) {
-    let whole = keys::key(None, location).unwrap_or_default();
-    match whole.split_once('/') {
+fn split_bucket_and_key(location: &Path) -> (String, Option<String>) {
+    let bucket_and_key = keys::key(None, location).unwrap_or_default();
+    match bucket_and_key.split_once('/') {
         Some((bucket, key)) => (bucket.to_owned(), Some(key.to_owned())),
-        None => (whole, None),
+        None => (bucket_and_key, None),
     }
 }
 
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     location: Path,
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Result<T> {
@@ -118,7 +119,7 @@ fn object_meta(location: Path, file: &Metadata) -> io::Result<ObjectMeta> {
         location,
         last_modified: modified.into(),
         size,
-        // Stored ETags identify their version of a file by this text, so its form is fixed.
+        // Saved annotations use this text to identify a version of the file, so its format must not change.
         e_tag: Some(format!("\"{inode:x}-{modified_us:x}-{size:x}\"")),
         version: None,
     })
@@ -192,9 +193,9 @@ impl ObjectStore for FolderStore {
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
         let prefix = prefix.cloned().unwrap_or_default();
-        let (name, folder) = split(&prefix);
+        let (name, folder) = split_bucket_and_key(&prefix);
         let bucket = BucketFolder(self.0.join(&name));
-        let listed = blocking(prefix, move || {
+        let listed = run_blocking(prefix, move || {
             let mut objects = Vec::new();
             for key in bucket.keys(folder.as_deref())? {
                 if let Some(path) = bucket.files(&key).next()
@@ -232,7 +233,7 @@ impl MultipartUpload for FileUpload {
         let (staged, offset) = (Arc::clone(&self.staged), self.length);
         self.length += part.content_length() as u64;
         // Parts are written concurrently, so each has a file position of its own.
-        Box::pin(blocking(self.location.clone(), move || {
+        Box::pin(run_blocking(self.location.clone(), move || {
             let mut file = File::options().write(true).open(&*staged)?;
             file.seek(SeekFrom::Start(offset))?;
             part.iter().try_for_each(|bytes| file.write_all(bytes))
@@ -255,7 +256,7 @@ impl MultipartUpload for FileUpload {
 
     async fn abort(&mut self) -> Result<()> {
         let staged = Arc::clone(&self.staged);
-        blocking(self.location.clone(), move || {
+        run_blocking(self.location.clone(), move || {
             std::fs::remove_file(&*staged)
         })
         .await

@@ -12,14 +12,14 @@ use lookback_reference::{DueImport, Failure};
 use tokio::runtime::Handle;
 
 use super::error::StoreError;
-use super::export::{account, check_bucket_owner};
+use super::export::{account_of_arn, check_bucket_owner};
 use super::store::{Bytestream, Store};
 use super::transfers::ModelHandle;
 
 /// How many rejected items of an import are logged one by one.
-const LOGGED_MAX: usize = 20;
+const LOGGED_REJECTIONS_MAX: usize = 20;
 
-/// Batch size, in bytes of items. The model is locked while a batch is inserted, so this bounds other requests' wait.
+/// Batch size, in bytes of items. The model is locked while a batch is inserted, so this limits how long other requests wait.
 const BATCH_BYTES: usize = 128 * 1024;
 
 /// Reads the objects of an import in key order and reports the outcome to the model.
@@ -57,7 +57,7 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
     let owner = source.and_then(|source| source.s3_bucket_owner.as_deref());
     let prefix = source.and_then(|source| source.s3_key_prefix.as_deref());
     let arn = description.import_arn.as_deref().unwrap_or_default();
-    check_bucket_owner(store, &bucket, account(arn), owner)?;
+    check_bucket_owner(store, &bucket, account_of_arn(arn), owner)?;
     let objects = runtime.block_on(store.list(&bucket, prefix.unwrap_or_default()))?;
     // Skip empty objects, such as the folder markers that consoles create (IMPORT-021).
     let objects = objects.into_iter().filter(|object| object.size > 0);
@@ -94,13 +94,13 @@ impl Source {
             let stream_error = Arc::new(Mutex::new(None));
             let object = ObjectReader {
                 chunks,
-                rest: Bytes::new(),
+                unread: Bytes::new(),
                 runtime: runtime.clone(),
                 stream_error: Arc::clone(&stream_error),
             };
             let mut items = self.format.read(BufReader::new(object));
-            let mut number = 0;
-            while let Some(batch) = batch(&mut items) {
+            let mut items_before_batch = 0;
+            while let Some(batch) = next_batch(&mut items) {
                 // A storage failure must not be counted as an invalid item.
                 if let Some(error) = stream_error
                     .lock()
@@ -113,17 +113,17 @@ impl Source {
                 let invalid = model.enter(|service, _| service.import_items(arn, batch));
                 for (index, error) in invalid.into_iter().flatten() {
                     rejected += 1;
-                    if rejected <= LOGGED_MAX {
+                    if rejected <= LOGGED_REJECTIONS_MAX {
                         let object = format_args!("s3://{}/{key}", self.bucket);
-                        let item = number + index + 1;
+                        let item = items_before_batch + index + 1;
                         tracing::info!(%object, item, reason = error.message.as_deref(), "an import leaves out an item");
                     }
                 }
-                number += count;
+                items_before_batch += count;
             }
             bytes += items.bytes();
         }
-        if let Some(more @ 1..) = rejected.checked_sub(LOGGED_MAX) {
+        if let Some(more @ 1..) = rejected.checked_sub(LOGGED_REJECTIONS_MAX) {
             tracing::info!(%arn, more, "an import leaves out more items");
         }
         Ok(bytes)
@@ -131,14 +131,14 @@ impl Source {
 }
 
 /// Reads about [`BATCH_BYTES`] of items. Returns `None` at the end.
-fn batch(
+fn next_batch(
     items: &mut impl Iterator<Item = Result<Item, ServiceError>>,
 ) -> Option<Vec<Result<Item, ServiceError>>> {
     let mut batch = Vec::new();
     let mut bytes = 0;
     while bytes < BATCH_BYTES {
         let Some(item) = items.next() else { break };
-        // Errors and empty items take memory too.
+        // Count 64 bytes of overhead, because errors and empty items take memory too.
         bytes += 64 + item.as_ref().map_or(0, item_size_bytes);
         batch.push(item);
     }
@@ -148,7 +148,7 @@ fn batch(
 /// A blocking reader over an object's byte stream.
 struct ObjectReader {
     chunks: Bytestream,
-    rest: Bytes,
+    unread: Bytes,
     runtime: Handle,
     /// The storage error that ended the stream, if any.
     stream_error: Arc<Mutex<Option<StoreError>>>,
@@ -156,9 +156,9 @@ struct ObjectReader {
 
 impl Read for ObjectReader {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-        while self.rest.is_empty() {
+        while self.unread.is_empty() {
             match self.runtime.block_on(self.chunks.try_next()) {
-                Ok(Some(chunk)) => self.rest = chunk,
+                Ok(Some(chunk)) => self.unread = chunk,
                 Ok(None) => return Ok(0),
                 Err(error) => {
                     let message = error.to_string();
@@ -170,8 +170,8 @@ impl Read for ObjectReader {
                 }
             }
         }
-        let count = self.rest.len().min(buffer.len());
-        let chunk = self.rest.split_to(count);
+        let count = self.unread.len().min(buffer.len());
+        let chunk = self.unread.split_to(count);
         if let Some(target) = buffer.get_mut(..count) {
             target.copy_from_slice(&chunk);
         }

@@ -6,13 +6,13 @@
 use object_store::path::{Path, PathPart};
 
 /// The encoding of an empty segment.
-const EMPTY: &str = "%2F";
+const EMPTY_SEGMENT: &str = "%2F";
 
 /// The path of a key, inside `folder` if one is given.
 pub fn path(folder: Option<&str>, key: &str) -> Path {
     let segments = folder.into_iter().chain(key.split('/'));
     let parts = segments.map(|segment| match segment {
-        "" => PathPart::parse(EMPTY).unwrap_or_default(),
+        "" => PathPart::parse(EMPTY_SEGMENT).unwrap_or_default(),
         segment => PathPart::from(segment),
     });
     parts.collect()
@@ -21,23 +21,23 @@ pub fn path(folder: Option<&str>, key: &str) -> Path {
 /// The inverse of [`path`]. Returns `None` if the path is outside `folder`.
 pub fn key(folder: Option<&str>, path: &Path) -> Option<String> {
     let text = path.as_ref();
-    let below = match folder {
+    let relative = match folder {
         Some(folder) => text.strip_prefix(folder)?.strip_prefix('/')?,
         None => text,
     };
-    let segments = below.split('/').map(|segment| match segment {
-        EMPTY => String::new(),
-        segment => String::from_utf8_lossy(&decoded(segment)).into_owned(),
+    let segments = relative.split('/').map(|segment| match segment {
+        EMPTY_SEGMENT => String::new(),
+        segment => String::from_utf8_lossy(&percent_decoded(segment)).into_owned(),
     });
     Some(segments.collect::<Vec<_>>().join("/"))
 }
 
 /// Encodes a key for use in a URL.
 pub fn percent_encoded(key: &str) -> String {
-    let keep = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
+    let is_unescaped = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
     let mut text = String::with_capacity(key.len());
     for byte in key.bytes() {
-        match keep(byte) {
+        match is_unescaped(byte) {
             true => text.push(char::from(byte)),
             false => text.push_str(&format!("%{byte:02X}")),
         }
@@ -46,13 +46,15 @@ pub fn percent_encoded(key: &str) -> String {
 }
 
 /// The bytes of a percent-encoded text.
-pub fn decoded(segment: &str) -> Vec<u8> {
+pub fn percent_decoded(segment: &str) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(segment.len());
     let mut rest = segment.as_bytes();
     loop {
         match rest {
-            [b'%', high, low, tail @ ..] if digit(*high).is_some() && digit(*low).is_some() => {
-                bytes.push(digit(*high).unwrap_or(0) * 16 + digit(*low).unwrap_or(0));
+            [b'%', high, low, tail @ ..]
+                if hex_digit(*high).is_some() && hex_digit(*low).is_some() =>
+            {
+                bytes.push(hex_digit(*high).unwrap_or(0) * 16 + hex_digit(*low).unwrap_or(0));
                 rest = tail;
             }
             [byte, tail @ ..] => {
@@ -64,7 +66,7 @@ pub fn decoded(segment: &str) -> Vec<u8> {
     }
 }
 
-fn digit(byte: u8) -> Option<u8> {
+fn hex_digit(byte: u8) -> Option<u8> {
     char::from(byte)
         .to_digit(16)
         .and_then(|digit| u8::try_from(digit).ok())
@@ -86,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn no_key_leaves_its_bucket() {
+    fn no_key_allows_path_traversal_out_of_its_bucket() {
         for unsafe_key in ["../x", "..", "./x", "/x", "//", "a//b", "%2F", "%2E%2E/x"] {
             let path = path(Some("bucket"), unsafe_key);
             assert!(path.as_ref().starts_with("bucket/"), "{unsafe_key}: {path}");

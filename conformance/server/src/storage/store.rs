@@ -63,7 +63,7 @@ impl Store {
     /// The folder cannot be created.
     pub fn open(location: &Location) -> Result<Self, OpenError> {
         let buckets = Buckets::open(location)?;
-        // These subfolders are not valid bucket names.
+        // These subfolders cannot clash with buckets, because a bucket name cannot start with a dot.
         let annotations =
             |name| Annotations::saved_in(buckets.folder().map(|folder| folder.join(name)));
         Ok(Self {
@@ -89,12 +89,12 @@ impl Store {
 
     /// A separate store for unfinished uploads: a hidden subfolder for folder storage, otherwise memory.
     pub fn scratch(&self) -> Self {
-        let hidden = self.buckets.folder().map(|folder| {
-            let hidden = Location::Folder(folder.join(".lookback-parts"));
-            Self::open(&hidden)
+        let scratch_store = self.buckets.folder().map(|folder| {
+            let location = Location::Folder(folder.join(".lookback-parts"));
+            Self::open(&location)
         });
-        match hidden {
-            Some(Ok(hidden)) => hidden,
+        match scratch_store {
+            Some(Ok(scratch_store)) => scratch_store,
             _ => Self::memory(),
         }
     }
@@ -112,7 +112,7 @@ impl Store {
         self.buckets.create(name, owner)
     }
 
-    /// Returns a bucket's metadata. At an endpoint, every bucket is assumed to exist.
+    /// Returns a bucket's metadata. At an S3 endpoint, every bucket is assumed to exist.
     ///
     /// # Errors
     /// The bucket does not exist.
@@ -167,14 +167,14 @@ impl Store {
             let (store, path) = self.buckets.locate(bucket, key)?;
             // The upload has succeeded. If this lookup fails, the ETag is computed on first use.
             if let Ok(meta) = store.head(&path).await {
-                // Only the ETag of a multipart upload cannot be derived from the content.
+                // Persist only multipart ETags, which contain `-`. All others can be recomputed from the content.
                 self.etags.set(&meta, etag.clone(), etag.contains('-'));
             }
         }
         Ok(etag)
     }
 
-    /// Puts a small object.
+    /// Writes a small object and returns its ETag.
     ///
     /// # Errors
     /// There is no such bucket, or it cannot be stored.
@@ -196,7 +196,7 @@ impl Store {
         self.info(bucket, key.to_owned(), meta).await
     }
 
-    /// The attributes of the object's current version.
+    /// The serialised metadata and tags of the object's current version, if it has any.
     pub(crate) async fn attributes(
         &self,
         bucket: &str,
@@ -205,7 +205,7 @@ impl Store {
         Ok(self.attributes.get(&self.meta(bucket, key).await?))
     }
 
-    /// Sets or removes the attributes of the object's current version.
+    /// Sets or removes the serialised metadata and tags of the object's current version.
     pub(crate) async fn set_attributes(
         &self,
         bucket: &str,
@@ -246,6 +246,7 @@ impl Store {
                     let _ = digest.write_all(&chunk);
                 }
                 let etag = digest.finish().1.to_hex();
+                // Cache the ETag without persisting it, because it can be recomputed.
                 self.etags.set(&meta, etag.clone(), false);
                 etag
             }
@@ -273,11 +274,11 @@ impl Store {
             range,
             ..GetOptions::default()
         };
-        let got = store.get_opts(&path, options).await;
-        let got = got.map_err(|error| StoreError::of(bucket, key, &error))?;
-        let range = got.range.clone();
+        let result = store.get_opts(&path, options).await;
+        let result = result.map_err(|error| StoreError::of(bucket, key, &error))?;
+        let range = result.range.clone();
         let name = (bucket.to_owned(), key.to_owned());
-        let bytes = got
+        let bytes = result
             .into_stream()
             .map_err(move |error| StoreError::of(&name.0, &name.1, &error));
         Ok((range, Box::pin(bytes)))

@@ -1,4 +1,4 @@
-//! Runs the model's due transfers, that is, its exports and imports.
+//! Runs the transfers (exports and imports) that are due in the model, which is the in-memory DynamoDB implementation.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -8,12 +8,12 @@ use tokio::runtime::Handle;
 use super::store::Store;
 use super::{export, import};
 
-/// Keys collected for an export each time the model is locked. This bounds other requests' wait.
+/// Keys collected for an export each time the model is locked. This limits how long other requests wait.
 const KEYS_PER_BATCH: usize = 4_000;
 
 /// Short-lived access to the model, so that file I/O does not hold its lock.
 pub trait ModelHandle: Send + Sync {
-    /// Calls `work` with the model and the current time in microseconds since the Unix epoch.
+    /// Locks the model and calls `work` with it and the current time in microseconds since the Unix epoch.
     /// Returns `None` if the backend has no model.
     fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R>;
 }
@@ -25,27 +25,27 @@ pub fn has_due_transfers(model: &impl ModelHandle) -> bool {
         .unwrap_or(false)
 }
 
-/// Writes the start markers of new exports and runs all due exports and imports, one at a time. Blocks the thread.
+/// Writes the `_started` marker objects of new exports and runs all due exports and imports, one at a time. Blocks the thread.
 pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Handle) {
     loop {
-        let begun = model.enter(|service, _| service.next_begun_export());
-        if let Some(begun) = begun.flatten() {
-            let written = catch_panic(|| export::begin(store, &begun, runtime));
-            log_failure("an export cannot begin", &begun.arn, &written);
-            model.enter(|service, _| service.export_begun(&begun.arn, written));
+        let new_export = model.enter(|service, _| service.next_begun_export());
+        if let Some(new_export) = new_export.flatten() {
+            let write_result = catch_panic(|| export::begin(store, &new_export, runtime));
+            log_failure("an export cannot begin", &new_export.arn, &write_result);
+            model.enter(|service, _| service.export_begun(&new_export.arn, write_result));
             continue;
         }
-        let begun = model.enter(|service, now_us| service.begin_due_export(now_us));
-        if let Some(begun) = begun.flatten() {
-            let Some(due) = collect_records(model, begun) else {
+        let partial = model.enter(|service, now_us| service.begin_due_export(now_us));
+        if let Some(partial) = partial.flatten() {
+            let Some(due) = collect_records(model, partial) else {
                 continue;
             };
-            let written = catch_panic(|| export::write(store, &due, runtime));
+            let write_result = catch_panic(|| export::write(store, &due, runtime));
             let arn = due.description.export_arn.clone().unwrap_or_default();
             // Free the records before a client can see that the export has finished.
             drop(due);
-            log_failure("an export failed", &arn, &written);
-            model.enter(|service, _| service.export_written(&arn, written));
+            log_failure("an export failed", &arn, &write_result);
+            model.enter(|service, _| service.export_written(&arn, write_result));
             continue;
         }
         let due = model
@@ -53,29 +53,29 @@ pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Hand
             .flatten();
         let Some(due) = due else { return };
         let arn = due.description.import_arn.clone().unwrap_or_default();
-        let read = catch_panic(|| {
+        let read_result = catch_panic(|| {
             import::read(store, &due, model, runtime);
             Ok(())
         });
-        if let Err(failure) = read {
+        if let Err(failure) = read_result {
             model.enter(|service, _| service.import_ended(&arn, Err(failure)));
         }
     }
 }
 
 /// Collects the records of an export in batches, releasing the model between them.
-fn collect_records(model: &impl ModelHandle, mut begun: PartialExport) -> Option<DueExport> {
+fn collect_records(model: &impl ModelHandle, mut partial: PartialExport) -> Option<DueExport> {
     loop {
-        match model.enter(|service, _| service.gather_export(begun, KEYS_PER_BATCH))? {
-            ExportProgress::Part(part) => begun = part,
+        match model.enter(|service, _| service.gather_export(partial, KEYS_PER_BATCH))? {
+            ExportProgress::Part(updated) => partial = updated,
             ExportProgress::Whole(due) => return Some(*due),
             ExportProgress::Gone => return None,
         }
     }
 }
 
-fn log_failure(message: &str, arn: &str, written: &Result<(), Failure>) {
-    if let Err(failure) = written {
+fn log_failure(message: &str, arn: &str, write_result: &Result<(), Failure>) {
+    if let Err(failure) = write_result {
         tracing::info!(%arn, code = %failure.code, reason = %failure.message, "{message}");
     }
 }

@@ -84,6 +84,6 @@ impl Write for BlockingUpload {
 
 /// The ETag of an object that was uploaded in parts with these digests.
 pub fn etag_of_parts(digests: &[[u8; 16]]) -> String {
-    let outer = Md5::of(digests.concat());
-    format!("{}-{}", outer.to_hex(), digests.len())
+    let digest_of_digests = Md5::of(digests.concat());
+    format!("{}-{}", digest_of_digests.to_hex(), digests.len())
 }

@@ -40,11 +40,11 @@ impl Attributes {
         let mut attributes = Self::default();
         let mut metadata_bytes = 0;
         // A presigned URL may carry headers as parameters.
-        let given: BTreeMap<_, _> = query(&request.uri).chain(headers).collect();
-        for (name, value) in given {
+        let headers_and_parameters: BTreeMap<_, _> = query(&request.uri).chain(headers).collect();
+        for (name, value) in headers_and_parameters {
             if name == "x-amz-tagging" {
                 let set = tags::tag_set(url::form_urlencoded::parse(value.as_bytes()).into_owned());
-                attributes.tags = tags::checked(set, OBJECT_TAGS_MAX)?;
+                attributes.tags = tags::validate(set, OBJECT_TAGS_MAX)?;
             } else if name.starts_with(METADATA_PREFIX) || STORED_HEADERS.contains(&&*name) {
                 metadata_bytes += name
                     .strip_prefix(METADATA_PREFIX)
@@ -98,13 +98,13 @@ impl Attributes {
                 self.headers.insert(name.to_owned(), value.into_owned());
             }
         }
-        let typed = |(name, value): (String, String)| {
+        let parse_header = |(name, value): (String, String)| {
             Some((
                 HeaderName::try_from(name).ok()?,
                 HeaderValue::try_from(value).ok()?,
             ))
         };
-        let mut headers: HeaderMap = self.headers.into_iter().filter_map(typed).collect();
+        let mut headers: HeaderMap = self.headers.into_iter().filter_map(parse_header).collect();
         headers
             .entry(header::CONTENT_TYPE)
             .or_insert(HeaderValue::from_static("binary/octet-stream"));

@@ -15,7 +15,7 @@ const LINE_BYTES_MAX: usize = 16 * 1024;
 pub enum ChunkError {
     /// A chunk header is missing or invalid.
     #[error("the body is not aws-chunked: {0}")]
-    Line(String),
+    Malformed(String),
     /// The connection broke.
     #[error("the body ended early: {0}")]
     Broken(#[from] axum::Error),
@@ -37,7 +37,7 @@ pub fn decoded(
                 match body.next().await {
                     Some(bytes) => decoder.buffer.extend_from_slice(&bytes?),
                     None => {
-                        trailers.keep(decoder.end()?);
+                        trailers.set(decoder.finish()?);
                         return Ok(None);
                     }
                 }
@@ -73,7 +73,7 @@ impl Decoder {
                 self.remaining_bytes -= count;
                 return Ok(Some(self.buffer.drain(..count).collect()));
             }
-            let Some(line) = self.line()? else {
+            let Some(line) = self.take_line()? else {
                 return Ok(None);
             };
             // The line feed that ends a chunk.
@@ -82,7 +82,7 @@ impl Decoder {
             }
             let size = line.split(';').next().unwrap_or_default();
             let size =
-                usize::from_str_radix(size, 16).map_err(|_| ChunkError::Line(line.clone()))?;
+                usize::from_str_radix(size, 16).map_err(|_| ChunkError::Malformed(line.clone()))?;
             (
                 self.remaining_bytes,
                 self.has_read_chunk_header,
@@ -91,22 +91,23 @@ impl Decoder {
         }
     }
 
-    fn line(&mut self) -> Result<Option<String>, ChunkError> {
+    /// Removes the next CRLF-terminated line from the buffer. Returns `None` if the line is incomplete.
+    fn take_line(&mut self) -> Result<Option<String>, ChunkError> {
         let Some(end) = self.buffer.windows(2).position(|pair| pair == b"\r\n") else {
             return match self.buffer.len() {
                 0..=LINE_BYTES_MAX => Ok(None),
-                _ => Err(ChunkError::Line("a line has no end".to_owned())),
+                _ => Err(ChunkError::Malformed("a line has no end".to_owned())),
             };
         };
         let line: Vec<u8> = self.buffer.drain(..end + 2).take(end).collect();
         Ok(Some(String::from_utf8_lossy(&line).into_owned()))
     }
 
-    /// The trailers after the last chunk.
-    fn end(&self) -> Result<String, ChunkError> {
+    /// Returns the trailers, or an error if the body ended before the last chunk.
+    fn finish(&self) -> Result<String, ChunkError> {
         match self.finished {
             true => Ok(String::from_utf8_lossy(&self.buffer).into_owned()),
-            false => Err(ChunkError::Line("there is no last chunk".to_owned())),
+            false => Err(ChunkError::Malformed("there is no last chunk".to_owned())),
         }
     }
 }
@@ -115,18 +116,19 @@ impl Decoder {
 mod tests {
     use super::*;
 
-    async fn read(body: &str, chunk: usize) -> Result<String, String> {
+    /// Decodes a body that arrives in frames of `frame_bytes`.
+    async fn read(body: &str, frame_bytes: usize) -> Result<String, String> {
         let chunks: Vec<_> = body
             .as_bytes()
-            .chunks(chunk)
+            .chunks(frame_bytes)
             .map(|chunk| Ok(Bytes::copy_from_slice(chunk)))
             .collect();
-        let whole = http_body_util::BodyExt::collect(decoded(
+        let collected = http_body_util::BodyExt::collect(decoded(
             futures::stream::iter(chunks),
             Trailers::default(),
         ))
         .await;
-        let bytes = whole.map_err(|error| error.to_string())?.to_bytes();
+        let bytes = collected.map_err(|error| error.to_string())?.to_bytes();
         Ok(String::from_utf8(bytes.to_vec()).unwrap())
     }
 
@@ -134,10 +136,13 @@ mod tests {
     async fn chunks_are_joined_however_they_arrive() {
         let signed = "3;chunk-signature=ab\r\nabc\r\n2;chunk-signature=cd\r\nde\r\n0;chunk-signature=ef\r\n\r\n";
         let with_trailer = "5\r\na\r\nbc\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n";
-        for chunk in [1, 2, 7, 1000] {
-            assert_eq!(read(signed, chunk).await, Ok("abcde".to_owned()));
-            assert_eq!(read(with_trailer, chunk).await, Ok("a\r\nbc".to_owned()));
-            assert_eq!(read("0\r\n\r\n", chunk).await, Ok(String::new()));
+        for frame_bytes in [1, 2, 7, 1000] {
+            assert_eq!(read(signed, frame_bytes).await, Ok("abcde".to_owned()));
+            assert_eq!(
+                read(with_trailer, frame_bytes).await,
+                Ok("a\r\nbc".to_owned())
+            );
+            assert_eq!(read("0\r\n\r\n", frame_bytes).await, Ok(String::new()));
         }
     }
 

@@ -5,7 +5,7 @@ use s3s::{S3Error, S3Result, s3_error};
 
 use crate::storage::ObjectInfo;
 
-pub fn failed() -> S3Error {
+pub fn precondition_failed() -> S3Error {
     s3_error!(
         PreconditionFailed,
         "At least one of the pre-conditions you specified did not hold"
@@ -17,24 +17,26 @@ fn etag_matches(info: &ObjectInfo, condition: &ETagCondition) -> bool {
     expected.is_none_or(|etag| etag.value() == info.etag)
 }
 
-/// Checks the preconditions of a write or a deletion against `found`, the current object.
+/// Checks the preconditions of a write or a deletion against the current object, if any.
 ///
 /// # Errors
 /// 412, or 404 for If-Match on a missing object.
 pub fn check_write(
-    found: Option<&ObjectInfo>,
+    current: Option<&ObjectInfo>,
     if_match: Option<&IfMatch>,
     if_none_match: Option<&IfNoneMatch>,
 ) -> S3Result<()> {
     if let Some(condition) = if_match {
-        match found {
+        match current {
             None => return Err(s3_error!(NoSuchKey)),
-            Some(info) if !etag_matches(info, condition) => return Err(failed()),
+            Some(info) if !etag_matches(info, condition) => return Err(precondition_failed()),
             Some(_) => {}
         }
     }
-    match (found, if_none_match) {
-        (Some(info), Some(condition)) if etag_matches(info, condition) => Err(failed()),
+    match (current, if_none_match) {
+        (Some(info), Some(condition)) if etag_matches(info, condition) => {
+            Err(precondition_failed())
+        }
         _ => Ok(()),
     }
 }
@@ -59,20 +61,20 @@ impl ReadPreconditions {
             let since = time.duration_since(std::time::SystemTime::UNIX_EPOCH);
             since.map_or(0, |since| since.as_secs())
         };
-        let written = Timestamp::from(
+        let last_modified = Timestamp::from(
             std::time::SystemTime::UNIX_EPOCH
                 + std::time::Duration::from_secs(seconds(info.modified)),
         );
         match (&self.if_match, &self.if_unmodified_since) {
             (Some(condition), _) if !etag_matches(info, condition) => {
-                return Err(failed());
+                return Err(precondition_failed());
             }
-            (None, Some(time)) if written > *time => return Err(failed()),
+            (None, Some(time)) if last_modified > *time => return Err(precondition_failed()),
             _ => {}
         }
         match (&self.if_none_match, &self.if_modified_since) {
             (Some(condition), _) if etag_matches(info, condition) => Err(s3_error!(NotModified)),
-            (None, Some(time)) if written <= *time => Err(s3_error!(NotModified)),
+            (None, Some(time)) if last_modified <= *time => Err(s3_error!(NotModified)),
             _ => Ok(()),
         }
     }

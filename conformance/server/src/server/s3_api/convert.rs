@@ -65,7 +65,7 @@ pub fn list_query(input: &ListObjectsInput) -> ListQuery<'_> {
         prefix: input.prefix.as_deref().unwrap_or_default(),
         delimiter: input.delimiter.as_deref(),
         after: input.marker.as_deref(),
-        count: input.max_keys,
+        max_keys: input.max_keys,
     }
 }
 
@@ -76,11 +76,11 @@ pub fn list_query_v2(input: &ListObjectsV2Input) -> ListQuery<'_> {
         prefix: input.prefix.as_deref().unwrap_or_default(),
         delimiter: input.delimiter.as_deref(),
         after: token.or(input.start_after.as_deref()),
-        count: input.max_keys,
+        max_keys: input.max_keys,
     }
 }
 
-fn contents(page: &mut Page, encoding: Option<&EncodingType>) -> Option<Vec<Object>> {
+fn take_contents(page: &mut Page, encoding: Option<&EncodingType>) -> Option<Vec<Object>> {
     let objects = std::mem::take(&mut page.objects).into_iter().map(object);
     let objects = objects.map(|object_entry| Object {
         key: object_entry.key.map(|key| encode_key(encoding, key)),
@@ -89,8 +89,8 @@ fn contents(page: &mut Page, encoding: Option<&EncodingType>) -> Option<Vec<Obje
     Some(objects.collect())
 }
 
-fn max_keys(count: Option<i32>) -> Option<i32> {
-    count.or(i32::try_from(PAGE_MAX).ok())
+fn max_keys_or_default(requested: Option<i32>) -> Option<i32> {
+    requested.or(i32::try_from(PAGE_MAX).ok())
 }
 
 /// The ListObjects response for a page.
@@ -99,14 +99,14 @@ pub fn list_output(input: ListObjectsInput, mut page: Page) -> ListObjectsOutput
     let encode = |key: String| encode_key(encoding.as_ref(), key);
     ListObjectsOutput {
         name: Some(input.bucket),
-        contents: contents(&mut page, encoding.as_ref()),
+        contents: take_contents(&mut page, encoding.as_ref()),
         common_prefixes: common_prefixes(page.prefixes.into_iter().map(encode).collect()),
         is_truncated: Some(page.next.is_some()),
         next_marker: page.next.map(encode),
         prefix: input.prefix.map(encode),
         delimiter: input.delimiter,
         marker: input.marker.map(encode),
-        max_keys: max_keys(input.max_keys),
+        max_keys: max_keys_or_default(input.max_keys),
         encoding_type: encoding.clone(),
         ..Default::default()
     }
@@ -119,7 +119,7 @@ pub fn list_output_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV
     let key_count = i32::try_from(page.objects.len() + page.prefixes.len()).ok();
     ListObjectsV2Output {
         name: Some(input.bucket),
-        contents: contents(&mut page, encoding.as_ref()),
+        contents: take_contents(&mut page, encoding.as_ref()),
         common_prefixes: common_prefixes(page.prefixes.into_iter().map(encode).collect()),
         is_truncated: Some(page.next.is_some()),
         next_continuation_token: page.next,
@@ -128,14 +128,14 @@ pub fn list_output_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV
         prefix: input.prefix.map(encode),
         delimiter: input.delimiter,
         key_count,
-        max_keys: max_keys(input.max_keys),
+        max_keys: max_keys_or_default(input.max_keys),
         encoding_type: encoding.clone(),
         ..Default::default()
     }
 }
 
 /// The version id of every object in a bucket without versioning.
-pub const ONLY_VERSION: &str = "null";
+pub const NULL_VERSION_ID: &str = "null";
 
 /// The ListObjects request that lists the same keys.
 pub fn unversioned_input(input: ListObjectVersionsInput) -> ListObjectsInput {
@@ -161,7 +161,7 @@ pub fn versioned_output(output: ListObjectsOutput) -> ListObjectVersionsOutput {
         storage_class: Some(ObjectVersionStorageClass::from_static(
             ObjectVersionStorageClass::STANDARD,
         )),
-        version_id: Some(ONLY_VERSION.to_owned()),
+        version_id: Some(NULL_VERSION_ID.to_owned()),
         ..Default::default()
     };
     ListObjectVersionsOutput {
@@ -172,7 +172,10 @@ pub fn versioned_output(output: ListObjectsOutput) -> ListObjectVersionsOutput {
         key_marker: output.marker,
         max_keys: output.max_keys,
         name: output.name,
-        next_version_id_marker: output.next_marker.as_ref().map(|_| ONLY_VERSION.to_owned()),
+        next_version_id_marker: output
+            .next_marker
+            .as_ref()
+            .map(|_| NULL_VERSION_ID.to_owned()),
         next_key_marker: output.next_marker,
         prefix: output.prefix,
         versions: Some(output.contents.into_iter().flatten().map(version).collect()),

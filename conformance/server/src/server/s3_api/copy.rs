@@ -12,10 +12,10 @@ use super::conditions::{self, ReadPreconditions};
 use super::convert::to_s3_error;
 use super::digests::Digests;
 use super::objects::{Objects, as_body, check_version};
-use super::parts::{Parts, receive};
+use super::parts::{MultipartUploads, receive};
 use crate::storage::store::Bytestream;
 
-/// Extracts the preconditions on the source.
+/// Extracts the preconditions on the source object.
 macro_rules! source_preconditions {
     ($input:ident) => {
         ReadPreconditions {
@@ -31,9 +31,9 @@ pub async fn copy_object(
     objects: &Objects,
     request: S3Request<CopyObjectInput>,
 ) -> S3Result<CopyObjectOutput> {
-    let given = Attributes::from_request(&request)?;
+    let requested = Attributes::from_request(&request)?;
     // `s3s` does not parse the preconditions on the destination.
-    let condition = |name: &str| {
+    let parse_condition = |name: &str| {
         let parsed = request
             .headers
             .get(name)
@@ -42,18 +42,24 @@ pub async fn copy_object(
             .transpose()
             .map_err(|_| s3_error!(InvalidArgument, "{} is not an ETag", name))
     };
-    let preconditions = (condition("if-match")?, condition("if-none-match")?);
+    let preconditions = (
+        parse_condition("if-match")?,
+        parse_condition("if-none-match")?,
+    );
     let input = request.input;
-    let (source, destination) = (locate(&input.copy_source)?, (&*input.bucket, &*input.key));
+    let (source, destination) = (
+        source_bucket_and_key(&input.copy_source)?,
+        (&*input.bucket, &*input.key),
+    );
     let (content, mut attributes) =
-        open(objects, source, source_preconditions!(input), None).await?;
+        open_source(objects, source, source_preconditions!(input), None).await?;
     if is_replace_directive(
         input
             .metadata_directive
             .as_ref()
             .map(MetadataDirective::as_str),
     )? {
-        attributes.headers = given.headers;
+        attributes.headers = requested.headers;
     } else if source == destination
         && input.storage_class.is_none()
         && input.server_side_encryption.is_none()
@@ -69,8 +75,9 @@ pub async fn copy_object(
             .as_ref()
             .map(TaggingDirective::as_str),
     )? {
-        attributes.tags = given.tags;
+        attributes.tags = requested.tags;
     }
+    // A copy has no checksums to verify.
     let digests = Digests::new(None, None, Checksum::default(), None)?;
     let received = receive(
         &objects.store,
@@ -101,11 +108,11 @@ pub async fn copy_object(
 
 pub async fn copy_part(
     objects: &Objects,
-    parts: &Parts,
+    uploads: &MultipartUploads,
     input: UploadPartCopyInput,
 ) -> S3Result<UploadPartCopyOutput> {
-    let source = locate(&input.copy_source)?;
-    let (content, _) = open(
+    let source = source_bucket_and_key(&input.copy_source)?;
+    let (content, _) = open_source(
         objects,
         source,
         source_preconditions!(input),
@@ -113,8 +120,9 @@ pub async fn copy_part(
     )
     .await?;
     let upload = (&*input.bucket, &*input.key, &*input.upload_id);
+    // A copy has no checksums to verify.
     let digests = Digests::new(None, None, Checksum::default(), None)?;
-    let (md5, _) = parts
+    let (md5, _) = uploads
         .put(
             &objects.store,
             upload,
@@ -141,7 +149,7 @@ fn is_replace_directive(directive: Option<&str>) -> S3Result<bool> {
     }
 }
 
-fn locate(source: &CopySource) -> S3Result<(&str, &str)> {
+fn source_bucket_and_key(source: &CopySource) -> S3Result<(&str, &str)> {
     let CopySource::Bucket {
         bucket,
         key,
@@ -157,7 +165,8 @@ fn locate(source: &CopySource) -> S3Result<(&str, &str)> {
     Ok((&**bucket, &**key))
 }
 
-async fn open(
+/// Checks the preconditions on the source object, and returns its content (or a range of it) and its attributes.
+async fn open_source(
     objects: &Objects,
     (bucket, key): (&str, &str),
     preconditions: ReadPreconditions,
@@ -167,7 +176,7 @@ async fn open(
     // A copy has no "not modified" response.
     preconditions
         .check_read(&info)
-        .map_err(|_| conditions::failed())?;
+        .map_err(|_| conditions::precondition_failed())?;
     let range = range.map(|text| match Range::parse(&text) {
         Ok(Range::Int {
             first,

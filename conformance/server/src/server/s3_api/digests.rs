@@ -14,7 +14,7 @@ pub struct Trailers(Arc<OnceLock<String>>);
 
 impl Trailers {
     /// Stores the trailer lines.
-    pub fn keep(&self, lines: String) {
+    pub fn set(&self, lines: String) {
         // Called once per body, so this cannot fail.
         let _ = self.0.set(lines);
     }
@@ -23,7 +23,7 @@ impl Trailers {
         let lines = self.0.get()?.lines();
         lines
             .filter_map(|line| line.split_once(':'))
-            .find(|(found, _)| found.eq_ignore_ascii_case(name))
+            .find(|(trailer_name, _)| trailer_name.eq_ignore_ascii_case(name))
             .map(|(_, value)| value.trim().to_owned())
     }
 }

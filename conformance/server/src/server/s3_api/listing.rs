@@ -15,10 +15,10 @@ pub struct ListQuery<'a> {
     /// The exclusive start key.
     pub after: Option<&'a str>,
     /// The page size, capped at [`PAGE_MAX`].
-    pub count: Option<i32>,
+    pub max_keys: Option<i32>,
 }
 
-/// A page.
+/// One page of a listing.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Page {
     /// Objects, in the order of their keys.
@@ -31,10 +31,12 @@ pub struct Page {
 
 /// Selects one page from `objects`, which must be sorted by key.
 pub fn page(objects: Vec<ObjectInfo>, query: &ListQuery<'_>) -> Page {
-    let count = query.count.and_then(|count| usize::try_from(count).ok());
-    let count = count.unwrap_or(PAGE_MAX).min(PAGE_MAX);
+    let page_size = query
+        .max_keys
+        .and_then(|page_size| usize::try_from(page_size).ok());
+    let page_size = page_size.unwrap_or(PAGE_MAX).min(PAGE_MAX);
     let mut page = Page::default();
-    let mut last = None;
+    let mut last_listed = None;
     for object in objects {
         let Some(suffix) = object.key.strip_prefix(query.prefix) else {
             continue;
@@ -55,11 +57,11 @@ pub fn page(objects: Vec<ObjectInfo>, query: &ListQuery<'_>) -> Page {
         if is_repeated_prefix || query.after.is_some_and(|after| name.as_str() <= after) {
             continue;
         }
-        if page.objects.len() + page.prefixes.len() == count {
-            page.next = last;
+        if page.objects.len() + page.prefixes.len() == page_size {
+            page.next = last_listed;
             break;
         }
-        last = Some(name.clone());
+        last_listed = Some(name.clone());
         match common_prefix {
             Some(prefix) => page.prefixes.push(prefix),
             None => page.objects.push(object),
@@ -124,10 +126,10 @@ mod tests {
     }
 
     #[test]
-    fn a_page_ends_where_the_next_begins() {
+    fn a_listing_resumes_after_the_marker() {
         let query = ListQuery {
             delimiter: Some("/"),
-            count: Some(2),
+            max_keys: Some(2),
             ..ListQuery::default()
         };
         assert_eq!(render_page(&query), "a | b/ | b/");
@@ -151,7 +153,7 @@ mod tests {
     fn a_page_size_of_zero_returns_no_keys() {
         assert_eq!(
             render_page(&ListQuery {
-                count: Some(0),
+                max_keys: Some(0),
                 ..ListQuery::default()
             }),
             " |  | "

@@ -10,7 +10,7 @@ use s3s::{S3Request, S3Response, S3Result, s3_error};
 
 use super::attributes::Attributes;
 use super::conditions::{ReadPreconditions, check_write};
-use super::convert::{ONLY_VERSION, etag, signed_size, to_s3_error};
+use super::convert::{NULL_VERSION_ID, etag, signed_size, to_s3_error};
 use super::tags::Tags;
 use crate::storage::store::Bytestream;
 use crate::storage::{ObjectInfo, Store, StoreError, Upload};
@@ -33,10 +33,10 @@ pub fn as_body(content: Bytestream) -> s3s::Body {
     ))
 }
 
-/// Rejects a request for another version than the current one.
+/// Rejects a request for any version other than the current one.
 pub fn check_version(id: Option<&str>) -> S3Result<()> {
     match id {
-        None | Some(ONLY_VERSION) => Ok(()),
+        None | Some(NULL_VERSION_ID) => Ok(()),
         Some(_) => Err(s3_error!(
             InvalidArgument,
             "Invalid version id specified: the bucket is not versioned"
@@ -44,6 +44,7 @@ pub fn check_version(id: Option<&str>) -> S3Result<()> {
     }
 }
 
+/// The object operations of the S3 API.
 #[derive(Debug)]
 pub struct Objects {
     pub store: Arc<Store>,
@@ -65,7 +66,7 @@ impl Objects {
     }
 
     /// Replaces the tags of an object.
-    pub async fn tag(&self, bucket: &str, key: &str, tags: Tags) -> S3Result<()> {
+    pub async fn set_tags(&self, bucket: &str, key: &str, tags: Tags) -> S3Result<()> {
         let _guard = self.write_lock.lock().await;
         let mut attributes = Attributes::load(&self.store, bucket, key).await?;
         attributes.tags = tags;
@@ -92,8 +93,8 @@ impl Objects {
     ) -> S3Result<String> {
         let _guard = self.write_lock.lock().await;
         if if_match.is_some() || if_none_match.is_some() {
-            let found = self.head_if_exists(bucket, key).await?;
-            let checked = check_write(found.as_ref(), if_match.as_ref(), if_none_match.as_ref());
+            let current = self.head_if_exists(bucket, key).await?;
+            let checked = check_write(current.as_ref(), if_match.as_ref(), if_none_match.as_ref());
             if let Err(error) = checked {
                 upload.abort().await;
                 return Err(error);
@@ -139,28 +140,28 @@ impl Objects {
         let info = self.store.head(&bucket, &key).await.map_err(to_s3_error)?;
         preconditions!(input).check_read(&info)?;
         let attributes = self.attributes(&bucket, &key).await?;
-        let part = range.map(|range| range.check(info.size)).transpose()?;
-        let range = part.clone().map(GetRange::Bounded);
+        let byte_range = range.map(|range| range.check(info.size)).transpose()?;
+        let range = byte_range.clone().map(GetRange::Bounded);
         let (_, bytes) = self
             .store
             .get(&bucket, &key, range)
             .await
             .map_err(to_s3_error)?;
-        let length = part
+        let length = byte_range
             .as_ref()
-            .map_or(info.size, |part| part.end - part.start);
-        let content_range = part.map(|part| {
+            .map_or(info.size, |byte_range| byte_range.end - byte_range.start);
+        let content_range = byte_range.map(|byte_range| {
             format!(
                 "bytes {}-{}/{}",
-                part.start,
-                part.end.saturating_sub(1),
+                byte_range.start,
+                byte_range.end.saturating_sub(1),
                 info.size
             )
         });
         let status = content_range
             .is_some()
             .then_some(axum::http::StatusCode::PARTIAL_CONTENT);
-        let mut answer = S3Response::new(GetObjectOutput {
+        let mut response = S3Response::new(GetObjectOutput {
             accept_ranges: Some("bytes".to_owned()),
             body: Some(StreamingBlob::from(as_body(bytes))),
             content_length: signed_size(length),
@@ -169,9 +170,9 @@ impl Objects {
             last_modified: Some(info.modified.into()),
             ..Default::default()
         });
-        answer.status = status;
-        answer.headers = attributes.response_headers(&request.uri);
-        Ok(answer)
+        response.status = status;
+        response.headers = attributes.response_headers(&request.uri);
+        Ok(response)
     }
 
     pub async fn delete_object(
@@ -186,8 +187,8 @@ impl Objects {
         } = request.input;
         let _guard = self.write_lock.lock().await;
         if if_match.is_some() {
-            let found = self.head_if_exists(&bucket, &key).await?;
-            check_write(found.as_ref(), if_match.as_ref(), None)?;
+            let current = self.head_if_exists(&bucket, &key).await?;
+            check_write(current.as_ref(), if_match.as_ref(), None)?;
         }
         self.store
             .delete(&bucket, &key)

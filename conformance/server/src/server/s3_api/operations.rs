@@ -14,20 +14,20 @@ use super::copy::{copy_object, copy_part};
 use super::digests::{Digests, Trailers};
 use super::listing::{ListQuery, Page, page};
 use super::objects::Objects;
-use super::parts::{Parts, receive};
+use super::parts::{MultipartUploads, receive};
 use super::request::{SignedRegion, Signer};
 use super::settings::{BucketSettings, Settings};
 use super::tags::{self, BUCKET_TAGS_MAX, OBJECT_TAGS_MAX, Tags};
 use crate::storage::{Store, StoreError};
 
-/// The one region in which S3 lets an owner create an existing bucket again.
-const LEGACY_REGION: &str = "us-east-1";
+/// S3's default region, and the only one in which it lets an owner create an existing bucket again.
+const US_EAST_1: &str = "us-east-1";
 
 /// Implements the [`S3`] trait on a [`Store`].
 #[derive(Debug)]
 pub struct Operations {
     store: Arc<Store>,
-    parts: Parts,
+    uploads: MultipartUploads,
     settings: Arc<BucketSettings>,
     objects: Objects,
 }
@@ -38,7 +38,7 @@ impl Operations {
         Self {
             objects: Objects::new(Arc::clone(&store)),
             store,
-            parts: Parts::default(),
+            uploads: MultipartUploads::default(),
             settings,
         }
     }
@@ -50,7 +50,7 @@ impl Operations {
 }
 
 /// The request body as a stream, which is empty if there is no body.
-fn bytes(
+fn body_stream(
     body: Option<StreamingBlob>,
 ) -> impl Stream<Item = Result<axum::body::Bytes, s3s::StdError>> + Unpin {
     let chunks = futures::stream::iter(body).map(Ok::<_, s3s::StdError>);
@@ -118,7 +118,7 @@ impl S3 for Operations {
         let name = &request.input.bucket;
         let signer = signer(&request);
         let region = request.extensions.get::<SignedRegion>();
-        let allows_recreation = region.is_none_or(|SignedRegion(region)| region == LEGACY_REGION);
+        let allows_recreation = region.is_none_or(|SignedRegion(region)| region == US_EAST_1);
         match self.store.create_bucket(name, signer) {
             Err(StoreError::BucketExists(_)) => {
                 let bucket = self.store.bucket(name).map_err(to_s3_error)?;
@@ -148,7 +148,7 @@ impl S3 for Operations {
             .settings
             .with(&request.input.bucket, |settings| settings.region.clone())?;
         Ok(S3Response::new(HeadBucketOutput {
-            bucket_region: region.or_else(|| Some(LEGACY_REGION.to_owned())),
+            bucket_region: region.or_else(|| Some(US_EAST_1.to_owned())),
             ..Default::default()
         }))
     }
@@ -196,7 +196,7 @@ impl S3 for Operations {
         request: S3Request<PutBucketTaggingInput>,
     ) -> S3Result<S3Response<PutBucketTaggingOutput>> {
         let input = request.input;
-        let tags = tags::checked(input.tagging.tag_set, BUCKET_TAGS_MAX)?;
+        let tags = tags::validate(input.tagging.tag_set, BUCKET_TAGS_MAX)?;
         self.settings
             .with(&input.bucket, |settings| settings.tags = tags)?;
         Ok(S3Response::new(PutBucketTaggingOutput::default()))
@@ -234,7 +234,7 @@ impl S3 for Operations {
         let input = request.input;
         let (bucket, key) = (input.bucket, input.key);
         let digests = digests!(input, trailers)?;
-        let mut body = bytes(input.body);
+        let mut body = body_stream(input.body);
         let received = receive(&self.store, &bucket, &key, &mut body, digests).await?;
         let preconditions = (input.if_match, input.if_none_match);
         let etag = self
@@ -300,7 +300,7 @@ impl S3 for Operations {
         &self,
         request: S3Request<UploadPartCopyInput>,
     ) -> S3Result<S3Response<UploadPartCopyOutput>> {
-        copy_part(&self.objects, &self.parts, request.input)
+        copy_part(&self.objects, &self.uploads, request.input)
             .await
             .map(S3Response::new)
     }
@@ -322,8 +322,10 @@ impl S3 for Operations {
         request: S3Request<PutObjectTaggingInput>,
     ) -> S3Result<S3Response<PutObjectTaggingOutput>> {
         let input = request.input;
-        let tags = tags::checked(input.tagging.tag_set, OBJECT_TAGS_MAX)?;
-        self.objects.tag(&input.bucket, &input.key, tags).await?;
+        let tags = tags::validate(input.tagging.tag_set, OBJECT_TAGS_MAX)?;
+        self.objects
+            .set_tags(&input.bucket, &input.key, tags)
+            .await?;
         Ok(S3Response::new(PutObjectTaggingOutput::default()))
     }
 
@@ -333,7 +335,7 @@ impl S3 for Operations {
     ) -> S3Result<S3Response<DeleteObjectTaggingOutput>> {
         let input = request.input;
         self.objects
-            .tag(&input.bucket, &input.key, Tags::new())
+            .set_tags(&input.bucket, &input.key, Tags::new())
             .await?;
         Ok(S3Response::new(DeleteObjectTaggingOutput::default()))
     }
@@ -383,7 +385,7 @@ impl S3 for Operations {
         let attributes = Attributes::from_request(&request)?;
         let CreateMultipartUploadInput { bucket, key, .. } = request.input;
         self.store.bucket(&bucket).map_err(to_s3_error)?;
-        let upload_id = Some(self.parts.begin(&bucket, &key, attributes));
+        let upload_id = Some(self.uploads.begin(&bucket, &key, attributes));
         let (bucket, key) = (Some(bucket), Some(key));
         Ok(S3Response::new(CreateMultipartUploadOutput {
             upload_id,
@@ -401,9 +403,9 @@ impl S3 for Operations {
         let input = request.input;
         let digests = digests!(input, trailers)?;
         let upload = (&*input.bucket, &*input.key, &*input.upload_id);
-        let body = bytes(input.body);
+        let body = body_stream(input.body);
         let (md5, checksum) = self
-            .parts
+            .uploads
             .put(&self.store, upload, input.part_number, body, digests)
             .await?;
         Ok(S3Response::new(UploadPartOutput {
@@ -426,15 +428,21 @@ impl S3 for Operations {
         let parts = input.multipart_upload.and_then(|upload| upload.parts);
         let parts = parts.unwrap_or_default();
         let assemble = self
-            .parts
+            .uploads
             .assemble(&self.store, (&bucket, &key, &id), &parts);
-        let (whole, etag, attributes) = assemble.await?;
+        let (assembled, etag, attributes) = assemble.await?;
         let preconditions = (input.if_match, input.if_none_match);
         let etag = self
             .objects
-            .replace((&bucket, &key), whole, |_| etag, &attributes, preconditions)
+            .replace(
+                (&bucket, &key),
+                assembled,
+                |_| etag,
+                &attributes,
+                preconditions,
+            )
             .await?;
-        self.parts.discard(&self.store, &id).await;
+        self.uploads.discard(&self.store, &id).await;
         Ok(S3Response::new(CompleteMultipartUploadOutput {
             bucket: Some(bucket),
             key: Some(key),
@@ -448,7 +456,7 @@ impl S3 for Operations {
         request: S3Request<AbortMultipartUploadInput>,
     ) -> S3Result<S3Response<AbortMultipartUploadOutput>> {
         match self
-            .parts
+            .uploads
             .discard(&self.store, &request.input.upload_id)
             .await
         {

@@ -21,7 +21,7 @@ const PART_NUMBERS: std::ops::RangeInclusive<i32> = 1..=10_000;
 
 /// The multipart uploads in progress.
 #[derive(Debug, Default)]
-pub struct Parts {
+pub struct MultipartUploads {
     open: Mutex<OpenUploads>,
     scratch: OnceLock<Store>,
 }
@@ -41,10 +41,10 @@ struct MultipartUpload {
     parts: BTreeMap<i32, (Md5, u64)>,
 }
 
-/// The bucket in the scratch store.
-const PARTS: &str = "parts";
+/// The scratch store's bucket, which holds the parts of all uploads.
+const PARTS_BUCKET: &str = "parts";
 
-impl Parts {
+impl MultipartUploads {
     fn with_uploads<R>(&self, work: impl FnOnce(&mut OpenUploads) -> R) -> R {
         work(&mut self.open.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -70,7 +70,7 @@ impl Parts {
         self.scratch.get_or_init(|| {
             let scratch = store.scratch();
             // The bucket may exist from an earlier run.
-            let _ = scratch.create_bucket(PARTS, None);
+            let _ = scratch.create_bucket(PARTS_BUCKET, None);
             scratch
         })
     }
@@ -102,14 +102,15 @@ impl Parts {
         }
         let scratch = self.scratch(store);
         let name = part_key(id, number);
-        let received = receive(scratch, PARTS, &name, &mut body, digests).await?;
+        let received = receive(scratch, PARTS_BUCKET, &name, &mut body, digests).await?;
+        // The callback only captures the MD5, because a part in the scratch store needs no ETag.
         let mut digest = Md5::of("");
         let etag = |md5| {
             digest = md5;
             String::new()
         };
         let stored = scratch
-            .complete_upload(PARTS, &name, received.upload, etag)
+            .complete_upload(PARTS_BUCKET, &name, received.upload, etag)
             .await;
         stored.map_err(to_s3_error)?;
         self.with_uploads(|open| {
@@ -141,8 +142,8 @@ impl Parts {
         let mut assembled = store.upload(bucket, key).map_err(to_s3_error)?;
         for number in numbers {
             let name = part_key(id, number);
-            let got = self.scratch(store).get(PARTS, &name, None).await;
-            let (_, mut chunks) = got.map_err(to_s3_error)?;
+            let result = self.scratch(store).get(PARTS_BUCKET, &name, None).await;
+            let (_, mut chunks) = result.map_err(to_s3_error)?;
             while let Some(chunk) = chunks.try_next().await.map_err(to_s3_error)? {
                 if let Err(error) = assembled.write(&chunk).await {
                     assembled.abort().await;
@@ -166,7 +167,7 @@ impl Parts {
             // A leftover part is harmless.
             let _ = self
                 .scratch(store)
-                .delete(PARTS, &part_key(id, *number))
+                .delete(PARTS_BUCKET, &part_key(id, *number))
                 .await;
         }
         true
@@ -192,13 +193,13 @@ fn validate_parts(upload: &MultipartUpload, parts: &[CompletedPart]) -> S3Result
     if !numbers.is_sorted_by(|previous, next| previous < next) {
         return Err(s3_error!(InvalidPartOrder));
     }
-    let uploaded = |part: &CompletedPart| {
+    let uploaded_size = |part: &CompletedPart| {
         let (md5, size_bytes) = upload.parts.get(&part.part_number?)?;
         let etag = part.e_tag.as_ref().map(s3s::dto::ETag::value);
-        let same = etag.is_none_or(|etag| etag == md5.to_hex());
-        same.then_some(*size_bytes)
+        let etag_matches = etag.is_none_or(|etag| etag == md5.to_hex());
+        etag_matches.then_some(*size_bytes)
     };
-    let sizes: Option<Vec<u64>> = parts.iter().map(uploaded).collect();
+    let sizes: Option<Vec<u64>> = parts.iter().map(uploaded_size).collect();
     let sizes = sizes.ok_or_else(|| s3_error!(InvalidPart))?;
     let all_but_last = sizes.iter().rev().skip(1);
     if all_but_last
@@ -211,7 +212,7 @@ fn validate_parts(upload: &MultipartUpload, parts: &[CompletedPart]) -> S3Result
 }
 
 /// An object that was received and is not visible yet.
-pub struct Received {
+pub struct ReceivedObject {
     pub upload: Upload,
     pub checksum: Checksum,
     pub size_bytes: u64,
@@ -227,7 +228,7 @@ pub async fn receive(
     key: &str,
     body: &mut (impl Stream<Item = Result<Bytes, s3s::StdError>> + Unpin),
     mut digests: Digests,
-) -> S3Result<Received> {
+) -> S3Result<ReceivedObject> {
     let mut upload = store.upload(bucket, key).map_err(to_s3_error)?;
     let mut size_bytes = 0;
     while let Some(chunk) = body.next().await {
@@ -245,7 +246,7 @@ pub async fn receive(
         }
     }
     match digests.finish() {
-        Ok(checksum) => Ok(Received {
+        Ok(checksum) => Ok(ReceivedObject {
             upload,
             checksum,
             size_bytes,

@@ -11,7 +11,7 @@ use super::chunked;
 use super::digests::Trailers;
 use crate::server::control;
 
-const TARGET: HeaderName = HeaderName::from_static("x-amz-target");
+const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
 const DECODED_LENGTH: HeaderName = HeaderName::from_static("x-amz-decoded-content-length");
 const CONTENT_SHA256: HeaderName = HeaderName::from_static("x-amz-content-sha256");
 
@@ -26,7 +26,7 @@ pub struct SignedRegion(pub String);
 /// Whether this is an S3 request.
 pub fn is_s3(parts: &Parts) -> bool {
     let path = parts.uri.path();
-    if parts.headers.contains_key(TARGET) || path.starts_with(control::PREFIX) {
+    if parts.headers.contains_key(TARGET_HEADER) || path.starts_with(control::PREFIX) {
         return false;
     }
     credential(parts).is_some_and(|credential| credential.ends_with("/s3/aws4_request"))
@@ -73,6 +73,7 @@ pub fn credential(parts: &Parts) -> Option<String> {
 
 /// The access key of a signed request.
 pub(crate) fn access_key(parts: &Parts) -> Option<String> {
+    // The access key precedes the credential's last four fields, and may itself contain slashes.
     let key = credential(parts).and_then(|text| Some(text.rsplitn(5, '/').nth(4)?.to_owned()));
     key.or_else(|| sigv2_access_key(parts))
 }
@@ -105,7 +106,7 @@ pub fn strip_signature(request: Request) -> Result<axum::http::Request<Body>, St
     }
     parts.headers.remove(header::AUTHORIZATION);
     parts.headers.remove("x-amz-security-token");
-    parts.uri = unsigned(&parts.uri)?;
+    parts.uri = without_signature_parameters(&parts.uri)?;
     let sha256 = parts.headers.remove(CONTENT_SHA256);
     let chunked = sha256.is_some_and(|value| value.as_bytes().starts_with(b"STREAMING-"));
     let body = if chunked {
@@ -145,11 +146,11 @@ fn remove_chunked_encoding(parts: &mut Parts) {
 }
 
 /// The URL without its presigning parameters.
-fn unsigned(uri: &Uri) -> Result<Uri, String> {
+fn without_signature_parameters(uri: &Uri) -> Result<Uri, String> {
     let Some(query) = uri.query() else {
         return Ok(uri.clone());
     };
-    let signature = [
+    let sigv4_parameters = [
         "Algorithm",
         "Credential",
         "Date",
@@ -168,7 +169,7 @@ fn unsigned(uri: &Uri) -> Result<Uri, String> {
         let name = pair.split('=').next().unwrap_or_default();
         let sigv4_name = name.strip_prefix("X-Amz-");
         !sigv2_parameters.contains(&name)
-            && sigv4_name.is_none_or(|name| !signature.contains(&name))
+            && sigv4_name.is_none_or(|name| !sigv4_parameters.contains(&name))
     };
     let rest: Vec<&str> = query.split('&').filter(is_kept).collect();
     let text = match rest.as_slice() {
@@ -235,14 +236,18 @@ mod tests {
     fn only_signature_parameters_are_removed_from_a_url() {
         let uri = "/b?list-type=2&X-Amz-Date=1&prefix=a%2Fb&X-Amz-Signature=00";
         assert_eq!(
-            unsigned(&uri.parse().unwrap()).unwrap(),
+            without_signature_parameters(&uri.parse().unwrap()).unwrap(),
             "/b?list-type=2&prefix=a%2Fb"
         );
         for uri in [
             "/b?X-Amz-Date=1",
             "/b?AWSAccessKeyId=k&Signature=00&Expires=1",
         ] {
-            assert_eq!(unsigned(&uri.parse().unwrap()).unwrap(), "/b", "{uri}");
+            assert_eq!(
+                without_signature_parameters(&uri.parse().unwrap()).unwrap(),
+                "/b",
+                "{uri}"
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Sends a request to the bucket settings, to S3 Control or to `s3s`.
+//! Routes an S3 request to the handler for bucket settings, to the one for S3 Control, or to the `s3s` library.
 
 use axum::body::{Body, Bytes};
 use axum::http::{Method, StatusCode};
@@ -12,7 +12,7 @@ use super::s3_control;
 use super::settings::{BucketSettings, Settings, Subresource};
 use crate::server::{body, xml};
 
-/// The largest document with settings of a bucket.
+/// The size limit for a request body that contains bucket settings.
 const DOCUMENT_BYTES_MAX: usize = 1024 * 1024;
 
 pub async fn answer(
@@ -35,7 +35,11 @@ async fn route(
 ) -> S3Result<Response> {
     let (mut parts, mut body) = request.into_parts();
     if s3_control::is_s3_control(&parts) {
-        return Ok(s3_control::answer(buckets, &parts, &document(body).await?));
+        return Ok(s3_control::answer(
+            buckets,
+            &parts,
+            &read_document(body).await?,
+        ));
     }
     let path = parts.uri.path().strip_prefix('/').unwrap_or_default();
     let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
@@ -43,12 +47,13 @@ async fn route(
         let version = query(&parts.uri).find_map(|(name, id)| (name == "versionId").then_some(id));
         check_version(version.as_deref())?;
     } else if let Some(subresource) = Subresource::for_request(&parts) {
-        let document = document(body).await?;
+        let document = read_document(body).await?;
         return buckets.with(bucket, |settings| {
             subresource.answer(settings, &parts, &document)
         })?;
     } else if parts.method == Method::PUT && query(&parts.uri).all(|(name, _)| name == "x-id") {
-        let document = document(body).await?;
+        // This is CreateBucket. `x-id` is only the operation name, which some SDKs add.
+        let document = read_document(body).await?;
         parts
             .extensions
             .insert(Settings::from_create_bucket_body(&document)?);
@@ -74,12 +79,12 @@ async fn route(
     }
 }
 
-async fn document(content: s3s::Body) -> S3Result<Bytes> {
+async fn read_document(content: s3s::Body) -> S3Result<Bytes> {
     let read = body::read(Body::new(content), DOCUMENT_BYTES_MAX).await;
     read.map_err(|error| s3_error!(InvalidRequest, "{}", error))
 }
 
-/// The operation that a default handler of `s3s` names in its error.
+/// The operation's name, if the response is the "not implemented" error of a default `s3s` handler.
 fn unimplemented_operation(response: &HttpResponse) -> Option<String> {
     if response.status() != StatusCode::NOT_IMPLEMENTED {
         return None;

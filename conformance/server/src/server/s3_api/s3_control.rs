@@ -7,9 +7,9 @@ use s3s::{S3Result, s3_error};
 
 use super::request::query;
 use super::settings::BucketSettings;
-use super::tags::{BUCKET_TAGS_MAX, Tags, checked, tag_set};
+use super::tags::{BUCKET_TAGS_MAX, Tags, tag_set, validate};
 use crate::server::{other_services, xml};
-use crate::storage::keys::decoded;
+use crate::storage::keys::percent_decoded;
 
 pub fn is_s3_control(parts: &Parts) -> bool {
     parts.uri.path().starts_with("/v20180820/") && parts.headers.contains_key("x-amz-account-id")
@@ -37,9 +37,12 @@ pub fn answer(buckets: &BucketSettings, parts: &Parts, body: &[u8]) -> Response 
     })
 }
 
+/// The bucket in the resource ARN of a tag operation, or `None` for any other request.
 fn tagged_bucket(parts: &Parts) -> Option<String> {
-    let arn =
-        String::from_utf8(decoded(parts.uri.path().strip_prefix("/v20180820/tags/")?)).ok()?;
+    let arn = String::from_utf8(percent_decoded(
+        parts.uri.path().strip_prefix("/v20180820/tags/")?,
+    ))
+    .ok()?;
     Some(arn.split_once(":s3:::")?.1.to_owned())
 }
 
@@ -59,8 +62,8 @@ fn tag_operation(tags: &mut Tags, parts: &Parts, body: &[u8]) -> S3Result<Respon
                 })
             })?;
             let mut merged = tags.clone();
-            merged.extend(checked(added, BUCKET_TAGS_MAX)?);
-            *tags = checked(tag_set(merged), BUCKET_TAGS_MAX)?;
+            merged.extend(validate(added, BUCKET_TAGS_MAX)?);
+            *tags = validate(tag_set(merged), BUCKET_TAGS_MAX)?;
         }
         Method::DELETE => {
             for (_, key) in query(&parts.uri).filter(|(name, _)| name == "tagKeys") {

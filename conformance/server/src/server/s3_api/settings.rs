@@ -1,4 +1,4 @@
-//! Settings of buckets. They are validated, kept in memory and returned, and have no effect.
+//! Bucket settings such as policy and CORS. They are validated, kept in memory and returned, but have no effect.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,7 +16,7 @@ use crate::server::xml;
 use crate::storage::Store;
 
 /// The one part of a lifecycle configuration that is sent as a header.
-const TRANSITION_SIZE: &str = "x-amz-transition-default-minimum-object-size";
+const TRANSITION_SIZE_HEADER: &str = "x-amz-transition-default-minimum-object-size";
 
 /// The settings of one bucket.
 #[derive(Clone, Debug, Default)]
@@ -24,22 +24,23 @@ pub struct Settings {
     /// The LocationConstraint. Buckets in us-east-1 have none.
     pub region: Option<String>,
     pub tags: Tags,
-    /// By [`Subresource::name`].
+    /// The configuration documents that clients have put, by [`Subresource::name`].
     documents: BTreeMap<&'static str, String>,
+    /// The value of [`TRANSITION_SIZE_HEADER`] that came with the lifecycle configuration.
     transition_size: Option<HeaderValue>,
 }
 
 impl Settings {
     /// Reads the body of CreateBucket. `s3s` would drop its tags.
     pub fn from_create_bucket_body(body: &[u8]) -> S3Result<Self> {
-        let (mut region, mut set) = (None::<String>, TagSet::new());
+        let (mut region, mut tag_set) = (None::<String>, TagSet::new());
         if !body.is_empty() {
             xml::parse(body, |input| {
                 input.named_element("CreateBucketConfiguration", |input| {
                     input.for_each_element(|input, name| {
                         match name {
                             b"LocationConstraint" => region = Some(input.content()?),
-                            b"Tags" => set = input.list_content("Tag")?,
+                            b"Tags" => tag_set = input.list_content("Tag")?,
                             _ => return Err(s3s::xml::DeError::UnexpectedTagName),
                         }
                         Ok(())
@@ -49,7 +50,7 @@ impl Settings {
         }
         Ok(Self {
             region: region.filter(|region| !region.is_empty()),
-            tags: tags::checked(set, BUCKET_TAGS_MAX)?,
+            tags: tags::validate(tag_set, BUCKET_TAGS_MAX)?,
             ..Self::default()
         })
     }
@@ -74,7 +75,7 @@ impl BucketSettings {
         self.buckets.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reads or changes the settings of a bucket, if it exists.
+    /// Calls `work` with the settings of a bucket. Fails if the bucket does not exist.
     pub fn with<T>(&self, bucket: &str, work: impl FnOnce(&mut Settings) -> T) -> S3Result<T> {
         self.store.bucket(bucket).map_err(to_s3_error)?;
         Ok(work(self.buckets().entry(bucket.to_owned()).or_default()))
@@ -92,7 +93,7 @@ pub struct Subresource {
     name: &'static str,
     /// What a new bucket returns: a document, or the code of an HTTP 404 error.
     initial: Result<&'static str, &'static str>,
-    /// `None` makes it read-only.
+    /// Validates the body of a PUT. `None` makes the setting read-only.
     validator: Option<Validator>,
 }
 
@@ -144,7 +145,7 @@ fn validate_policy(body: &[u8]) -> S3Result<()> {
 }
 
 impl Subresource {
-    /// The setting that a request to a bucket reads or changes, if that is served.
+    /// The setting that a request to a bucket reads or changes, or `None` if that request is not supported here.
     pub fn for_request(parts: &Parts) -> Option<&'static Self> {
         let found = query(&parts.uri)
             .find_map(|(name, _)| SUBRESOURCES.iter().find(|candidate| candidate.name == name))?;
@@ -165,7 +166,7 @@ impl Subresource {
                     .documents
                     .insert(self.name, String::from_utf8_lossy(body).into_owned());
                 if self.name == "lifecycle" {
-                    settings.transition_size = parts.headers.get(TRANSITION_SIZE).cloned();
+                    settings.transition_size = parts.headers.get(TRANSITION_SIZE_HEADER).cloned();
                 }
                 Ok(StatusCode::OK.into_response())
             }
@@ -193,7 +194,7 @@ impl Subresource {
         if self.name == "lifecycle" {
             let default = HeaderValue::from_static("all_storage_classes_128K");
             headers.insert(
-                TRANSITION_SIZE,
+                TRANSITION_SIZE_HEADER,
                 settings.transition_size.clone().unwrap_or(default),
             );
         } else if self.name == "policy" {

@@ -10,8 +10,8 @@ pub const OBJECT_TAGS_MAX: usize = 10;
 
 pub type Tags = BTreeMap<String, String>;
 
-/// Validates the tags of a request.
-pub fn checked(set: TagSet, count_max: usize) -> S3Result<Tags> {
+/// Validates the tags of a request and converts them to a map.
+pub fn validate(set: TagSet, count_max: usize) -> S3Result<Tags> {
     if set.len() > count_max {
         return Err(s3_error!(
             InvalidTag,
@@ -22,8 +22,9 @@ pub fn checked(set: TagSet, count_max: usize) -> S3Result<Tags> {
     let mut tags = Tags::new();
     for tag in set {
         let (key, value) = (tag.key.unwrap_or_default(), tag.value.unwrap_or_default());
-        let fits = (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256;
-        if !fits || tags.insert(key, value).is_some() {
+        let has_valid_lengths =
+            (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256;
+        if !has_valid_lengths || tags.insert(key, value).is_some() {
             return Err(s3_error!(
                 InvalidTag,
                 "A tag needs a unique key of 1 to 128 characters, and a value of at most 256"

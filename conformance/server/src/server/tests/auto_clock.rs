@@ -1,12 +1,13 @@
-//! The automatic clock jumps when a poll finds something pending. `Begin` is the test double's operation that starts such work.
+//! The automatic clock jumps forward when a poll finds pending work. The test double's `Begin` operation starts such work.
 
 use super::client::{operation, round_trip};
 use super::double::PENDING_US;
 use super::{START_US, start};
 use crate::server::clock::ClockKind;
 
-async fn time_and_pending(server: &crate::server::Running, name: &str) -> (i64, bool) {
-    let answer = round_trip(server.addr(), &operation(name, b"{}"))
+/// Calls an operation. Returns the server's time in microseconds, and whether the work started by `Begin` is pending.
+async fn time_and_pending(server: &crate::server::Running, operation_name: &str) -> (i64, bool) {
+    let answer = round_trip(server.addr(), &operation(operation_name, b"{}"))
         .await
         .json();
     (

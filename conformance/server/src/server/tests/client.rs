@@ -10,6 +10,7 @@ use tokio::net::TcpStream;
 #[derive(Debug)]
 pub struct RawResponse {
     pub status: u16,
+    /// The status line and the headers.
     pub head: String,
     pub body: Vec<u8>,
 }
@@ -20,7 +21,9 @@ impl RawResponse {
             .lines()
             .skip(1)
             .filter_map(|line| line.split_once(':'))
-            .find_map(|(found, value)| found.eq_ignore_ascii_case(name).then(|| value.trim()))
+            .find_map(|(header_name, value)| {
+                header_name.eq_ignore_ascii_case(name).then(|| value.trim())
+            })
     }
 
     pub fn text(&self) -> String {
@@ -32,7 +35,7 @@ impl RawResponse {
             .unwrap_or_else(|error| panic!("{error}: {}", self.text()))
     }
 
-    /// What follows `#` in `__type`.
+    /// The error code: what follows `#` in the body's `__type`.
     pub fn error(&self) -> String {
         let body = self.json();
         body["__type"]
@@ -48,14 +51,14 @@ impl RawResponse {
 /// One connection.
 pub struct Client {
     stream: TcpStream,
-    pending: Vec<u8>,
+    unparsed: Vec<u8>,
 }
 
 impl Client {
     pub async fn connect(addr: SocketAddr) -> Self {
         Self {
             stream: TcpStream::connect(addr).await.unwrap(),
-            pending: Vec::new(),
+            unparsed: Vec::new(),
         }
     }
 
@@ -68,16 +71,16 @@ impl Client {
     pub async fn receive(&mut self) -> Option<RawResponse> {
         let read = async {
             let head_end = loop {
-                if let Some(at) = self
-                    .pending
+                if let Some(offset) = self
+                    .unparsed
                     .windows(4)
                     .position(|window| window == b"\r\n\r\n")
                 {
-                    break at + 4;
+                    break offset + 4;
                 }
                 self.read_more().await?;
             };
-            let head = String::from_utf8(self.pending.drain(..head_end).collect()).unwrap();
+            let head = String::from_utf8(self.unparsed.drain(..head_end).collect()).unwrap();
             let status = head.split(' ').nth(1).unwrap().parse().unwrap();
             let mut raw = RawResponse {
                 status,
@@ -87,10 +90,10 @@ impl Client {
             let length = raw
                 .header("content-length")
                 .map_or(0, |text| text.parse().unwrap());
-            while self.pending.len() < length {
+            while self.unparsed.len() < length {
                 self.read_more().await?;
             }
-            raw.body = self.pending.drain(..length).collect();
+            raw.body = self.unparsed.drain(..length).collect();
             Some(raw)
         };
         tokio::time::timeout(Duration::from_secs(120), read)
@@ -115,19 +118,19 @@ impl Client {
             .await
             .ok()
             .filter(|length| *length > 0)?;
-        self.pending.extend_from_slice(&buffer[..length]);
+        self.unparsed.extend_from_slice(&buffer[..length]);
         Some(())
     }
 }
 
-/// An Authorization header of this access key.
-pub fn authorization(key: &str, region: &str) -> String {
+/// An Authorization header for DynamoDB with this access key and a dummy signature.
+pub fn authorization(access_key: &str, region: &str) -> String {
     format!(
-        "AWS4-HMAC-SHA256 Credential={key}/20260101/{region}/dynamodb/aws4_request, SignedHeaders=host, Signature=0"
+        "AWS4-HMAC-SHA256 Credential={access_key}/20260101/{region}/dynamodb/aws4_request, SignedHeaders=host, Signature=0"
     )
 }
 
-/// The bytes of one request with the given header lines.
+/// The bytes of an HTTP request. `line` is the method and the path, such as `GET /`.
 pub fn request(line: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
     let mut text = format!(
         "{line} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n",
@@ -141,7 +144,7 @@ pub fn request(line: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// The bytes of one signed operation.
+/// The bytes of a signed request for the DynamoDB operation `name`.
 pub fn operation(name: &str, body: &[u8]) -> Vec<u8> {
     let target = format!("DynamoDB_20120810.{name}");
     request(

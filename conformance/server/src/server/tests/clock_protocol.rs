@@ -1,4 +1,4 @@
-//! `/_lookback/clock` over the wire.
+//! The `/_lookback/clock` endpoint, over HTTP.
 
 use std::net::SocketAddr;
 
@@ -9,16 +9,16 @@ use super::double::Double;
 use super::{Config, Server, start};
 use crate::server::clock::ClockKind;
 
-const CLOCK: &str = "/_lookback/clock";
+const CLOCK_PATH: &str = "/_lookback/clock";
 
 async fn get(addr: SocketAddr) -> RawResponse {
-    round_trip(addr, &request(&format!("GET {CLOCK}"), &[], b"")).await
+    round_trip(addr, &request(&format!("GET {CLOCK_PATH}"), &[], b"")).await
 }
 
 async fn post(addr: SocketAddr, body: &str) -> RawResponse {
     round_trip(
         addr,
-        &request(&format!("POST {CLOCK}"), &[], body.as_bytes()),
+        &request(&format!("POST {CLOCK_PATH}"), &[], body.as_bytes()),
     )
     .await
 }
@@ -85,7 +85,7 @@ async fn the_clock_cannot_be_set_backwards() {
 #[tokio::test]
 async fn bad_input_gets_400_with_only_an_error_field() {
     let server = start(ClockKind::Manual).await;
-    let long = format!("{{\"advance_s\": {}1}}", " ".repeat(5000));
+    let oversized = format!("{{\"advance_s\": {}1}}", " ".repeat(5000));
     for body in [
         "",
         "x",
@@ -94,7 +94,7 @@ async fn bad_input_gets_400_with_only_an_error_field() {
         r#"{"advance_s": -1}"#,
         r#"{"advance_s": 1, "set": 1}"#,
         "\u{0}",
-        &long,
+        &oversized,
     ] {
         let raw = post(server.addr(), body).await;
         assert_eq!(raw.status, 400, "{body}");
@@ -106,10 +106,14 @@ async fn bad_input_gets_400_with_only_an_error_field() {
 
 #[tokio::test]
 async fn a_manual_clock_stands_still_and_a_real_one_runs() {
-    for (kind, runs) in [(ClockKind::Manual, false), (ClockKind::Real, true)] {
+    for (kind, should_advance) in [(ClockKind::Manual, false), (ClockKind::Real, true)] {
         let server = start(kind).await;
         let before = get(server.addr()).await.json();
         tokio::time::sleep(std::time::Duration::from_millis(5)).await;
-        assert_eq!(get(server.addr()).await.json() != before, runs, "{kind:?}");
+        assert_eq!(
+            get(server.addr()).await.json() != before,
+            should_advance,
+            "{kind:?}"
+        );
     }
 }

@@ -10,25 +10,25 @@ use serde_json::json;
 
 use crate::server::backend::Backend;
 
-/// How long `Begin` leaves something pending, in microseconds.
+/// How long the work that `Begin` starts stays pending, in microseconds.
 pub const PENDING_US: i64 = 50_000;
 
 /// The longest time for which `Slow` blocks.
-const SLOW_MAX: Duration = Duration::from_secs(60);
+const GATE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Blocks `Slow` operations until it is opened.
+/// Blocks `Slow` operations until it is opened. Holds the number of started operations and whether the gate is open.
 #[derive(Clone, Default)]
 pub struct Gate(Arc<(AtomicU32, AtomicBool)>);
 
 impl Gate {
     /// The number of `Slow` operations that have started.
-    pub fn begun(&self) -> u32 {
+    pub fn started_count(&self) -> u32 {
         self.0.0.load(Ordering::SeqCst)
     }
 
     /// Waits until `count` operations have started.
-    pub async fn until_begun(&self, count: u32) {
-        while self.begun() < count {
+    pub async fn wait_until_started(&self, count: u32) {
+        while self.started_count() < count {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
@@ -41,9 +41,9 @@ impl Gate {
     /// Blocks until the gate opens. Returns false on a timeout.
     fn wait(&self) -> bool {
         self.0.0.fetch_add(1, Ordering::SeqCst);
-        let begun = Instant::now();
+        let started_at = Instant::now();
         while !self.0.1.load(Ordering::SeqCst) {
-            if begun.elapsed() > SLOW_MAX {
+            if started_at.elapsed() > GATE_TIMEOUT {
                 return false;
             }
             std::thread::sleep(Duration::from_millis(1));
@@ -52,11 +52,12 @@ impl Gate {
     }
 }
 
+/// A test double for the model, which echoes requests.
 #[derive(Default)]
 pub struct Double {
     pub gate: Gate,
     /// When the work started by `Begin` is due.
-    pending_us: Option<i64>,
+    due_at_us: Option<i64>,
 }
 
 impl Backend for Double {
@@ -81,14 +82,15 @@ impl Backend for Double {
                 400,
                 json!({"__type": "x#ValidationException", "message": "no"}),
             ),
-            Some("Panic") => panic!("asked to"),
+            Some("Panic") => panic!("the Panic operation always panics"),
             Some("Nonsense") => Answer {
                 status: 7,
                 body: Vec::new(),
             },
+            // `let_go` is true if the gate was opened, and false if the wait timed out.
             Some("Slow") => answer(200, json!({ "let_go": self.gate.wait() })),
             Some("Begin") => {
-                self.pending_us = Some(now_us + PENDING_US);
+                self.due_at_us = Some(now_us + PENDING_US);
                 answer(200, json!({}))
             }
             _ => answer(
@@ -106,6 +108,6 @@ impl Backend for Double {
     }
 
     fn next_due(&self, now_us: i64) -> Option<i64> {
-        self.pending_us.filter(|due_us| *due_us > now_us)
+        self.due_at_us.filter(|due_us| *due_us > now_us)
     }
 }

@@ -13,12 +13,13 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 struct Rng(u64);
 
 impl Rng {
-    fn next(&mut self, below: usize) -> usize {
+    /// A number in `0..bound`, from a linear congruential generator with Knuth's MMIX constants.
+    fn next(&mut self, bound: usize) -> usize {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) as usize % below
+        (self.0 >> 33) as usize % bound
     }
 
     fn bytes(&mut self, length_max: usize) -> Vec<u8> {
@@ -30,13 +31,16 @@ impl Rng {
 
 /// A request with some of its bytes replaced, dropped or doubled.
 fn corrupted_request(rng: &mut Rng) -> Vec<u8> {
-    let key = authorization("k", "us-east-1");
+    let authorization_header = authorization("k", "us-east-1");
     let mut bytes = match rng.next(4) {
         0 => operation("Echo", &rng.bytes(64)),
         1 => request("POST /_lookback/clock", &[], br#"{"advance_s": 1}"#),
         2 => request(
             "GET /",
-            &[("Authorization", &key), ("Expect", "100-continue")],
+            &[
+                ("Authorization", &authorization_header),
+                ("Expect", "100-continue"),
+            ],
             b"",
         ),
         _ => rng.bytes(400),
@@ -45,11 +49,11 @@ fn corrupted_request(rng: &mut Rng) -> Vec<u8> {
         if bytes.is_empty() {
             break;
         }
-        let at = rng.next(bytes.len());
+        let offset = rng.next(bytes.len());
         match rng.next(3) {
-            0 => bytes[at] = rng.next(256) as u8,
-            1 => drop(bytes.remove(at)),
-            _ => bytes.insert(at, bytes[at]),
+            0 => bytes[offset] = rng.next(256) as u8,
+            1 => drop(bytes.remove(offset)),
+            _ => bytes.insert(offset, bytes[offset]),
         }
     }
     bytes
@@ -59,22 +63,26 @@ fn corrupted_request(rng: &mut Rng) -> Vec<u8> {
 async fn garbage_never_gets_a_5xx_and_never_stops_the_server() {
     let server = &start(ClockKind::Manual).await;
     let mut rng = Rng(7);
-    let rounds: Vec<Vec<u8>> = (0..400).map(|_| corrupted_request(&mut rng)).collect();
-    let rounds = rounds.iter().enumerate().map(|(round, bytes)| async move {
-        let mut client = Client::connect(server.addr()).await;
-        client.send(bytes).await;
-        // The input may be an incomplete request, which gets no response.
-        let Ok(Some(raw)) = tokio::time::timeout(RESPONSE_TIMEOUT, client.receive()).await else {
-            return false;
-        };
-        assert!(
-            raw.status < 500,
-            "round {round}: {} for {:?}",
-            raw.head,
-            String::from_utf8_lossy(bytes)
-        );
-        true
-    });
+    let requests: Vec<Vec<u8>> = (0..400).map(|_| corrupted_request(&mut rng)).collect();
+    let rounds = requests
+        .iter()
+        .enumerate()
+        .map(|(round, bytes)| async move {
+            let mut client = Client::connect(server.addr()).await;
+            client.send(bytes).await;
+            // The input may be an incomplete request, which gets no response.
+            let Ok(Some(raw)) = tokio::time::timeout(RESPONSE_TIMEOUT, client.receive()).await
+            else {
+                return false;
+            };
+            assert!(
+                raw.status < 500,
+                "round {round}: {} for {:?}",
+                raw.head,
+                String::from_utf8_lossy(bytes)
+            );
+            true
+        });
     // Run concurrently, because each unanswered request takes the full timeout.
     let answered = futures::future::join_all(rounds).await;
     let answered = answered.into_iter().filter(|answered| *answered).count();

@@ -7,7 +7,7 @@ use super::client::{RawResponse, authorization, operation, request, round_trip};
 use super::start;
 use crate::server::clock::ClockKind;
 
-fn assert_common(raw: &RawResponse) {
+fn assert_common_headers(raw: &RawResponse) {
     let id = raw.header("x-amzn-requestid").expect("a request id");
     assert_eq!(id.len(), 52, "{id}");
     assert!(
@@ -37,7 +37,7 @@ async fn every_response_has_the_common_headers() {
     ] {
         let raw = round_trip(server.addr(), &operation(name, b"{}")).await;
         assert_eq!(raw.status, status, "{name}");
-        assert_common(&raw);
+        assert_common_headers(&raw);
         assert_eq!(
             raw.header("content-type").unwrap(),
             "application/x-amz-json-1.0",
@@ -68,7 +68,7 @@ async fn request_ids_differ() {
 }
 
 #[tokio::test]
-async fn target_body_and_caller_reach_the_model() {
+async fn the_model_receives_the_target_header_body_and_caller() {
     let server = start(ClockKind::Manual).await;
     let headers = [
         ("x-aMz-tArGeT", "Whatever.It-Is"),
@@ -86,7 +86,7 @@ async fn target_body_and_caller_reach_the_model() {
 }
 
 #[tokio::test]
-async fn a_missing_target_is_left_to_the_model() {
+async fn a_request_without_a_target_header_is_passed_to_the_model() {
     let server = start(ClockKind::Manual).await;
     let raw = round_trip(
         server.addr(),
@@ -112,7 +112,7 @@ async fn a_presigned_url_identifies_the_caller() {
 }
 
 #[tokio::test]
-async fn a_missing_authorization_is_a_missing_token() {
+async fn a_missing_authorization_header_gets_missing_authentication_token() {
     let server = start(ClockKind::Manual).await;
     let raw = round_trip(
         server.addr(),
@@ -124,7 +124,7 @@ async fn a_missing_authorization_is_a_missing_token() {
     )
     .await;
     assert_eq!(raw.status, 400);
-    assert_common(&raw);
+    assert_common_headers(&raw);
     assert_eq!(
         raw.text(),
         r#"{"__type":"com.amazon.coral.service#MissingAuthenticationTokenException","message":"Request is missing Authentication Token"}"#
@@ -132,7 +132,7 @@ async fn a_missing_authorization_is_a_missing_token() {
 }
 
 #[tokio::test]
-async fn an_unreadable_authorization_is_an_incomplete_signature() {
+async fn a_malformed_authorization_header_gets_incomplete_signature() {
     let server = start(ClockKind::Manual).await;
     for value in [
         "AWS4-HMAC-SHA256 Credential=k/us-east-1",

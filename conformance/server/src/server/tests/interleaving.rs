@@ -1,7 +1,8 @@
 //! Requests for other tables are answered during a restore, an export or an import, and no request sees partial work.
 //!
-//! Nothing is timed. These tests call the handler without the background task, so a restore advances only when a request
-//! drives it. Transfers are paused by holding the object store's only permit.
+//! No test depends on timing. These tests call the handler without the background task, so a restore advances only when
+//! a request drives it. The object store allows one operation at a time, so an unfinished download (`permit`) pauses exports
+//! and imports.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -22,16 +23,16 @@ use crate::server::new_service;
 use crate::storage::Store;
 
 /// Enough for several batches of a restore.
-const ITEMS: usize = 3_100;
+const ITEM_COUNT: usize = 3_100;
 const ACCOUNT: &str = "111122223333";
-const LARGE_ARN: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/large";
+const LARGE_TABLE_ARN: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/large";
 
 struct Fixture {
     state: State,
     store: Arc<Store>,
 }
 
-fn definition(table: &str) -> Value {
+fn table_definition(table: &str) -> Value {
     json!({
         "TableName": table,
         "BillingMode": "PAY_PER_REQUEST",
@@ -41,10 +42,10 @@ fn definition(table: &str) -> Value {
 }
 
 impl Fixture {
-    /// An automatic clock, an empty table `other` and a table `large` with point-in-time recovery.
+    /// Sets up an automatic clock, an empty table `other` and a table `large` with point-in-time recovery.
     async fn new() -> Self {
         let store = Arc::new(Store::within(Arc::new(LimitStore::new(InMemory::new(), 1))));
-        let lines: String = (0..ITEMS)
+        let lines: String = (0..ITEM_COUNT)
             .map(|key| format!("{{\"Item\":{{\"pk\":{{\"S\":\"{key}\"}}}}}}\n"))
             .collect();
         store.create_bucket("files", None).unwrap();
@@ -56,7 +57,7 @@ impl Fixture {
         let service = Box::new(new_service(Settings::default()));
         let state = State::new(clock, service, Arc::clone(&store));
         let fixture = Self { state, store };
-        fixture.call("CreateTable", definition("other")).await;
+        fixture.call("CreateTable", table_definition("other")).await;
         fixture
             .call("DescribeImport", fixture.import("large").await)
             .await;
@@ -86,13 +87,13 @@ impl Fixture {
             "S3BucketSource": {"S3Bucket": "files", "S3KeyPrefix": "source"},
             "InputFormat": "DYNAMODB_JSON",
             "ClientToken": table,
-            "TableCreationParameters": definition(table),
+            "TableCreationParameters": table_definition(table),
         });
         json!({"ImportArn": self.call("ImportTable", request).await["ImportTableDescription"]["ImportArn"]})
     }
 
     /// Writes and reads an item. The reads advance the automatic clock, which makes pending work due.
-    async fn use_table(&self, table: &str) {
+    async fn put_and_get_item(&self, table: &str) {
         let key = json!({"pk": {"S": "new"}});
         for _ in 0..4 {
             self.call("PutItem", json!({"TableName": table, "Item": key}))
@@ -113,7 +114,7 @@ impl Fixture {
 
 #[tokio::test]
 async fn a_restore_delays_only_requests_that_name_its_table() {
-    for spelling in [
+    for table_name_json in [
         "copy",
         r"c\u006Fpy",
         r"arn:aws:dynamodb:us-east-1:111122223333:table\/copy",
@@ -121,21 +122,21 @@ async fn a_restore_delays_only_requests_that_name_its_table() {
         let server = Fixture::new().await;
         let restore = json!({"SourceTableName": "large", "TargetTableName": "copy", "UseLatestRestorableTime": true});
         server.call("RestoreTableToPointInTime", restore).await;
-        server.use_table("large").await;
-        let scan = format!(r#"{{"TableName": "{spelling}", "Select": "COUNT"}}"#);
+        server.put_and_get_item("large").await;
+        let scan = format!(r#"{{"TableName": "{table_name_json}", "Select": "COUNT"}}"#);
         let mut scan = pin!(server.call("Scan", scan));
-        assert!(poll!(&mut scan).is_pending(), "{spelling}");
-        server.use_table("other").await;
+        assert!(poll!(&mut scan).is_pending(), "{table_name_json}");
+        server.put_and_get_item("other").await;
         server.call("ListTables", "{}").await;
         assert!(server.has_due_restores().await);
-        assert_eq!(scan.await["Count"], ITEMS, "{spelling}");
+        assert_eq!(scan.await["Count"], ITEM_COUNT, "{table_name_json}");
     }
 }
 
 #[tokio::test]
 async fn the_first_read_of_a_new_index_lets_other_requests_run() {
     let server = Fixture::new().await;
-    let table = definition("large");
+    let table = table_definition("large");
     let update = json!({
         "TableName": "large",
         "AttributeDefinitions": table["AttributeDefinitions"],
@@ -150,8 +151,8 @@ async fn the_first_read_of_a_new_index_lets_other_requests_run() {
     let scan = json!({"TableName": "large", "IndexName": "index", "Select": "COUNT"});
     let mut scan = pin!(server.call("Scan", scan));
     assert!(poll!(&mut scan).is_pending());
-    server.use_table("other").await;
-    assert_eq!(scan.await["Count"], ITEMS);
+    server.put_and_get_item("other").await;
+    assert_eq!(scan.await["Count"], ITEM_COUNT);
 }
 
 #[tokio::test]
@@ -159,7 +160,7 @@ async fn an_import_delays_only_requests_that_can_observe_it() {
     let server = Fixture::new().await;
     let permit = server.store.get("files", "source", None).await.unwrap();
     let import = server.import("copy").await;
-    server.use_table("other").await;
+    server.put_and_get_item("other").await;
     // `biased` starts the dependent requests before the import is released.
     let (description, imports, tables, scan, ()) = tokio::join!(
         biased;
@@ -168,7 +169,7 @@ async fn an_import_delays_only_requests_that_can_observe_it() {
         server.call("ListTables", "{}"),
         server.call("Scan", json!({"TableName": "copy", "Select": "COUNT"})),
         async {
-            server.use_table("other").await;
+            server.put_and_get_item("other").await;
             drop(permit);
         }
     );
@@ -178,16 +179,16 @@ async fn an_import_delays_only_requests_that_can_observe_it() {
     );
     assert_eq!(imports["ImportSummaryList"][0]["ImportStatus"], "COMPLETED");
     assert_eq!(tables["TableNames"], json!(["copy", "large", "other"]));
-    assert_eq!(scan["Count"], ITEMS);
+    assert_eq!(scan["Count"], ITEM_COUNT);
 }
 
 #[tokio::test]
 async fn an_export_delays_only_requests_that_can_observe_it() {
     let server = Fixture::new().await;
-    let export = json!({"TableArn": LARGE_ARN, "ClientToken": "export", "S3Bucket": "files"});
+    let export = json!({"TableArn": LARGE_TABLE_ARN, "ClientToken": "export", "S3Bucket": "files"});
     let export = server.call("ExportTableToPointInTime", export).await;
     let permit = server.store.get("files", "source", None).await.unwrap();
-    server.use_table("other").await;
+    server.put_and_get_item("other").await;
     let list_objects = Request::get("/files?AWSAccessKeyId=k").body(Body::empty());
     let (description, exports, objects, ()) = tokio::join!(
         biased;
@@ -195,12 +196,12 @@ async fn an_export_delays_only_requests_that_can_observe_it() {
         server.call("ListExports", "{}"),
         server.send(list_objects.unwrap()),
         async {
-            server.use_table("large").await;
+            server.put_and_get_item("large").await;
             server.call("ListTables", "{}").await;
             drop(permit);
         }
     );
-    assert_eq!(description["ExportDescription"]["ItemCount"], ITEMS);
+    assert_eq!(description["ExportDescription"]["ItemCount"], ITEM_COUNT);
     assert_eq!(exports["ExportSummaries"][0]["ExportStatus"], "COMPLETED");
     assert!(objects.contains("manifest-summary.json"), "{objects}");
 }

@@ -8,7 +8,7 @@ use crate::server::clock::ClockKind;
 use crate::server::{Config, Error, Server};
 
 #[tokio::test]
-async fn a_connection_is_kept_for_many_requests() {
+async fn a_connection_is_kept_alive_across_requests() {
     let server = start(ClockKind::Manual).await;
     let mut client = Client::connect(server.addr()).await;
     for name in ["Echo", "Refuse", "Empty", "Panic", "Echo"] {
@@ -38,10 +38,11 @@ async fn a_slow_operation_does_not_block_the_runtime() {
     let (server, gate) = start_gated(ClockKind::Manual).await;
     let slow = operation("Slow", b"{}");
     let open_gate = async {
-        gate.until_begun(1).await;
+        gate.wait_until_started(1).await;
         gate.open();
     };
     let (raw, ()) = tokio::join!(round_trip(server.addr(), &slow), open_gate);
+    // `let_go` is false if `Slow` timed out before the gate opened.
     assert_eq!((raw.status, raw.json()["let_go"] == true), (200, true));
 }
 
@@ -50,9 +51,9 @@ async fn requests_are_answered_one_at_a_time() {
     let (server, gate) = start_gated(ClockKind::Manual).await;
     let slow = operation("Slow", b"{}");
     let open_gate = async {
-        gate.until_begun(1).await;
+        gate.wait_until_started(1).await;
         tokio::time::sleep(Duration::from_millis(100)).await;
-        assert_eq!(gate.begun(), 1, "both at once");
+        assert_eq!(gate.started_count(), 1, "two requests ran concurrently");
         gate.open();
     };
     tokio::join!(
@@ -60,7 +61,7 @@ async fn requests_are_answered_one_at_a_time() {
         round_trip(server.addr(), &slow),
         open_gate
     );
-    assert_eq!(gate.begun(), 2);
+    assert_eq!(gate.started_count(), 2);
 }
 
 #[tokio::test]
@@ -71,7 +72,7 @@ async fn shutdown_finishes_requests_and_closes_idle_connections() {
     idle.send(&operation("Echo", b"{}")).await;
     assert_eq!(idle.receive().await.unwrap().status, 200);
     busy.send(&operation("Slow", b"{}")).await;
-    gate.until_begun(1).await;
+    gate.wait_until_started(1).await;
     let open_gate = async {
         tokio::time::sleep(Duration::from_millis(50)).await;
         gate.open();
@@ -89,9 +90,9 @@ async fn shutdown_does_not_wait_for_a_stalled_client() {
     client
         .send(b"POST / HTTP/1.1\r\nContent-Length: 10\r\n\r\nhalf")
         .await;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     server.shutdown().await;
-    assert!(begun.elapsed() < Duration::from_secs(60));
+    assert!(started_at.elapsed() < Duration::from_secs(60));
 }
 
 #[tokio::test]
@@ -109,7 +110,7 @@ async fn a_dropped_server_stops() {
 }
 
 #[tokio::test]
-async fn a_port_in_use_says_what_to_do() {
+async fn the_error_for_a_port_in_use_suggests_another_port() {
     let server = start(ClockKind::Manual).await;
     let config = Config {
         listen: server.addr(),
@@ -123,7 +124,7 @@ async fn a_port_in_use_says_what_to_do() {
 }
 
 #[tokio::test]
-async fn an_address_of_another_machine_says_what_to_do() {
+async fn the_error_for_a_non_local_listen_address_suggests_a_local_one() {
     let config = Config {
         listen: "192.0.2.1:0".parse().unwrap(),
         ..Config::default()

@@ -36,6 +36,7 @@ async fn chunked_bodies_are_limited_too() {
         authorization("k", "r")
     );
     let mut bytes = head.into_bytes();
+    // 17 chunks of 1 MiB exceed the limit of 16 MiB.
     for _ in 0..17 {
         bytes.extend_from_slice(b"100000\r\n");
         bytes.resize(bytes.len() + 0x10_0000, b'x');

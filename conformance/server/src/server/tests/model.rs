@@ -1,4 +1,4 @@
-//! The server with the real model as its backend.
+//! The server with the real DynamoDB model as its backend, instead of the test double.
 
 use serde_json::{Value, json};
 
@@ -34,17 +34,17 @@ async fn create_table(server: &Running) {
     );
 }
 
-async fn status(server: &Running) -> Value {
+async fn table_status(server: &Running) -> Value {
     call(server, "DescribeTable", json!({"TableName": "music"})).await["Table"]["TableStatus"]
         .clone()
 }
 
 #[tokio::test]
-async fn on_a_manual_clock_a_table_is_creating_until_time_passes() {
+async fn on_a_manual_clock_a_table_stays_creating_until_the_clock_is_advanced() {
     let server = start(ClockKind::Manual).await;
     create_table(&server).await;
     for _ in 0..5 {
-        assert_eq!(status(&server).await, "CREATING");
+        assert_eq!(table_status(&server).await, "CREATING");
     }
     let moved = round_trip(
         server.addr(),
@@ -52,11 +52,11 @@ async fn on_a_manual_clock_a_table_is_creating_until_time_passes() {
     )
     .await;
     assert_eq!(moved.status, 200);
-    assert_eq!(status(&server).await, "ACTIVE");
+    assert_eq!(table_status(&server).await, "ACTIVE");
 }
 
 #[tokio::test]
-async fn endpoint_discovery_stays_with_the_server() {
+async fn describe_endpoints_points_back_at_this_server() {
     let server = start(ClockKind::Manual).await;
     let response = call(&server, "DescribeEndpoints", json!({})).await;
     assert_eq!(
@@ -69,7 +69,7 @@ async fn endpoint_discovery_stays_with_the_server() {
 async fn get_caller_identity_returns_the_account() {
     let server = start(ClockKind::Manual).await;
     let signed = authorization("123456789012", "us-east-1").replace("/dynamodb/", "/sts/");
-    for (form, status, part) in [
+    for (form, status, expected_text) in [
         (
             "Action=GetCallerIdentity&Version=2011-06-15",
             200,
@@ -84,7 +84,7 @@ async fn get_caller_identity_returns_the_account() {
         let headers = [("authorization", &*signed)];
         let raw = round_trip(server.addr(), &request("POST /", &headers, form.as_bytes())).await;
         assert_eq!(raw.status, status, "{form}");
-        assert!(raw.text().contains(part), "{}", raw.text());
+        assert!(raw.text().contains(expected_text), "{}", raw.text());
     }
 }
 

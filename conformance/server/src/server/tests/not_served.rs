@@ -1,4 +1,4 @@
-//! Operations and services that the server lacks.
+//! Operations and services that the server does not implement.
 
 use lookback_protocol::wire::OPERATION_NAMES;
 
@@ -34,10 +34,10 @@ async fn the_manual_lists_the_operations_that_are_not_served() {
 }
 
 #[tokio::test]
-async fn another_service_is_named_in_its_own_protocol() {
+async fn a_request_to_another_service_gets_an_error_in_that_services_protocol() {
     let server = Server::start(Config::default()).await.unwrap();
-    let none = ("accept", "*/*");
-    for (service, line, header, body, format, name) in [
+    let irrelevant_header = ("accept", "*/*");
+    for (service, line, header, body, format, expected_text) in [
         (
             "ssm",
             "POST /",
@@ -49,7 +49,7 @@ async fn another_service_is_named_in_its_own_protocol() {
         (
             "backup",
             "PUT /backup-jobs",
-            none,
+            irrelevant_header,
             "{}",
             "json",
             "PUT /backup-jobs of backup",
@@ -57,7 +57,7 @@ async fn another_service_is_named_in_its_own_protocol() {
         (
             "sns",
             "POST /",
-            none,
+            irrelevant_header,
             "Action=%3CList",
             "xml",
             "&lt;List of sns",
@@ -79,6 +79,9 @@ async fn another_service_is_named_in_its_own_protocol() {
         .await;
         assert_eq!(raw.status, 400);
         assert!(raw.header("content-type").unwrap().ends_with(format));
-        assert!(String::from_utf8_lossy(&raw.body).contains(name), "{name}");
+        assert!(
+            String::from_utf8_lossy(&raw.body).contains(expected_text),
+            "{expected_text}"
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! Requests of web pages.
+//! The Origin and Host checks that block cross-site requests from web pages.
 
 use super::client::{RawResponse, round_trip};
 use super::start;
@@ -13,7 +13,7 @@ async fn send(server: &Running, line: &str, headers: &str) -> RawResponse {
 }
 
 #[tokio::test]
-async fn a_foreign_page_reaches_no_route() {
+async fn cross_site_requests_get_403_on_every_route() {
     let server = start(ClockKind::Manual).await;
     let now = async || {
         send(&server, "GET /_lookback/clock", "Host: localhost")
@@ -45,7 +45,7 @@ async fn a_foreign_page_reaches_no_route() {
 }
 
 #[tokio::test]
-async fn programs_and_local_pages_move_the_clock() {
+async fn requests_from_programs_and_localhost_pages_are_accepted() {
     let server = start(ClockKind::Manual).await;
     for headers in [
         "Host: lookback:8000\r\nContent-Type: application/x-www-form-urlencoded",

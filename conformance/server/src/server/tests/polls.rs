@@ -1,4 +1,5 @@
-//! A waiter's first poll should succeed, because SDK waiters sleep for 20 seconds before the second.
+//! Polling for a status change, such as CREATING to ACTIVE. The first poll should already see the change, because SDK
+//! waiters sleep for 20 seconds before they poll again.
 
 use std::time::{Duration, Instant};
 
@@ -30,7 +31,7 @@ async fn call_on_table(server: &Running, name: &str) -> RawResponse {
     call(server, name, json!({"TableName": "music"})).await
 }
 
-async fn create(server: &Running) {
+async fn create_table(server: &Running) {
     let body = json!({
         "TableName": "music",
         "BillingMode": "PAY_PER_REQUEST",
@@ -46,7 +47,7 @@ async fn the_at_once_header_makes_describe_return_without_waiting() {
     for clock in [ClockKind::Real, ClockKind::Auto] {
         // With the delays observed on AWS, creating a table takes seconds.
         let server = start(clock, Choices::typical()).await;
-        create(&server).await;
+        create_table(&server).await;
         let headers = [
             ("X-Amz-Target", "DynamoDB_20120810.DescribeTable"),
             ("Authorization", &authorization("k", "us-east-1")),
@@ -64,7 +65,7 @@ async fn the_at_once_header_makes_describe_return_without_waiting() {
 async fn the_first_poll_waits_for_a_short_transition() {
     for clock in [ClockKind::Real, ClockKind::Auto] {
         let server = start(clock, Choices::exact()).await;
-        create(&server).await;
+        create_table(&server).await;
         let table = call_on_table(&server, "DescribeTable").await.json();
         assert_eq!(table["Table"]["TableStatus"], "ACTIVE", "{clock:?}");
         let backup = json!({"TableName": "music", "BackupName": "nightly"});
@@ -85,9 +86,9 @@ async fn the_first_poll_waits_for_a_short_transition() {
 }
 
 #[tokio::test]
-async fn a_long_transition_is_returned_without_waiting() {
+async fn a_poll_does_not_wait_for_a_long_transition() {
     let server = start(ClockKind::Real, Choices::typical()).await;
-    create(&server).await;
+    create_table(&server).await;
     let begun = Instant::now();
     let table = call_on_table(&server, "DescribeTable").await.json();
     assert_eq!(table["Table"]["TableStatus"], "CREATING");
@@ -97,32 +98,35 @@ async fn a_long_transition_is_returned_without_waiting() {
 #[tokio::test]
 async fn on_an_automatic_clock_a_rejected_call_succeeds_when_tried_again() {
     let server = start(ClockKind::Auto, Choices::typical()).await;
-    create(&server).await;
+    create_table(&server).await;
     let rejected = call_on_table(&server, "DeleteTable").await;
     assert_eq!(rejected.error(), "ResourceInUseException");
     let mut tries = 0;
     while call_on_table(&server, "DeleteTable").await.status != 200 {
         tries += 1;
-        assert!(tries < 5, "never");
+        assert!(
+            tries < 5,
+            "DeleteTable is still rejected after five retries"
+        );
     }
 }
 
 #[tokio::test]
 async fn an_unprocessed_fault_leaves_batch_items_unprocessed() {
     let server = start(ClockKind::Auto, Choices::exact()).await;
-    create(&server).await;
+    create_table(&server).await;
     call_on_table(&server, "DescribeTable").await;
     let faults = br#"[{"nth": 1, "kind": "unprocessed", "operation": "BatchWriteItem"}]"#;
-    let planned = request("POST /_lookback/faults", &[], faults);
-    assert_eq!(round_trip(server.addr(), &planned).await.status, 200);
+    let add_fault = request("POST /_lookback/faults", &[], faults);
+    assert_eq!(round_trip(server.addr(), &add_fault).await.status, 200);
     let put = |pk: &str| json!({"PutRequest": {"Item": {"pk": {"S": pk}}}});
     let mut items = json!({"music": [put("1"), put("2"), put("3")]});
-    for left in [1, 0] {
+    for unprocessed_count in [1, 0] {
         let answer = call(&server, "BatchWriteItem", json!({ "RequestItems": items })).await;
         items = answer.json()["UnprocessedItems"].clone();
         assert_eq!(
             items["music"].as_array().map_or(0, Vec::len),
-            left,
+            unprocessed_count,
             "{items}"
         );
     }
@@ -133,7 +137,7 @@ async fn an_unprocessed_fault_leaves_batch_items_unprocessed() {
 #[tokio::test]
 async fn an_automatic_clock_does_not_jump_to_an_expiry() {
     let server = start(ClockKind::Auto, Choices::exact()).await;
-    create(&server).await;
+    create_table(&server).await;
     call_on_table(&server, "DescribeTable").await;
     let enable_recovery = json!({"TableName": "music", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
     assert_eq!(

@@ -21,13 +21,13 @@ async fn get_on_the_root_reports_healthy() {
 async fn the_health_check_does_not_wait_for_the_model() {
     let (server, gate) = super::start_gated(ClockKind::Manual).await;
     let slow = super::client::operation("Slow", b"{}");
-    let meanwhile = async {
-        gate.until_begun(1).await;
+    let check_health = async {
+        gate.wait_until_started(1).await;
         let raw = round_trip(server.addr(), &request("GET /_lookback/health", &[], b"")).await;
         gate.open();
         (raw.status, raw.json()["status"].clone())
     };
-    let (_, health) = tokio::join!(round_trip(server.addr(), &slow), meanwhile);
+    let (_, health) = tokio::join!(round_trip(server.addr(), &slow), check_health);
     assert_eq!(health, (200, "ok".into()));
 }
 

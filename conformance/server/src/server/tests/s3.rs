@@ -24,12 +24,12 @@ async fn send_as(
     let signed = format!(
         "AWS4-HMAC-SHA256 Credential={key}/20260101/{region}/s3/aws4_request, SignedHeaders=host, Signature=0"
     );
-    let mut all = vec![("Authorization", signed.as_str())];
-    all.extend_from_slice(headers);
-    round_trip(server.addr(), &request(line, &all, body)).await
+    let mut all_headers = vec![("Authorization", signed.as_str())];
+    all_headers.extend_from_slice(headers);
+    round_trip(server.addr(), &request(line, &all_headers, body)).await
 }
 
-async fn with_bucket() -> Running {
+async fn start_with_bucket() -> Running {
     let server = start(ClockKind::Manual).await;
     assert_eq!(send(&server, "PUT /files", &[], b"").await.status, 200);
     server
@@ -37,11 +37,11 @@ async fn with_bucket() -> Running {
 
 #[tokio::test]
 async fn a_bucket_belongs_to_its_creator() {
-    let server = with_bucket().await;
+    let server = start_with_bucket().await;
     assert_eq!(
         send(&server, "PUT /files", &[], b"").await.status,
         200,
-        "again, in us-east-1"
+        "the owner may create the bucket again in us-east-1"
     );
     for (key, region, code) in [
         ("111122223333", "eu-west-1", "BucketAlreadyOwnedByYou"),
@@ -55,24 +55,30 @@ async fn a_bucket_belongs_to_its_creator() {
             raw.text()
         );
     }
-    let mine = send(&server, "GET /", &[], b"").await.text();
-    assert!(mine.contains("<Name>files</Name>"), "{mine}");
-    let theirs = send_as("444455556666", "us-east-1", &server, "GET /", &[], b"")
+    let owner_buckets = send(&server, "GET /", &[], b"").await.text();
+    assert!(
+        owner_buckets.contains("<Name>files</Name>"),
+        "{owner_buckets}"
+    );
+    let other_account_buckets = send_as("444455556666", "us-east-1", &server, "GET /", &[], b"")
         .await
         .text();
-    assert!(!theirs.contains("files"), "{theirs}");
+    assert!(
+        !other_account_buckets.contains("files"),
+        "{other_account_buckets}"
+    );
 }
 
 #[tokio::test]
 async fn preconditions_are_enforced() {
-    let server = with_bucket().await;
+    let server = start_with_bucket().await;
     let etag = format!("\"{}\"", Md5::of(CONTENT).to_hex());
-    let other = format!("\"{}\"", Md5::of("other").to_hex());
+    let other_etag = format!("\"{}\"", Md5::of("other").to_hex());
     for (header, value, status) in [
         ("If-Match", etag.as_str(), 404),
         ("If-None-Match", "*", 200),
         ("If-None-Match", "*", 412),
-        ("If-Match", &other, 412),
+        ("If-Match", &other_etag, 412),
         ("If-Match", &etag, 200),
     ] {
         let raw = send(
@@ -86,9 +92,9 @@ async fn preconditions_are_enforced() {
     }
     for (header, value, status) in [
         ("If-Match", etag.as_str(), 200),
-        ("If-Match", &other, 412),
+        ("If-Match", &other_etag, 412),
         ("If-None-Match", &etag, 304),
-        ("If-None-Match", &other, 200),
+        ("If-None-Match", &other_etag, 200),
         ("If-Modified-Since", "Fri, 01 Jan 2100 00:00:00 GMT", 304),
         ("If-Unmodified-Since", "Thu, 01 Jan 2015 00:00:00 GMT", 412),
     ] {
@@ -99,7 +105,7 @@ async fn preconditions_are_enforced() {
 
 #[tokio::test]
 async fn a_checksum_mismatch_rejects_the_upload() {
-    let server = with_bucket().await;
+    let server = start_with_bucket().await;
     let (good, bad) = (Md5::of(CONTENT).to_base64(), Md5::of("other").to_base64());
     for (header, value, code) in [
         ("Content-MD5", good.as_str(), None),
@@ -124,13 +130,13 @@ async fn a_checksum_mismatch_rejects_the_upload() {
     assert_eq!(
         send(&server, "GET /files/bad", &[], b"").await.status,
         404,
-        "nothing stays"
+        "a rejected upload leaves no object"
     );
 }
 
 #[tokio::test]
 async fn a_trailing_checksum_is_verified() {
-    let server = with_bucket().await;
+    let server = start_with_bucket().await;
     let headers = [
         ("x-amz-content-sha256", "STREAMING-UNSIGNED-PAYLOAD-TRAILER"),
         ("x-amz-decoded-content-length", "5"),
@@ -146,11 +152,11 @@ async fn a_trailing_checksum_is_verified() {
 
 #[tokio::test]
 async fn a_multipart_upload_needs_a_valid_part_list() {
-    let server = with_bucket().await;
-    let begun = send(&server, "POST /files/big?uploads", &[], b"")
+    let server = start_with_bucket().await;
+    let created = send(&server, "POST /files/big?uploads", &[], b"")
         .await
         .text();
-    let (_, rest) = begun.split_once("<UploadId>").unwrap();
+    let (_, rest) = created.split_once("<UploadId>").unwrap();
     let id = rest.split('<').next().unwrap();
     let large = vec![b'x'; 5 * 1024 * 1024];
     for (number, body) in [(1, large.as_slice()), (2, b"end"), (3, b"more")] {
@@ -168,7 +174,7 @@ async fn a_multipart_upload_needs_a_valid_part_list() {
         let etag = Md5::of(bytes).to_hex();
         format!("<Part><PartNumber>{number}</PartNumber><ETag>\"{etag}\"</ETag></Part>")
     };
-    let (one, two, three) = (part(1, &large), part(2, b"end"), part(3, b"more"));
+    let (part_1, part_2, part_3) = (part(1, &large), part(2, b"end"), part(3, b"more"));
     let complete = async |key: &str, parts: &[&str]| {
         let list = parts.concat();
         let body = format!("<CompleteMultipartUpload>{list}</CompleteMultipartUpload>");
@@ -176,13 +182,13 @@ async fn a_multipart_upload_needs_a_valid_part_list() {
         send(&server, &line, &[], body.as_bytes()).await.text()
     };
     for (key, parts, code) in [
-        ("other", vec![one.as_str()], "NoSuchUpload"),
+        ("other", vec![part_1.as_str()], "NoSuchUpload"),
         ("big", vec![], "MalformedXML"),
-        ("big", vec![&two, &one], "InvalidPartOrder"),
-        ("big", vec![&one, &part(2, b"END")], "InvalidPart"),
-        ("big", vec![&one, &part(7, b"end")], "InvalidPart"),
-        ("big", vec![&one, &two, &three], "EntityTooSmall"),
-        ("big", vec![&one, &two], "<ETag>"),
+        ("big", vec![&part_2, &part_1], "InvalidPartOrder"),
+        ("big", vec![&part_1, &part(2, b"END")], "InvalidPart"),
+        ("big", vec![&part_1, &part(7, b"end")], "InvalidPart"),
+        ("big", vec![&part_1, &part_2, &part_3], "EntityTooSmall"),
+        ("big", vec![&part_1, &part_2], "<ETag>"),
     ] {
         let answer = complete(key, &parts).await;
         assert!(answer.contains(code), "{code}: {answer}");
@@ -197,7 +203,7 @@ async fn a_multipart_upload_needs_a_valid_part_list() {
 
 #[tokio::test]
 async fn a_sigv2_presigned_url_is_routed_to_s3() {
-    let server = with_bucket().await;
+    let server = start_with_bucket().await;
     send(&server, "PUT /files/k", &[], CONTENT.as_bytes()).await;
     let line = "GET /files/k?AWSAccessKeyId=111122223333&Signature=a%2Bb%3D&Expires=1767225600";
     let raw = round_trip(server.addr(), &request(line, &[], b"")).await;
@@ -205,8 +211,8 @@ async fn a_sigv2_presigned_url_is_routed_to_s3() {
 }
 
 #[tokio::test]
-async fn a_bucket_keeps_its_tags_until_they_or_it_are_deleted() {
-    let server = with_bucket().await;
+async fn bucket_tags_are_removed_by_deleting_the_tags_or_the_bucket() {
+    let server = start_with_bucket().await;
     let tag = "<Tag><Key>a</Key><Value>b</Value></Tag>";
     let body = format!("<Tagging><TagSet>{tag}</TagSet></Tagging>");
     let tags = async || send(&server, "GET /files?tagging", &[], b"").await.text();
@@ -221,9 +227,9 @@ async fn a_bucket_keeps_its_tags_until_they_or_it_are_deleted() {
 
 #[tokio::test]
 async fn attributes_are_returned_copied_and_replaced_with_their_object() {
-    let server = with_bucket().await;
-    let given = [("content-type", "text/csv"), ("x-amz-meta-table", "orders")];
-    send(&server, "PUT /files/a", &given, CONTENT.as_bytes()).await;
+    let server = start_with_bucket().await;
+    let attributes = [("content-type", "text/csv"), ("x-amz-meta-table", "orders")];
+    send(&server, "PUT /files/a", &attributes, CONTENT.as_bytes()).await;
     let source = ("x-amz-copy-source", "files/a");
     for (headers, status) in [
         (&[source][..], 200),
@@ -244,7 +250,7 @@ async fn attributes_are_returned_copied_and_replaced_with_their_object() {
     assert_eq!(copy.text(), CONTENT);
     send(&server, "PUT /files/a", &[], CONTENT.as_bytes()).await;
     let replaced = send(&server, "GET /files/a", &[], b"").await;
-    for (name, value) in given {
+    for (name, value) in attributes {
         assert_eq!(copy.header(name), Some(value));
         assert_ne!(replaced.header(name), Some(value));
     }
@@ -288,8 +294,8 @@ async fn s3_control_changes_the_tags_that_a_bucket_was_created_with() {
 }
 
 #[tokio::test]
-async fn bucket_settings_are_validated_and_end_with_their_bucket() {
-    let server = with_bucket().await;
+async fn bucket_settings_are_validated_and_deleted_with_their_bucket() {
+    let server = start_with_bucket().await;
     let versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
     for (line, body, status, text) in [
         ("PUT /files?cors", "<Other/>", 400, "MalformedXML"),

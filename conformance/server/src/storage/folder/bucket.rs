@@ -15,14 +15,14 @@ use walkdir::WalkDir;
 use super::names;
 
 /// The file name prefix of an object that is stored under the digest of its key.
-const OBJECT: &str = ".lookback-object-";
+const OBJECT_PREFIX: &str = ".lookback-object-";
 /// The file name prefix of the file that holds such an object's key.
-const KEY: &str = ".lookback-key-";
+const KEY_PREFIX: &str = ".lookback-key-";
 /// The file name prefix of an unfinished upload.
-const UPLOAD: &str = ".lookback-upload-";
+const UPLOAD_PREFIX: &str = ".lookback-upload-";
 
 fn is_reserved(key: &str) -> bool {
-    [OBJECT, KEY, UPLOAD]
+    [OBJECT_PREFIX, KEY_PREFIX, UPLOAD_PREFIX]
         .iter()
         .any(|prefix| key.starts_with(prefix))
 }
@@ -32,8 +32,9 @@ fn is_reserved(key: &str) -> bool {
 pub(crate) struct BucketFolder(pub PathBuf);
 
 impl BucketFolder {
-    fn by_digest(&self, kind: &str, key: &str) -> PathBuf {
-        self.0.join(format!("{kind}{}", Md5::of(key).to_hex()))
+    fn digest_path(&self, name_prefix: &str, key: &str) -> PathBuf {
+        self.0
+            .join(format!("{name_prefix}{}", Md5::of(key).to_hex()))
     }
 
     /// The files and folders at the path of a key, trying both the literal and the escaped name of each segment.
@@ -43,7 +44,7 @@ impl BucketFolder {
         }
         key.split('/')
             .fold(vec![self.0.clone()], |folders, segment| {
-                let names = names::spellings(segment);
+                let names = names::to_file_names(segment);
                 let paths = folders
                     .iter()
                     .flat_map(|folder| names.iter().map(|name| folder.join(name)));
@@ -56,15 +57,15 @@ impl BucketFolder {
             })
     }
 
-    /// The files of a key. The first one is the object.
+    /// The existing files that map to a key, under a literal, escaped or digest name. The first one holds the object.
     pub fn files(&self, key: &str) -> impl Iterator<Item = PathBuf> + use<> {
         let entries = self.entries(key).into_iter();
         entries
-            .chain([self.by_digest(OBJECT, key)])
+            .chain([self.digest_path(OBJECT_PREFIX, key)])
             .filter(|path| path.is_file())
     }
 
-    /// The keys below a folder, or all keys. Some may have no file any more.
+    /// The keys below a folder, or all keys. The file of a returned key may no longer exist.
     pub fn keys(&self, folder: Option<&str>) -> io::Result<BTreeSet<String>> {
         let mut keys = BTreeSet::new();
         let roots = folder.map_or_else(|| vec![self.0.clone()], |folder| self.entries(folder));
@@ -78,11 +79,11 @@ impl BucketFolder {
             if let Ok(path) = entry.path().strip_prefix(&self.0)
                 && entry.file_type().is_file()
             {
-                let segments: Vec<_> = path.iter().map(names::segment).collect();
+                let segments: Vec<_> = path.iter().map(names::to_key_segment).collect();
                 keys.insert(segments.join("/"));
             }
         }
-        for path in self.reserved_files(KEY)? {
+        for path in self.reserved_files(KEY_PREFIX)? {
             keys.extend(if_present(fs::read_to_string(path))?);
         }
         let prefix = folder
@@ -92,25 +93,25 @@ impl BucketFolder {
         Ok(keys)
     }
 
-    fn reserved_files(&self, kind: &str) -> io::Result<Vec<PathBuf>> {
+    fn reserved_files(&self, name_prefix: &str) -> io::Result<Vec<PathBuf>> {
         let mut paths = Vec::new();
         for entry in fs::read_dir(&self.0)? {
             let entry = entry?;
-            if entry.file_name().to_string_lossy().starts_with(kind) {
+            if entry.file_name().to_string_lossy().starts_with(name_prefix) {
                 paths.push(entry.path());
             }
         }
         Ok(paths)
     }
 
-    /// A file for an upload, on the file system of the bucket and with the permissions of any new file.
+    /// Creates a temporary file for an upload, on the bucket's file system and with default permissions.
     pub fn stage(&self) -> io::Result<NamedTempFile> {
         tempfile::Builder::new()
-            .prefix(UPLOAD)
+            .prefix(UPLOAD_PREFIX)
             .make_in(&self.0, |path| File::create_new(path))
     }
 
-    /// Makes an upload the object of a key, atomically.
+    /// Atomically renames an upload's temporary file so that it becomes the object at `key`.
     pub fn publish(&self, staged: &Path, key: &str) -> io::Result<()> {
         use ErrorKind::{AlreadyExists, CrossesDevices, InvalidFilename, NotADirectory};
         if let Some(file) = self.files(key).next() {
@@ -119,7 +120,7 @@ impl BucketFolder {
         let mut path = self.0.clone();
         path.extend(
             key.split('/')
-                .filter_map(|segment| names::spellings(segment).into_iter().next()),
+                .filter_map(|segment| names::to_file_names(segment).into_iter().next()),
         );
         if !is_reserved(key) && !path.is_dir() {
             let folder = path.parent().unwrap_or(&self.0);
@@ -133,13 +134,13 @@ impl BucketFolder {
                 result => return result,
             }
         }
-        fs::write(self.by_digest(KEY, key), key)?;
-        fs::rename(staged, self.by_digest(OBJECT, key))
+        fs::write(self.digest_path(KEY_PREFIX, key), key)?;
+        fs::rename(staged, self.digest_path(OBJECT_PREFIX, key))
     }
 
     /// Deletes an object, if there is one.
     pub fn delete(&self, key: &str) -> io::Result<()> {
-        for file in self.files(key).chain([self.by_digest(KEY, key)]) {
+        for file in self.files(key).chain([self.digest_path(KEY_PREFIX, key)]) {
             if_present(fs::remove_file(file))?;
         }
         Ok(())
@@ -150,7 +151,7 @@ impl BucketFolder {
         if self.0.is_symlink() {
             return fs::remove_file(&self.0);
         }
-        self.reserved_files(UPLOAD)?
+        self.reserved_files(UPLOAD_PREFIX)?
             .iter()
             .try_for_each(fs::remove_file)?;
         for entry in WalkDir::new(&self.0).contents_first(true) {

@@ -1,4 +1,4 @@
-//! Buckets in a folder, through the store.
+//! Tests folder storage through the `Store` API.
 
 use std::fs;
 
@@ -19,7 +19,7 @@ const KEYS_VALID_AS_PATHS: [&str; 7] = [
     "März/a b",
 ];
 
-fn with_bucket() -> TempDir {
+fn temp_dir_with_bucket() -> TempDir {
     let folder = tempdir().unwrap();
     fs::create_dir(folder.path().join("files")).unwrap();
     folder
@@ -29,8 +29,9 @@ fn open(folder: &TempDir) -> Store {
     Store::open(&Location::Folder(folder.path().to_owned())).unwrap()
 }
 
-/// The bucket has exactly these objects, each with its key as content, and can be deleted only after all of them.
-async fn assert_objects(folder: &TempDir, keys: &[&str]) {
+/// Asserts that the bucket has exactly these objects, each with its key as content. Then overwrites and deletes each one,
+/// and checks that the bucket can be deleted only once it is empty.
+async fn assert_objects_then_delete(folder: &TempDir, keys: &[&str]) {
     let store = open(folder);
     assert_eq!(store.list("files", "").await.unwrap().len(), keys.len());
     for key in keys {
@@ -47,12 +48,12 @@ async fn assert_objects(folder: &TempDir, keys: &[&str]) {
 
 #[tokio::test]
 async fn files_that_are_copied_in_have_their_names_as_keys() {
-    let folder = with_bucket();
+    let folder = temp_dir_with_bucket();
     fs::create_dir(folder.path().join("files/März")).unwrap();
     for name in KEYS_VALID_AS_PATHS {
         fs::write(folder.path().join("files").join(name), name).unwrap();
     }
-    assert_objects(&folder, &KEYS_VALID_AS_PATHS).await;
+    assert_objects_then_delete(&folder, &KEYS_VALID_AS_PATHS).await;
 }
 
 #[tokio::test]
@@ -75,7 +76,7 @@ async fn every_key_and_its_etag_survive_a_restart() {
         ".lookback-key-1",
     ];
     keys.extend(long.iter().map(String::as_str).chain(KEYS_VALID_AS_PATHS));
-    let folder = with_bucket();
+    let folder = temp_dir_with_bucket();
     let store = open(&folder);
     for key in &keys {
         let mut upload = store.upload("files", key).unwrap();
@@ -91,18 +92,18 @@ async fn every_key_and_its_etag_survive_a_restart() {
     for object in open(&folder).list("files", "").await.unwrap() {
         assert_eq!(object.etag, "parts-2", "{}", object.key);
     }
-    assert_objects(&folder, &keys).await;
+    assert_objects_then_delete(&folder, &keys).await;
 }
 
 #[tokio::test]
-async fn a_folder_of_an_earlier_release_is_read() {
-    let folder = with_bucket();
-    let earlier = LocalFileSystem::new_with_prefix(folder.path()).unwrap();
+async fn a_folder_written_by_an_earlier_release_is_readable() {
+    let folder = temp_dir_with_bucket();
+    let old_format_store = LocalFileSystem::new_with_prefix(folder.path()).unwrap();
     for key in KEYS_VALID_AS_PATHS {
         let path = keys::path(Some("files"), key);
-        earlier.put(&path, key.into()).await.unwrap();
+        old_format_store.put(&path, key.into()).await.unwrap();
         Annotations::saved_in(Some(folder.path().join(".lookback-etags"))).set(
-            &earlier.head(&path).await.unwrap(),
+            &old_format_store.head(&path).await.unwrap(),
             "parts-2".to_owned(),
             true,
         );
@@ -112,12 +113,12 @@ async fn a_folder_of_an_earlier_release_is_read() {
         );
     }
     fs::write(folder.path().join("files/M%C3%A4rz/é"), "März/é").unwrap();
-    assert_objects(&folder, &[&KEYS_VALID_AS_PATHS[..], &["März/é"]].concat()).await;
+    assert_objects_then_delete(&folder, &[&KEYS_VALID_AS_PATHS[..], &["März/é"]].concat()).await;
 }
 
 #[tokio::test]
-async fn a_large_object_is_invisible_until_it_is_whole() {
-    let folder = with_bucket();
+async fn a_large_object_is_invisible_until_its_upload_finishes() {
+    let folder = temp_dir_with_bucket();
     let store = open(&folder);
     let bytes = b"seven b".repeat(1_300_000);
     let mut upload = store.upload("files", "large").unwrap();
@@ -131,8 +132,8 @@ async fn a_large_object_is_invisible_until_it_is_whole() {
 #[tokio::test]
 async fn a_name_that_is_not_utf8_is_percent_encoded() {
     use std::os::unix::ffi::OsStrExt as _;
-    let folder = with_bucket();
+    let folder = temp_dir_with_bucket();
     let name = std::ffi::OsStr::from_bytes(b"files/caf\xe9");
     fs::write(folder.path().join(name), "caf%E9").unwrap();
-    assert_objects(&folder, &["caf%E9"]).await;
+    assert_objects_then_delete(&folder, &["caf%E9"]).await;
 }

@@ -43,11 +43,12 @@ pub struct Buckets {
     created_here: Mutex<BTreeMap<String, Bucket>>,
 }
 
+/// Where the buckets are stored.
 #[derive(Debug)]
 enum Root {
-    /// Only the buckets that this process created exist.
+    /// An object store with one top-level prefix per bucket. Only the buckets that this process created exist.
     Objects(Arc<dyn ObjectStore>),
-    /// A folder below this one for each bucket.
+    /// A folder with one subfolder per bucket: the object store over that folder, and its path.
     Folder(Arc<dyn ObjectStore>, PathBuf),
     Endpoint(S3Endpoint),
 }
@@ -128,11 +129,13 @@ impl Buckets {
             Root::Folder(_, folder) => {
                 let is_valid_name =
                     !name.is_empty() && !name.starts_with('.') && !name.contains(['/', '\\']);
-                let data = is_valid_name
+                let folder_metadata = is_valid_name
                     .then(|| std::fs::metadata(folder.join(name)).ok())
                     .flatten();
-                let data = data.filter(std::fs::Metadata::is_dir);
-                let created = data.map(|data| data.created().unwrap_or(SystemTime::UNIX_EPOCH));
+                let folder_metadata = folder_metadata.filter(std::fs::Metadata::is_dir);
+                let created = folder_metadata.map(|folder_metadata| {
+                    folder_metadata.created().unwrap_or(SystemTime::UNIX_EPOCH)
+                });
                 created
                     .map(|created| created_here.unwrap_or_else(|| Bucket::without_owner(created)))
             }
