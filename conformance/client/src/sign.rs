@@ -17,7 +17,7 @@ pub type Headers = Vec<(String, String)>;
 /// The scope and the credentials of a signature.
 #[derive(Clone, Copy, Debug)]
 pub struct Signer<'a> {
-    /// The service as signatures name it: `dynamodb`, `s3` or `sts`.
+    /// The signing name of the service: `dynamodb`, `s3` or `sts`.
     pub service: &'a str,
     /// The region.
     pub region: &'a str,
@@ -27,7 +27,7 @@ pub struct Signer<'a> {
 
 impl Signer<'_> {
     /// Returns the signature headers to add to a request. Presigned URLs are avoided, because some emulators that accept any key
-    /// in a header do verify those.
+    /// in an Authorization header do verify the signature of a presigned URL.
     ///
     /// # Errors
     /// The URL or a header is invalid.

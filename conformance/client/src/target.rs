@@ -20,7 +20,7 @@ pub trait Target: Send + Sync {
     /// Sends one request and returns the response, whatever its status.
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>>;
 
-    /// Lets time pass for the target: advances its clock if that is movable, and sleeps otherwise.
+    /// Lets time pass for the target: advances its clock if it is a virtual one, and sleeps otherwise.
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>>;
 
     /// The target's time in seconds since the Unix epoch; the local time if the target exposes no clock.
@@ -98,7 +98,7 @@ impl Default for Identities {
 }
 
 impl Identities {
-    /// The identities of a run that calls with this key in this region.
+    /// The identities of a run with these credentials and this region. The second account and region are chosen to differ.
     pub fn new(access_key: &str, secret_key: &str, region: &str) -> Self {
         Self {
             access_key: access_key.to_owned(),
@@ -151,7 +151,7 @@ pub enum Caller {
 /// A request exactly as it is to be sent.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
-    /// The operation's name, regardless of what `target` says.
+    /// The operation's name, even if the X-Amz-Target header (`target`) is absent or names another.
     pub operation: String,
     /// The X-Amz-Target header; `None` sends none.
     pub target: Option<String>,
@@ -163,7 +163,7 @@ pub struct Request {
     pub method: Option<String>,
     /// Overrides the path `/`.
     pub path: Option<String>,
-    /// The identity that signs it.
+    /// The account and region that the request is signed for.
     pub caller: Caller,
 }
 
@@ -205,7 +205,7 @@ pub enum Unreachable {
     /// The connection broke, or the response is not HTTP or too large.
     #[error("the connection broke: {0}")]
     Broken(String),
-    /// The target's clock violates the clock protocol; the text says how.
+    /// Reading or advancing the target's virtual clock failed; the text says how.
     #[error("{0}")]
     Clock(String),
 }

@@ -11,10 +11,10 @@ use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
-/// The file that is trusted instead of the system's authorities.
+/// The authorities from a PEM file, if they replace the system's.
 static TRUSTED: OnceLock<Trusted> = OnceLock::new();
 
-/// Certificate authorities, in both forms that HTTP clients take.
+/// Trusted certificate authorities: as PEM text for the AWS SDK, and parsed for rustls.
 #[derive(Debug)]
 pub struct Trusted {
     /// The PEM text.
@@ -26,7 +26,7 @@ pub struct Trusted {
 /// From now on this process trusts the certificate authorities of a PEM file, and no others; later calls change nothing.
 ///
 /// # Errors
-/// It cannot be read, or holds no certificate of an authority.
+/// The file cannot be read, or holds no valid CA certificate.
 pub fn trust(path: &Path) -> Result<(), String> {
     let pem = std::fs::read(path).map_err(|error| error.to_string())?;
     let mut roots = RootCertStore::empty();

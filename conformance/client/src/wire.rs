@@ -13,11 +13,9 @@ pub(super) struct SignedRequest {
 }
 
 impl SignedRequest {
-    /// The request to the endpoint at `url`, signed.
-    ///
-    /// Errors: it cannot be signed.
+    /// Builds and signs the HTTP request for the endpoint at `url`. Fails if the URL or a header is invalid.
     pub fn new(request: &Request, url: &str, signer: Signer<'_>) -> Result<Self, Unreachable> {
-        let mut message = Self {
+        let mut signed = Self {
             method: request.method.clone().unwrap_or_else(|| "POST".to_owned()),
             url: match &request.path {
                 Some(path) => format!("{}{path}", origin(url)),
@@ -32,28 +30,25 @@ impl SignedRequest {
             ],
         };
         if let Some(target) = &request.target {
-            message.set("x-amz-target", Some(target));
+            signed.set_header("x-amz-target", Some(target));
         }
-        message.apply_header_overrides(request);
-        let signature = signer.headers(
-            &message.method,
-            &message.url,
-            &message.headers,
-            &request.body,
-        )?;
-        message.headers.extend(signature);
+        signed.apply_header_overrides(request);
+        let signature =
+            signer.headers(&signed.method, &signed.url, &signed.headers, &request.body)?;
+        signed.headers.extend(signature);
         // Apply the overrides again: they may replace or remove Authorization and X-Amz-Date.
-        message.apply_header_overrides(request);
-        Ok(message)
+        signed.apply_header_overrides(request);
+        Ok(signed)
     }
 
     fn apply_header_overrides(&mut self, request: &Request) {
         for (name, value) in &request.headers {
-            self.set(&name.to_ascii_lowercase(), value.as_deref());
+            self.set_header(&name.to_ascii_lowercase(), value.as_deref());
         }
     }
 
-    fn set(&mut self, name: &str, value: Option<&str>) {
+    /// Replaces a header, or removes it if `value` is `None`.
+    fn set_header(&mut self, name: &str, value: Option<&str>) {
         self.headers.retain(|(header_name, _)| header_name != name);
         let header = value.map(|value| (name.to_owned(), value.to_owned()));
         self.headers.extend(header);
@@ -67,7 +62,7 @@ mod tests {
 
     use super::*;
 
-    fn message(change: impl FnOnce(&mut Request)) -> SignedRequest {
+    fn signed_request(change: impl FnOnce(&mut Request)) -> SignedRequest {
         let mut request = Request::of("ListTables", &json!({}));
         change(&mut request);
         let signer = Signer {
@@ -78,20 +73,20 @@ mod tests {
         SignedRequest::new(&request, "http://127.0.0.1:8000/", signer).unwrap()
     }
 
-    fn header<'a>(message: &'a SignedRequest, name: &str) -> Option<&'a str> {
-        let mut headers = message.headers.iter();
+    fn header<'a>(signed: &'a SignedRequest, name: &str) -> Option<&'a str> {
+        let mut headers = signed.headers.iter();
         let found = headers.find(|(header_name, _)| header_name.eq_ignore_ascii_case(name));
         found.map(|(_, value)| value.as_str())
     }
 
     #[test]
-    fn the_signature_covers_the_target_and_the_session_token() {
-        let message = message(|_| {});
+    fn the_signature_covers_the_target_header_and_the_session_token() {
+        let signed = signed_request(|_| {});
         assert_eq!(
-            (message.method.as_str(), message.url.as_str()),
+            (signed.method.as_str(), signed.url.as_str()),
             ("POST", "http://127.0.0.1:8000/")
         );
-        let signature = header(&message, "authorization").unwrap();
+        let signature = header(&signed, "authorization").unwrap();
         assert!(signature.contains("Credential=key/"), "{signature}");
         assert!(
             signature.contains("/us-east-1/dynamodb/aws4_request"),
@@ -101,12 +96,12 @@ mod tests {
             signature.contains("x-amz-security-token;x-amz-target"),
             "{signature}"
         );
-        assert_eq!(header(&message, "x-amz-security-token"), Some("token"));
+        assert_eq!(header(&signed, "x-amz-security-token"), Some("token"));
     }
 
     #[test]
     fn overrides_also_replace_signature_headers() {
-        let message = message(|request| {
+        let signed = signed_request(|request| {
             request.path = Some("/elsewhere".to_owned());
             request.method = Some("PUT".to_owned());
             request.headers = vec![
@@ -115,10 +110,10 @@ mod tests {
             ];
         });
         assert_eq!(
-            (message.method.as_str(), message.url.as_str()),
+            (signed.method.as_str(), signed.url.as_str()),
             ("PUT", "http://127.0.0.1:8000/elsewhere")
         );
-        assert_eq!(header(&message, "authorization"), None);
-        assert_eq!(header(&message, "x-amz-target"), Some("Other.Thing"));
+        assert_eq!(header(&signed, "authorization"), None);
+        assert_eq!(header(&signed, "x-amz-target"), Some("Other.Thing"));
     }
 }

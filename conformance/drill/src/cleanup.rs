@@ -1,4 +1,4 @@
-//! Deletes the restored table (the copy) and the exported files of one drill.
+//! Deletes the restored table (the copy) and the exported files of one restore drill.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::exports;
 use crate::json::Pointers;
 use crate::service::{Service, success};
 
-/// How long a table that is not found may still appear (TABLE-002).
+/// How long to wait before trusting a "not found": DescribeTable may miss a table that was just created (TABLE-002).
 pub const VISIBILITY_DELAY: Duration = Duration::from_secs(5);
 const PARALLEL_DELETES: usize = 16;
 
@@ -25,7 +25,7 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// The folder that an export's request or description names.
+    /// The destination folder of an export, from its request or its description.
     pub fn of(export: &Value) -> Self {
         Self {
             bucket: export.text("/S3Bucket").to_owned(),
@@ -37,9 +37,10 @@ impl Folder {
         format!("files in s3://{}/{}", self.bucket, self.prefix)
     }
 
+    /// Lists the objects in the folder. A missing bucket counts as empty.
     pub async fn objects(&self, service: &Service) -> Result<Vec<ListedObject>, CommandError> {
         match service.buckets()?.list(&self.bucket, &self.prefix).await {
-            // The service may ignore the prefix, and these objects are going to be deleted.
+            // The service may ignore the prefix. Filter again, because the listed objects will be deleted.
             Ok(objects) => Ok(objects
                 .into_iter()
                 .filter(|object| object.key.starts_with(&self.prefix))
@@ -58,20 +59,21 @@ pub struct Resources {
     pub folders: BTreeSet<Folder>,
     /// The ARNs of exports that may still be writing. An export cannot be cancelled.
     pub exports: Vec<String>,
-    /// Whether an export may have started whose ARN never arrived.
+    /// Whether an export request got no response or a server error, so that an export with an unknown ARN may be running.
     pub has_unknown_export: bool,
 }
 
 impl Resources {
-    /// Describes each resource for the report. `name` is that of the restored table.
-    pub fn labels(&self, name: &str) -> Vec<String> {
+    /// Describes each resource for the report.
+    pub fn labels(&self, copy_name: &str) -> Vec<String> {
         self.has_copy
-            .then(|| format!("table {name}"))
+            .then(|| format!("table {copy_name}"))
             .into_iter()
             .chain(self.folders.iter().map(Folder::label))
             .collect()
     }
 
+    /// Deletes the resources, and records in `report` which were deleted and which remain.
     pub async fn delete(&self, service: &Service, report: &mut CleanupReport) {
         let mut results = Vec::new();
         if self.has_copy {

@@ -4,28 +4,29 @@ use lookback_client::prices::{self, gigabytes};
 
 use crate::json::Pointers;
 use crate::plan::{Plan, Reference};
-use crate::{cuts, indexes};
+use crate::{export_periods, indexes};
 
 /// How long the copy and the exports are assumed to exist.
 const LIFETIME_HOURS: f64 = 2.0;
 
 /// The line items of the bill, in dollars.
-pub fn items(plan: &Plan) -> Vec<(&'static str, f64)> {
+pub fn line_items(plan: &Plan) -> Vec<(&'static str, f64)> {
     let table_gb = gigabytes(plan.source_description.count("/TableSizeBytes"));
     let indexes_gb: f64 = indexes::descriptions(&plan.source_description)
         .map(|index| gigabytes(plan.index_bytes(index)))
         .sum();
     let table_and_indexes = std::iter::once(&plan.source_description)
         .chain(indexes::descriptions(&plan.source_description));
-    let capacity = table_and_indexes
-        .filter(|_| !plan.overrides_billing())
-        .map(|description| {
-            description.count("/ProvisionedThroughput/ReadCapacityUnits") as f64
-                * prices::READ_CAPACITY_UNIT_HOUR
-                + description.count("/ProvisionedThroughput/WriteCapacityUnits") as f64
-                    * prices::WRITE_CAPACITY_UNIT_HOUR
-        });
-    let hourly = capacity.sum::<f64>()
+    let hourly_capacity_costs =
+        table_and_indexes
+            .filter(|_| !plan.overrides_billing())
+            .map(|description| {
+                description.count("/ProvisionedThroughput/ReadCapacityUnits") as f64
+                    * prices::READ_CAPACITY_UNIT_HOUR
+                    + description.count("/ProvisionedThroughput/WriteCapacityUnits") as f64
+                        * prices::WRITE_CAPACITY_UNIT_HOUR
+            });
+    let hourly_cost = hourly_capacity_costs.sum::<f64>()
         + (table_gb + indexes_gb) * prices::STORAGE_GB_MONTH / prices::MONTH_HOURS;
     let live_table_gb = if matches!(plan.reference, Reference::Live(_)) {
         table_gb
@@ -35,28 +36,31 @@ pub fn items(plan: &Plan) -> Vec<(&'static str, f64)> {
     // Indexes are read with eventual consistency, at half the price.
     let read_units =
         (table_gb + live_table_gb + indexes_gb / 2.0) / gigabytes(prices::READ_UNIT_BYTES);
-    let mut items = vec![
+    let mut line_items = vec![
         ("restore", (table_gb + indexes_gb) * prices::RESTORE_GB),
-        ("two hours of the copy", hourly * LIFETIME_HOURS),
+        ("two hours of the copy", hourly_cost * LIFETIME_HOURS),
         ("reads", read_units * prices::READ_REQUEST_UNIT),
     ];
     if matches!(plan.reference, Reference::NewExport(_)) {
-        let count = cuts::ExportPeriods::new(plan.instant_us, plan.backup_arn().is_some(), 0)
-            .map_or(0, |periods| periods.sample_times_us.len());
-        let incremental = count as f64
+        // The start of the recovery window is given as 0, so that it does not limit the number of exports.
+        let incremental_export_count =
+            export_periods::ExportPeriods::new(plan.instant_us, plan.backup_arn().is_some(), 0)
+                .map_or(0, |periods| periods.sample_times_us.len());
+        let incremental_cost = incremental_export_count as f64
             * gigabytes(prices::INCREMENTAL_EXPORT_BYTES_MIN)
             * prices::INCREMENTAL_EXPORT_GB;
-        items.push((
+        line_items.push((
             "exports",
             table_gb
                 * (prices::FULL_EXPORT_GB
                     + prices::S3_STORAGE_GB_MONTH * LIFETIME_HOURS / prices::MONTH_HOURS)
-                + incremental,
+                + incremental_cost,
         ));
     }
-    items.push((
+    // The table is downloaded twice: as the copy, and as the export or live table that it is compared with.
+    line_items.push((
         "transfer, if this machine is outside AWS",
         (2.0 * table_gb + indexes_gb) * prices::TRANSFER_OUT_GB,
     ));
-    items
+    line_items
 }

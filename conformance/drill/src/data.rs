@@ -14,17 +14,18 @@ use lookback_verify_export::table::TableScan;
 use lookback_verify_export::{self as verify, Extras, Verified};
 use serde_json::Value;
 
-use crate::cuts::ExportPeriods;
 use crate::drill::{Drill, blocking};
+use crate::export_periods::ExportPeriods;
 use crate::exports;
 use crate::json::seconds;
 use crate::options::{Bucket, Options, Origin};
 use crate::plan::Reference;
 use crate::report::{Check, Data, Report, Status, counted};
 
-type Inputs = (verify::Options, Extras);
+/// The arguments of the export verifier, which performs the comparison.
+type VerifierInputs = (verify::Options, Extras);
 
-fn inputs(options: &Options, location: &str) -> Inputs {
+fn verifier_inputs(options: &Options, location: &str) -> VerifierInputs {
     let verification = verify::Options {
         export: location.to_owned(),
         incrementals: Vec::new(),
@@ -48,15 +49,16 @@ fn inputs(options: &Options, location: &str) -> Inputs {
 
 /// Checks that there is an export at a location.
 pub async fn check_location(options: &Options, location: &str) -> Result<(), CommandError> {
-    let (options, extras) = inputs(options, location);
+    let (options, extras) = verifier_inputs(options, location);
     blocking(move |runtime| verify::check_manifests(&options, &extras, runtime)).await
 }
 
-/// Reads the whole copy once. `export` is the ARN of the full export, if that has been started.
+/// Scans the whole copy once, compares it with the plan's reference (an export or the live table), and adds the result to
+/// `report`. `export_arn` identifies the full export, if that has already been started.
 pub async fn compare(
     drill: &Drill,
     copy: TableScan,
-    export: Option<String>,
+    export_arn: Option<String>,
     report: &mut Report,
 ) -> Result<(), CommandError> {
     let (plan, service) = (&drill.plan, &drill.plan.service);
@@ -64,7 +66,7 @@ pub async fn compare(
     let (location, reference) = match &plan.reference {
         Reference::NewExport(bucket) => {
             drill.progress.set("waiting for the export");
-            let arn = match export {
+            let arn = match export_arn {
                 Some(arn) => arn,
                 None => exports::start_full(drill, bucket).await?,
             };
@@ -91,7 +93,7 @@ pub async fn compare(
         &format!("comparing the copy with {reference}"),
         &tables.last().unwrap_or(&copy).items_read,
     );
-    let (mut options, extras) = inputs(&plan.options, &location);
+    let (mut options, extras) = verifier_inputs(&plan.options, &location);
     options.against = Some(copy.location());
     let inputs = (
         options,
@@ -121,7 +123,7 @@ pub async fn compare(
         ));
         return Ok(());
     }
-    let mut data = differences(
+    let mut data = unclassified_result(
         &verified.report,
         reference,
         copy.items_read.load(Ordering::Relaxed),
@@ -173,24 +175,24 @@ async fn scan_without_comparing(
 }
 
 /// Converts a verification report to the drill's result. All differences start as `undecided`, that is, not yet classified.
-fn differences(
-    compared: &verify::Report,
+fn unclassified_result(
+    verification: &verify::Report,
     reference: &str,
     items: u64,
 ) -> Result<Data, CommandError> {
     let unusable = |cause: String| CommandError(format!("{reference} cannot be used: {cause}"));
-    // A finding's text may quote an item.
-    if let Some(finding) = compared.findings.first() {
+    // The finding's own text is left out of the error, because it may quote an item.
+    if let Some(finding) = verification.findings.first() {
         return Err(unusable(format!(
             "{} is damaged ({})",
             finding.object,
             finding.check.name()
         )));
     }
-    let comparison = compared
+    let comparison = verification
         .comparison
         .as_ref()
-        .filter(|_| compared.sound || compared.is_damaged());
+        .filter(|_| verification.sound || verification.is_damaged());
     let comparison = comparison.ok_or_else(|| {
         unusable("it cannot be fully verified; `lookback verify-export` says why".to_owned())
     })?;
@@ -205,21 +207,21 @@ fn differences(
 }
 
 /// Classifies the differences with incremental exports around the restored instant. A write within the restore's tolerance
-/// window (the band) can explain a difference.
+/// window can explain a difference.
 async fn classify_differences(
     drill: &Drill,
     bucket: &Bucket,
     verified: Verified,
-    (options, extras): Inputs,
+    (options, extras): VerifierInputs,
     data: &mut Data,
     not_proved: &mut Vec<String>,
 ) -> Result<(), CommandError> {
     let plan = &drill.plan;
-    let window = exports::wait_until_exportable(drill, plan.instant_us).await?;
+    let recovery_window = exports::wait_until_exportable(drill, plan.instant_us).await?;
     let Some(periods) = ExportPeriods::new(
         plan.instant_us,
         plan.backup_arn().is_some(),
-        window.earliest_us,
+        recovery_window.earliest_us,
     ) else {
         not_proved.push("Which keys were written around the instant: the recovery window starts too late to show it.".to_owned());
         return Ok(());
@@ -230,40 +232,46 @@ async fn classify_differences(
         periods.sample_times_us.len()
     ));
     exports::wait_until_exportable(drill, periods.end_us()).await?;
-    let mut started = Vec::new();
+    let mut started_exports = Vec::new();
     for sample_us in periods.sample_times_us {
-        started.push((
+        started_exports.push((
             sample_us,
             exports::start_incremental(drill, bucket, periods.base_us, sample_us).await?,
         ));
     }
-    data.band = Some([*periods.band_us.start(), *periods.band_us.end()].map(ManifestTime));
-    let mut band = Band {
-        instants_us: periods.band_us,
+    data.band = Some(
+        [
+            *periods.tolerance_window_us.start(),
+            *periods.tolerance_window_us.end(),
+        ]
+        .map(ManifestTime),
+    );
+    let mut window_samples = Band {
+        instants_us: periods.tolerance_window_us,
         base_us: periods.base_us,
         cuts: Vec::new(),
     };
-    for (sample_us, arn) in started {
-        band.cuts.push((
+    for (sample_us, arn) in started_exports {
+        window_samples.cuts.push((
             sample_us,
             exports::wait_for_location(&plan.service, bucket, &arn).await?,
         ));
     }
-    let judgement =
-        blocking(move |runtime| verified.judge(band, &options, &extras, runtime)).await?;
-    if judgement.unrecorded > 0 {
+    let classified =
+        blocking(move |runtime| verified.judge(window_samples, &options, &extras, runtime)).await?;
+    if classified.unrecorded > 0 {
         not_proved.push(format!(
             "For {} with no recorded write, that no write was made and exactly undone within {} s. Exports may omit such a \
              pair; they show no sign of one in this table.",
-            counted(judgement.unrecorded, "wrong item"), seconds(periods.step_us)
+            counted(classified.unrecorded, "wrong item"), seconds(periods.step_us)
         ));
     }
     (data.within_band, data.undecided, data.violations) = (
-        judgement.explained,
-        judgement.undecided,
-        judgement.violations,
+        classified.explained,
+        classified.undecided,
+        classified.violations,
     );
-    data.examples = judgement.examples;
+    data.examples = classified.examples;
     Ok(())
 }
 
@@ -274,6 +282,7 @@ fn hide_values(difference: &mut Difference) {
     }
 }
 
+/// The result of the `data` check: passed, failed or unproved, with an explanation.
 fn verdict(data: &Data, options: &Options) -> Check {
     let scope = if options.shard == Shard::default() {
         String::new()
@@ -348,7 +357,7 @@ fn verdict(data: &Data, options: &Options) -> Check {
     )
 }
 
-/// What this comparison cannot show.
+/// What this comparison cannot prove, as sentences for the "not proved" section of the report.
 fn limitations(data: &Data, drill: &Drill) -> Vec<String> {
     let shard = drill.plan.options.shard;
     let general = match drill.plan.reference {

@@ -12,13 +12,13 @@ use serde_json::Value;
 use tokio::runtime::Handle;
 
 use crate::cleanup::{Folder, Resources};
-use crate::indexes::{self, Indexes};
-use crate::lookups::Sample;
+use crate::indexes::{self, ExpectedIndexes};
+use crate::lookups::ItemSample;
 use crate::plan::{Plan, Reference};
 use crate::report::{Check, Report, Status};
 use crate::{data, exports, heartbeat, restore, settings};
 
-/// What a drill is doing.
+/// A drill's progress: the description of the current step, and a counter of the items that the step has read.
 #[derive(Debug, Default)]
 pub struct Progress(Mutex<(String, Arc<AtomicU64>)>);
 
@@ -42,10 +42,10 @@ impl Progress {
 /// One drill. Call [`Drill::run`], and then always [`Drill::clean_up`].
 pub struct Drill {
     pub(crate) plan: Plan,
-    /// What it is doing.
+    /// The current step, for a progress display.
     pub progress: Progress,
     pub(crate) cancel: Cancel,
-    /// Locked while a request that creates something is in flight.
+    /// What the clean-up must delete. Locked while a restore or export request is in flight, so that none is missed.
     resources: Arc<tokio::sync::Mutex<Resources>>,
 }
 
@@ -68,8 +68,8 @@ impl Drill {
         }
     }
 
-    /// Restores and compares, until that is done or `interrupt` completes. The report's `left` lists everything that was
-    /// created.
+    /// Restores and compares, until that is done or `interrupt` completes. Nothing is deleted yet, so [`Report::left`] lists
+    /// everything that was created.
     pub async fn run(&self, interrupt: impl Future<Output = ()>) -> Report {
         let mut report = Report::new(&self.plan);
         let result = tokio::select! {
@@ -106,8 +106,8 @@ impl Drill {
         report.left = cleanup.left;
     }
 
-    /// Sends a restore or an export, in a task that outlives an interrupt, and records it for the clean-up.
-    pub(crate) async fn create(
+    /// Sends a restore or export request, in a task that outlives an interrupt, and records what it creates for the clean-up.
+    pub(crate) async fn create_resource(
         &self,
         operation: &'static str,
         request: Value,
@@ -140,8 +140,9 @@ impl Drill {
         let plan = &self.plan;
         self.progress.set("restoring");
         let started_s = restore::start(self).await?;
-        // The export runs concurrently with the restore, unless waiting for its instant would distort the measured time.
-        let export = match &plan.reference {
+        // The export runs concurrently with the restore, unless the instant cannot be exported yet: waiting for that would
+        // distort the measured restore time.
+        let export_arn = match &plan.reference {
             Reference::NewExport(bucket)
                 if plan
                     .window
@@ -155,14 +156,14 @@ impl Drill {
         tokio::select! {
             biased;
             never = heartbeat::send_periodically(&plan.service, &copy, plan.options.heartbeat_period) => match never {},
-            result = self.check_copy(&copy, export, report) => result,
+            result = self.check_copy(&copy, export_arn, report) => result,
         }
     }
 
     async fn check_copy(
         &self,
         copy: &Value,
-        export: Option<Result<String, CommandError>>,
+        export_arn: Option<Result<String, CommandError>>,
         report: &mut Report,
     ) -> Result<(), CommandError> {
         let plan = &self.plan;
@@ -177,13 +178,17 @@ impl Drill {
             plan.options.segments,
         )
         .await?;
-        let observers = Arc::new((Indexes::of(copy, &scan.key), Sample::new(&scan.key)));
-        let (mut observed, shared) = (scan.clone(), Arc::clone(&observers));
-        observed.observer = Some(Arc::new(move |item| {
-            shared.0.add(item);
-            shared.1.add(item);
+        // The Scan that compares the data also computes the expected index contents and samples keys to look up.
+        let observers = Arc::new((
+            ExpectedIndexes::of(copy, &scan.key),
+            ItemSample::new(&scan.key),
+        ));
+        let (mut observed_scan, shared_observers) = (scan.clone(), Arc::clone(&observers));
+        observed_scan.observer = Some(Arc::new(move |item| {
+            shared_observers.0.add(item);
+            shared_observers.1.add(item);
         }));
-        data::compare(self, observed, export.transpose()?, report).await?;
+        data::compare(self, observed_scan, export_arn.transpose()?, report).await?;
         let (indexes, sample) = &*observers;
         indexes.check(self, &scan, &mut report.checks).await?;
         self.progress.set("looking up a sample of keys");

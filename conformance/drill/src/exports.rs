@@ -6,15 +6,18 @@ use serde_json::{Value, json};
 use crate::drill::Drill;
 use crate::json::{Pointers, seconds, with};
 use crate::options::Bucket;
-use crate::plan::Window;
+use crate::plan::RecoveryWindow;
 use crate::service::{Service, success};
 
-/// Waits until an instant can be exported, and returns the recovery window at that time.
-pub async fn wait_until_exportable(drill: &Drill, instant_us: i64) -> Result<Window, CommandError> {
+/// Waits until an instant can be exported, and returns the point-in-time recovery window as it then is.
+pub async fn wait_until_exportable(
+    drill: &Drill,
+    instant_us: i64,
+) -> Result<RecoveryWindow, CommandError> {
     let (service, table) = (&drill.plan.service, &drill.plan.table);
     service
         .poll("the latest restorable time to advance", async || {
-            let window = Window::of(service, table).await?.ok_or_else(|| {
+            let window = RecoveryWindow::of(service, table).await?.ok_or_else(|| {
                 CommandError(format!("point-in-time recovery of {table} was turned off"))
             })?;
             Ok((window.latest_us >= instant_us).then_some(window))
@@ -34,7 +37,7 @@ pub async fn start_full(drill: &Drill, bucket: &Bucket) -> Result<String, Comman
     .await
 }
 
-/// Starts the export of the period between two instants, and returns its ARN.
+/// Starts an incremental export of the period between two instants, either of which may be the earlier. Returns its ARN.
 pub async fn start_incremental(
     drill: &Drill,
     bucket: &Bucket,
@@ -78,7 +81,7 @@ async fn start(
         .fold(time_members, |request, (member, value)| {
             with(request, member, value)
         });
-    let started = success(OPERATION, drill.create(OPERATION, request).await?)?;
+    let started = success(OPERATION, drill.create_resource(OPERATION, request).await?)?;
     Ok(started.text("/ExportDescription/ExportArn").to_owned())
 }
 

@@ -1,5 +1,5 @@
-//! A running restore drill keeps updating a tag on its restored table (the copy), so that `lookback sweep`, which deletes
-//! leftovers from any machine, can tell it from a killed drill.
+//! A running restore drill keeps updating a heartbeat tag on its restored table (the copy). `lookback sweep`, which deletes
+//! leftovers and may run on another machine, uses the tag to tell a running drill from a killed one.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -17,6 +17,7 @@ pub const TAG: &str = "lookback-drill-heartbeat";
 /// rejects requests from clocks that are more than 15 minutes off.
 const STALE_MS: u64 = 31 * 60 * 1_000;
 
+/// Updates the heartbeat tag every `period`, forever. Only the first_heartbeat_ms failure prints a warning.
 pub async fn send_periodically(service: &Service, copy: &Value, period: Duration) -> Infallible {
     let mut has_warned = false;
     loop {
@@ -34,30 +35,31 @@ pub async fn send_periodically(service: &Service, copy: &Value, period: Duration
     }
 }
 
-/// Whether the tag changes within `watch`.
+/// Whether the drill that owns `copy` is still running: its heartbeat tag changes within `timeout`.
 pub async fn is_alive(
     service: &Service,
     copy: &Value,
-    watch: Duration,
+    timeout: Duration,
 ) -> Result<bool, CommandError> {
-    let read = async || {
+    let read_heartbeat_ms = async || {
         let tags = service.tags(copy).await?.unwrap_or_default();
         let tag = tags.iter().find(|tag| tag.text("/Key") == TAG);
         Ok::<_, CommandError>(tag.and_then(|tag| tag.text("/Value").parse::<u64>().ok()))
     };
-    // A tag takes up to three seconds of the service's time to appear (TAG-001), and a movable clock may stand still.
+    // A tag takes up to three seconds of the service's time to appear (TAG-001), and an emulator's virtual clock may
+    // stand still unless `Service::wait` advances it.
     let propagation = Duration::from_secs(3);
     service.wait(propagation).await?;
-    let (first, started) = (read().await?, Instant::now());
-    if first.is_some_and(|at_ms| now_ms().saturating_sub(at_ms) > STALE_MS) {
+    let (first_heartbeat_ms, started) = (read_heartbeat_ms().await?, Instant::now());
+    if first_heartbeat_ms.is_some_and(|at_ms| now_ms().saturating_sub(at_ms) > STALE_MS) {
         return Ok(false);
     }
-    while started.elapsed() < watch {
+    while started.elapsed() < timeout {
         if service.target.describe().movable_clock {
             tokio::time::sleep(Duration::from_millis(500)).await;
         }
         service.wait(propagation).await?;
-        if read().await? != first {
+        if read_heartbeat_ms().await? != first_heartbeat_ms {
             return Ok(true);
         }
     }

@@ -17,10 +17,11 @@ use crate::json::Pointers;
 use crate::report::{Check, Status, counted};
 use crate::service::Service;
 
-/// The pauses before each Scan of an index that differs, since indexes are eventually consistent (ITEM-013).
+/// The pause before each attempt to verify an index. A mismatch is retried, because indexes are eventually consistent
+/// (ITEM-013).
 const PAUSES_S: [u64; 3] = [0, 15, 60];
-const HASH_BYTES_MAX: usize = 2048;
-const RANGE_BYTES_MAX: usize = 1024;
+const HASH_KEY_BYTES_MAX: usize = 2048;
+const RANGE_KEY_BYTES_MAX: usize = 1024;
 
 /// The global and local indexes of a table's description.
 pub fn descriptions(table: &Value) -> impl Iterator<Item = &Value> {
@@ -46,7 +47,7 @@ fn key_type(table: &Value, name: &str) -> Option<KeyType> {
     KeyType::from_name(definition.text("/AttributeType"))
 }
 
-/// A restore keeps the key and the indexes (RESTORED-SETTINGS-001, -002).
+/// Checks that the copy has the key schema and the indexes of the source (RESTORED-SETTINGS-001, -002).
 pub fn check_schema(source: &Value, copy: &Value) -> Check {
     let is_same = |left: &Value, right: &Value| {
         ["/IndexName", "/KeySchema", "/Projection/ProjectionType"]
@@ -100,18 +101,20 @@ impl Checksum {
     }
 }
 
-struct Index {
+/// An index's definition, and the content that it should have.
+struct ExpectedIndex {
     name: String,
-    /// Each key attribute with its type and its largest size. Items that predate the index may not fit, and are left out of it.
+    /// Each key attribute's name, type and maximum size in bytes. An item written before the index was created may violate
+    /// these, and is then not indexed.
     keys: Vec<(String, Option<KeyType>, usize)>,
-    /// `None` for all attributes.
+    /// The names of the projected attributes; `None` if all are projected.
     projected: Option<BTreeSet<String>>,
     expected: Checksum,
     /// The index key of one item that belongs in the index.
     sample_key: OnceLock<Map<String, Value>>,
 }
 
-impl Index {
+impl ExpectedIndex {
     fn key_of(&self, item: &JsonItem<'_>) -> Map<String, Value> {
         let attributes = self.keys.iter().filter_map(|(name, ..)| item.get(name));
         let members = Vec::from_iter(attributes.map(|attribute| attribute.text));
@@ -146,17 +149,17 @@ impl Index {
 }
 
 /// The expected content of each index, accumulated from the table's items.
-pub struct Indexes(Vec<Index>);
+pub struct ExpectedIndexes(Vec<ExpectedIndex>);
 
-impl Indexes {
+impl ExpectedIndexes {
     pub fn of(table: &Value, key: &KeyNames) -> Self {
         let index = |index: &Value| {
             let keys = index.list("/KeySchema").iter().map(|element| {
                 let name = element.text("/AttributeName");
                 let bytes_max = if element.text("/KeyType") == "HASH" {
-                    HASH_BYTES_MAX
+                    HASH_KEY_BYTES_MAX
                 } else {
-                    RANGE_BYTES_MAX
+                    RANGE_KEY_BYTES_MAX
                 };
                 (name.to_owned(), key_type(table, name), bytes_max)
             });
@@ -168,7 +171,7 @@ impl Indexes {
                 .chain(non_key_attributes(index));
             let projected = (index.text("/Projection/ProjectionType") != "ALL")
                 .then(|| names.map(str::to_owned).collect());
-            Index {
+            ExpectedIndex {
                 name: index.text("/IndexName").to_owned(),
                 keys,
                 projected,
@@ -182,10 +185,12 @@ impl Indexes {
     /// Adds an item of the table to the expected checksum of each index that should contain it.
     pub fn add(&self, item: &JsonItem<'_>) {
         for index in &self.0 {
-            let is_member = index.keys.iter().all(|(name, wanted, bytes_max)| {
+            let is_member = index.keys.iter().all(|(name, expected_type, bytes_max)| {
                 item.get(name)
                     .and_then(|it| it.key_shape)
-                    .is_some_and(|(kind, bytes)| Some(kind) == *wanted && bytes <= *bytes_max)
+                    .is_some_and(|(kind, bytes)| {
+                        Some(kind) == *expected_type && bytes <= *bytes_max
+                    })
             });
             if is_member {
                 index.sample_key.get_or_init(|| index.key_of(item));
@@ -202,7 +207,8 @@ impl Indexes {
         }
     }
 
-    /// Reads each index, after all items have been added.
+    /// Scans each index, compares it with its expected content, and adds a result to `checks`. Call this after all items have
+    /// been added.
     pub async fn check(
         &self,
         drill: &Drill,
@@ -223,7 +229,7 @@ impl Indexes {
                     .service
                     .wait(Duration::from_secs(pause_s))
                     .await?;
-                found = read(drill, table.clone(), name).await?;
+                found = scan_checksum(drill, table.clone(), name).await?;
                 is_queryable = found == expected && index.is_queryable(&drill.plan.service).await?;
                 if is_queryable {
                     break;
@@ -257,7 +263,7 @@ impl Indexes {
 }
 
 /// Scans an index and returns its item count and the sum of its items' digests.
-async fn read(
+async fn scan_checksum(
     drill: &Drill,
     mut scan: TableScan,
     index: &str,

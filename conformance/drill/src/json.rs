@@ -40,7 +40,7 @@ pub fn seconds(instant_us: i64) -> f64 {
     instant_us as f64 / 1e6
 }
 
-/// An object with one more member.
+/// Returns the JSON object with the member `name` set to `value`.
 pub fn with(mut object: Value, name: &str, value: impl Into<Value>) -> Value {
     if let Some(members) = object.as_object_mut() {
         members.insert(name.to_owned(), value.into());

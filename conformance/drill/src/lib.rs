@@ -1,15 +1,15 @@
 //! The restore drill: restores a table into a copy, measures the time, compares data and settings, and deletes the copy.
 //!
-//! [`Plan::new`] only reads. A [`Drill`] carries the plan out and gives a [`Report`]. [`sweep`] deletes what killed drills left.
+//! [`Plan::new`] only reads. A [`Drill`] carries the plan out and gives a [`Report`]. [`sweep`] cleans up after killed drills.
 //!
 //! A drill's requests go through `service`, which rejects every change to anything but the copy. `restore` makes the copy,
-//! `exports` exports the source table, and `data`, `indexes`, `lookups` and `settings` compare them.
+//! `exports` exports the source table, and `data`, `indexes`, `lookups` and `settings` check the copy.
 
 mod cleanup;
 mod cost;
-mod cuts;
 mod data;
 mod drill;
+mod export_periods;
 mod exports;
 mod heartbeat;
 mod indexes;

@@ -20,8 +20,9 @@ use crate::service::Service;
 const SAMPLE_ITEMS: usize = 50;
 const QUERY_ITEMS: usize = 25;
 
-/// The items whose attributes have the smallest sum of digests: an even sample that does not depend on the order of a Scan.
-pub struct Sample {
+/// A uniform sample of a table's items that does not depend on the order of a Scan. It keeps the items with the smallest sums
+/// of attribute digests.
+pub struct ItemSample {
     key: KeyNames,
     /// Each sampled item's key in DynamoDB JSON and its digest, by rank (the sum of its attributes' digests).
     items: Mutex<BTreeMap<u64, (String, Digest)>>,
@@ -29,7 +30,7 @@ pub struct Sample {
     rank_max: AtomicU64,
 }
 
-impl Sample {
+impl ItemSample {
     pub fn new(key: &KeyNames) -> Self {
         Self {
             key: key.clone(),
@@ -96,7 +97,7 @@ impl Sample {
         }))
     }
 
-    /// The items of a partition from a key on.
+    /// Queries the partition of `key`, and returns the first page of items, starting at that key.
     async fn query_from(&self, service: &Service, key: &Value) -> Result<Vec<Item>, CommandError> {
         let request = json!({
             "TableName": service.name,
@@ -107,11 +108,12 @@ impl Sample {
             "Limit": QUERY_ITEMS,
         });
         let page = service.call("Query", request).await?;
-        let item = |item: &Value| item_from_wire(serde_json::from_value(item.clone()).ok()?).ok();
+        let parse_item =
+            |item: &Value| item_from_wire(serde_json::from_value(item.clone()).ok()?).ok();
         Ok(page
             .list("/Items")
             .iter()
-            .map(|it| item(it).unwrap_or_default())
+            .map(|it| parse_item(it).unwrap_or_default())
             .collect())
     }
 }

@@ -1,13 +1,14 @@
-//! The name of a drill, also used for its restored table and its folder in S3: `lb-<run id>-drill-<nine random digits>`.
+//! The name of a restore drill, also used for its restored table and its S3 folder: `lb-<run id>-drill-<nine random digits>`.
 //!
-//! The clean-up of other commands, and of earlier releases, does not recognise this form and so spares a running drill.
+//! The clean-up code of other commands and of earlier releases does not recognise this form, and so never deletes the table
+//! of a running drill.
 
 use lookback_runner::aws::names::{Disposition, ResourceFilter};
 
 const INFIX: &str = "-drill-";
 
 /// Generates a unique name. The random digits separate drills that start in the same millisecond.
-pub fn fresh() -> String {
+pub fn generate() -> String {
     format!(
         "{}{INFIX}{:09}",
         lookback_runner::run::Options::new().prefix,
@@ -25,6 +26,8 @@ pub fn classify(filter: &ResourceFilter, name: &str) -> Disposition {
                 && run.matches('-').count() == 1
                 && name.starts_with(&filter.prefix) =>
         {
+            // The filter only knows names of the form `lb-<run id>-<number>`, so ask it about such a name of the same run.
+            // The prefix has already been checked.
             ResourceFilter {
                 prefix: String::new(),
                 ..filter.clone()
@@ -40,8 +43,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_generated_names_are_drills() {
-        let (name, filter) = (fresh(), ResourceFilter::of_run("lb"));
+    fn only_generated_names_are_classified_as_drills() {
+        let (name, filter) = (generate(), ResourceFilter::of_run("lb"));
         assert_eq!(classify(&filter, &name), Disposition::Wanted);
         assert_eq!(filter.classify(&name), Disposition::Foreign);
         for other in [

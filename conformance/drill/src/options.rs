@@ -1,4 +1,4 @@
-//! What a drill is asked to do.
+//! The options of a restore drill, which restores a table into a temporary copy and checks the copy.
 
 use std::num::NonZero;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use lookback_command::Shard;
 use lookback_verify_export::place::S3;
 use object_store::aws::AwsCredentialProvider;
 
-/// What is restored.
+/// The point in time or the backup to restore from.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Origin {
@@ -22,7 +22,7 @@ pub enum Origin {
     Backup(String),
 }
 
-/// Where exports go. Parsed from `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`.
+/// The S3 location that exports are written to. Parsed from `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Bucket {
@@ -30,7 +30,7 @@ pub struct Bucket {
     pub name: String,
     /// Empty, or a key prefix that ends with a slash.
     pub prefix: String,
-    /// Where its objects are read: `s3://NAME`, or a local folder that holds the bucket's objects.
+    /// Where the exported files are read from: `s3://NAME`, or a local folder that holds the bucket's objects.
     pub root: String,
 }
 
@@ -67,25 +67,25 @@ impl FromStr for Bucket {
 /// The options of a drill.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The source table. A backup names its own.
+    /// The source table. Optional when restoring a backup, which records its table.
     pub table: Option<String>,
-    /// What is restored.
+    /// The point in time or the backup to restore from.
     pub origin: Origin,
-    /// Compare with an export of the same instant, which is written here.
+    /// If set, the source table is exported to this bucket as of the restored instant, and the copy is compared with that.
     pub bucket: Option<Bucket>,
     /// Without a bucket: compare with the export at this location instead of the live table.
     pub export: Option<String>,
-    /// How exports are read.
+    /// The S3 settings for reading exports.
     pub s3: S3,
     /// Renewable credentials for reading exports.
     pub s3_credentials: Option<AwsCredentialProvider>,
-    /// The read units per second on the live table; by default 500, or a quarter of its capacity if that is less.
+    /// The limit on read units per second for the live table; by default 500, or a quarter of its capacity if that is less.
     pub read_units_per_s: Option<NonZero<u32>>,
-    /// The segments of a parallel Scan.
+    /// The number of segments of a parallel Scan.
     pub segments: NonZero<u32>,
     /// The shard of the key space that is compared.
     pub shard: Shard,
-    /// The drill fails if the table and its indexes take longer.
+    /// The drill fails if restoring the table and its indexes takes longer than this.
     pub restore_time_max: Option<Duration>,
     /// How long to wait for a restore, an export or a deletion.
     pub wait_max: Duration,

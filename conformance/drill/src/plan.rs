@@ -23,12 +23,13 @@ const PROVISIONED_SCAN_S_MAX: u64 = 600;
 
 /// The point-in-time recovery window, in microseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Window {
+pub(crate) struct RecoveryWindow {
     pub earliest_us: i64,
     pub latest_us: i64,
 }
 
-impl Window {
+impl RecoveryWindow {
+    /// Reads a table's window. `None` if point-in-time recovery is off.
     pub async fn of(service: &Service, table: &str) -> Result<Option<Self>, CommandError> {
         let response = service
             .call("DescribeContinuousBackups", json!({ "TableName": table }))
@@ -47,27 +48,30 @@ impl Window {
 
 /// What the copy is compared with.
 pub(crate) enum Reference {
+    /// An export of the restored instant, which the drill writes to this bucket.
     NewExport(Bucket),
+    /// The existing export at this location.
     GivenExport(String),
     /// The live table, read at this many read units per second.
     Live(NonZero<u32>),
+    /// No comparison is possible: the source table is gone and no export was given.
     Nothing,
 }
 
-/// A drill that has not changed anything yet.
+/// What a restore drill will restore and compare. Creating a plan changes nothing on the service.
 pub struct Plan {
     pub(crate) service: Service,
     pub(crate) options: Options,
     pub(crate) table: String,
     /// The description of the source table, unless it has been deleted.
     pub(crate) live: Option<Value>,
-    /// What the copy inherits: the live description, or the one that the backup recorded.
+    /// The table description that the copy is restored with: that of the live table, or the one that the backup recorded.
     pub(crate) source_description: Value,
     /// The instant to restore, in microseconds since the Unix epoch.
     pub(crate) instant_us: i64,
     /// The source table's point-in-time recovery window, if recovery is enabled.
-    pub(crate) window: Option<Window>,
-    /// When the window was read, in seconds since the Unix epoch.
+    pub(crate) window: Option<RecoveryWindow>,
+    /// The service's time when the plan was made, in seconds since the Unix epoch.
     pub(crate) planned_s: f64,
     pub(crate) reference: Reference,
 }
@@ -80,11 +84,13 @@ impl Plan {
     pub async fn new(target: Arc<dyn Target>, options: Options) -> Result<Self, CommandError> {
         let service = Service {
             target,
-            name: names::fresh(),
+            name: names::generate(),
             wait_max: options.wait_max,
         };
         let backup = match &options.origin {
-            Origin::Backup(arn) => Some(backup(&service, arn, options.table.as_deref()).await?),
+            Origin::Backup(arn) => {
+                Some(describe_backup(&service, arn, options.table.as_deref()).await?)
+            }
             _ => None,
         };
         let table_name = backup
@@ -110,14 +116,17 @@ impl Plan {
             .to_owned();
         let window = match &live {
             Some(_) if backup.is_some() && options.bucket.is_none() => {
-                Window::of(&service, &table).await.unwrap_or(None)
+                RecoveryWindow::of(&service, &table).await.unwrap_or(None)
             }
-            Some(_) => Window::of(&service, &table).await?,
+            Some(_) => RecoveryWindow::of(&service, &table).await?,
             None => None,
         };
         let (source_description, instant_us) = match (backup, &live) {
             (Some(backup), _) => backup,
-            (None, Some(live)) => (live.clone(), instant_us(&table, window, &options.origin)?),
+            (None, Some(live)) => (
+                live.clone(),
+                choose_instant_us(&table, window, &options.origin)?,
+            ),
             (None, None) => {
                 let region = &service.target.describe().identities.region;
                 return Err(CommandError(format!(
@@ -131,7 +140,7 @@ impl Plan {
             (None, None, Some(live)) => Reference::Live(
                 options
                     .read_units_per_s
-                    .unwrap_or_else(|| default_rate(live)),
+                    .unwrap_or_else(|| default_read_rate(live)),
             ),
             (None, None, None) => Reference::Nothing,
         };
@@ -150,7 +159,7 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Finds mistakes before a restore has been paid for.
+    /// Checks that the temporary folder and the bucket or export are usable, before a restore has been paid for.
     async fn check_reference(&self) -> Result<(), CommandError> {
         if let Some(folder) = self
             .options
@@ -222,10 +231,15 @@ impl Plan {
 
     /// The estimated cost on AWS.
     pub fn cost(&self) -> Dollars {
-        Dollars(cost::items(self).iter().map(|(_, amount)| amount).sum())
+        Dollars(
+            cost::line_items(self)
+                .iter()
+                .map(|(_, amount)| amount)
+                .sum(),
+        )
     }
 
-    /// The plan for the terminal.
+    /// The plan as text for the terminal.
     pub fn text(&self) -> String {
         let (items, bytes) = (
             self.source_description.count("/ItemCount"),
@@ -258,7 +272,7 @@ impl Plan {
                     .to_owned()
             }
         };
-        let costs: Vec<String> = cost::items(self)
+        let costs: Vec<String> = cost::line_items(self)
             .iter()
             .map(|(label, amount)| format!("{label} {}", Dollars(*amount)))
             .collect();
@@ -298,7 +312,7 @@ impl Plan {
 }
 
 /// What a backup recorded of its table, in the shape of a table's description, and the backup's instant.
-async fn backup(
+async fn describe_backup(
     service: &Service,
     arn: &str,
     table: Option<&str>,
@@ -347,8 +361,13 @@ async fn backup(
     ))
 }
 
-fn instant_us(table: &str, window: Option<Window>, origin: &Origin) -> Result<i64, CommandError> {
-    let Window { earliest_us, latest_us } = window.ok_or_else(|| CommandError(format!(
+/// The instant for a point-in-time restore: the requested one if the recovery window contains it, or by default the latest.
+fn choose_instant_us(
+    table: &str,
+    window: Option<RecoveryWindow>,
+    origin: &Origin,
+) -> Result<i64, CommandError> {
+    let RecoveryWindow { earliest_us, latest_us } = window.ok_or_else(|| CommandError(format!(
         "point-in-time recovery is off for {table}; give --backup ARN, or turn it on: aws dynamodb update-continuous-backups \
          --table-name {table} --point-in-time-recovery-specification PointInTimeRecoveryEnabled=true"
     )))?;
@@ -361,13 +380,13 @@ fn instant_us(table: &str, window: Option<Window>, origin: &Origin) -> Result<i6
             ManifestTime(earliest_us),
             ManifestTime(latest_us)
         ))),
-        // A whole second means the same to a restore and to an export, however they round.
+        // Round down to a whole second, so that the restore and the export use the same instant however they round times.
         _ => Ok((latest_us - latest_us % SECOND_US).max(earliest_us)),
     }
 }
 
 /// The default read units per second on the live table: at most a quarter of its capacity.
-fn default_rate(live: &Value) -> NonZero<u32> {
+fn default_read_rate(live: &Value) -> NonZero<u32> {
     let limits = [
         "/ProvisionedThroughput/ReadCapacityUnits",
         "/OnDemandThroughput/MaxReadRequestUnits",

@@ -22,9 +22,9 @@ pub(crate) use text::{counted, duration, row};
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Status {
-    /// Proved.
+    /// The restore was shown to be right.
     Passed,
-    /// Neither proved nor disproved.
+    /// Inconclusive: the restore was shown neither to be right nor to be wrong.
     Unproved,
     /// The drill could not finish.
     Error,
@@ -57,7 +57,7 @@ impl Status {
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Check {
-    /// `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, or `drill` for an early end.
+    /// The check's name: `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, or `drill` if the drill was aborted.
     pub name: String,
     /// Its result.
     pub status: Status,
@@ -80,15 +80,15 @@ impl Check {
 #[derive(Clone, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct Times {
-    /// From the request until the copy was seen ACTIVE.
+    /// From the restore request until the copy was seen ACTIVE.
     pub active_s: Option<f64>,
-    /// From the request until its indexes were ready too.
+    /// From the restore request until the copy's indexes were ready too.
     pub indexes_ready_s: Option<f64>,
     /// The age of the newest restorable instant when the drill began. `None` without point-in-time recovery.
     pub latest_restorable_age_s: Option<f64>,
     /// The age of the restored instant when the drill began.
     pub restored_age_s: f64,
-    /// Reading and comparing both sides, in real time.
+    /// The wall-clock time taken to read and compare the items.
     pub comparison_s: Option<f64>,
 }
 
@@ -102,7 +102,7 @@ pub struct Data {
     pub items: u64,
     /// The number of differences of each kind.
     pub difference_counts: BTreeMap<DifferenceKind, u64>,
-    /// The *band*: the time window in which the restore may have read each item. `None` unless differences were classified.
+    /// The time window in which the restore may have read each item. `None` unless differences were classified.
     pub band: Option<[ManifestTime; 2]>,
     /// Keys whose restored state is wrong.
     pub violations: u64,
@@ -110,9 +110,10 @@ pub struct Data {
     pub within_band: u64,
     /// Keys for which the exports do not show whether the restored state is right.
     pub undecided: u64,
-    /// Keys that differ from the live table.
+    /// Keys that differ from the live table, which may have been written since the restored instant.
     pub drifted: u64,
-    /// Sample differences of the worst class. Keys and values are omitted unless they were requested.
+    /// Sample differences: violations if there are any, else undecided or drifted keys. Keys and values are omitted unless
+    /// they were requested.
     pub examples: Vec<Difference>,
     /// Whether the copy was compared with the live table, which says nothing about the restored instant.
     #[serde(skip)]
@@ -146,16 +147,16 @@ pub struct Setting {
 pub enum SettingState {
     /// The copy has the source's setting.
     Same,
-    /// The restore did not carry it over.
+    /// The restore did not preserve the setting.
     Differs {
-        /// The source's value; null if it is off.
+        /// The source's value; null if the setting is off.
         source: Value,
         /// The copy's value.
         copy: Value,
-        /// Shell commands that put it back, on the table that the variables TABLE and TABLE_ARN name.
+        /// Shell commands that reapply the setting, on the table that the variables TABLE and TABLE_ARN name.
         commands: Vec<String>,
     },
-    /// It could not be read.
+    /// The setting could not be read or compared.
     NotCompared {
         /// Why not.
         reason: String,
@@ -188,7 +189,7 @@ pub struct Report {
     pub data: Option<Data>,
     /// The settings. They do not affect the verdict, since DynamoDB documents that a restore drops them.
     pub settings: Vec<Setting>,
-    /// What this drill does not show.
+    /// The limitations of this drill: what it cannot prove, one sentence each.
     pub not_proved: Vec<String>,
     /// What the drill created and did not delete.
     pub left: Vec<String>,

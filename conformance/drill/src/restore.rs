@@ -26,10 +26,11 @@ pub async fn start(drill: &Drill) -> Result<f64, CommandError> {
     }
     let started_s = plan.service.now().await?;
     let answer = drill
-        .create(operation, with(request, "TargetTableName", plan.name()))
+        .create_resource(operation, with(request, "TargetTableName", plan.name()))
         .await?;
     if !answer.is_ok() {
-        // The name is unique, so a table that has it comes from an earlier try whose response was lost.
+        // The copy's name is unique. If the table exists despite the error, an earlier attempt succeeded and its response was
+        // lost.
         plan.service.wait(crate::cleanup::VISIBILITY_DELAY).await?;
         if plan.service.table(plan.name()).await?.is_none() {
             success(operation, answer)?;
@@ -50,7 +51,7 @@ pub fn is_building(table: &Value) -> bool {
             .any(is_index_building)
 }
 
-/// Waits for the copy and its indexes, and returns its description.
+/// Waits until the copy and its indexes are ready, adds the timings to `report`, and returns the copy's description.
 pub async fn wait(
     drill: &Drill,
     started_s: f64,

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::json::{Pointers, with};
 
-/// Polls pause for this share of the time waited so far, which bounds the error of a measured duration.
+/// The pause between polls, as a fraction of the time waited so far. This bounds the relative error of a measured duration.
 const PAUSE_FRACTION: f64 = 0.05;
 const PAUSE_S_MIN: f64 = 0.5;
 const PAUSE_S_MAX: f64 = 10.0;
@@ -21,11 +21,13 @@ const FAST_FORWARD_S_MAX: f64 = 1_900.0;
 /// How many polls in a row may fail.
 const POLL_FAILURES_MAX: u32 = 3;
 
+/// A client for one drill. It refuses to send any request that would change something that the drill did not create.
 #[derive(Clone)]
 pub struct Service {
     pub target: Arc<dyn Target>,
     /// The name of the drill and of its copy.
     pub name: String,
+    /// The timeout of [`Self::poll`].
     pub wait_max: Duration,
 }
 
@@ -45,7 +47,7 @@ fn is_allowed(name: &str, operation: &str, body: &Value) -> bool {
     !name.is_empty() && body.text(resource_pointer).rsplit('/').next() == Some(name)
 }
 
-/// The body of a successful response.
+/// Returns the body of a successful response, and turns any other response into an error.
 pub fn success(operation: &str, answer: Answer) -> Result<Value, CommandError> {
     match answer.json {
         Some(body) if answer.raw.status == 200 => Ok(body),
@@ -60,6 +62,7 @@ pub fn success(operation: &str, answer: Answer) -> Result<Value, CommandError> {
 }
 
 impl Service {
+    /// Sends a request if it is allowed, and returns the response, even an error response.
     pub async fn send(&self, operation: &str, body: &Value) -> Result<Answer, CommandError> {
         if !is_allowed(&self.name, operation, body) {
             return Err(CommandError(format!(
@@ -71,6 +74,7 @@ impl Service {
             .map(Answer::new)
     }
 
+    /// Like [`Self::send`], but returns the body, and fails on an error response.
     pub async fn call(&self, operation: &str, body: Value) -> Result<Value, CommandError> {
         success(operation, self.send(operation, &body).await?)
     }
@@ -100,14 +104,15 @@ impl Service {
         Ok(found.map(|found| found.at("/Table").clone()))
     }
 
-    /// Concatenates the arrays at the JSON pointer `elements` of all pages. `None` if the service lacks the operation.
+    /// Reads all pages of a listing, and concatenates the arrays at the JSON pointer `elements`. `None` if the service does not
+    /// implement the operation.
     pub async fn list(
         &self,
         operation: &str,
         mut body: Value,
         elements: &str,
     ) -> Result<Option<Vec<Value>>, CommandError> {
-        let (cursor, start) = match operation {
+        let (cursor_pointer, cursor_parameter) = match operation {
             "ListTables" => ("/LastEvaluatedTableName", "ExclusiveStartTableName"),
             _ => ("/NextToken", "NextToken"),
         };
@@ -119,16 +124,19 @@ impl Service {
             }
             let page = success(operation, answer)?;
             all.extend_from_slice(page.list(elements));
-            if page.at(cursor).is_null() || page.at(cursor) == "" {
+            if page.at(cursor_pointer).is_null() || page.at(cursor_pointer) == "" {
                 return Ok(Some(all));
             }
             cursors
-                .advance_within_limits(page.at(cursor), all.len())
-                .map_err(|endless| CommandError(format!("{operation} returns {endless}")))?;
-            body = with(body, start, page.at(cursor).clone());
+                .advance_within_limits(page.at(cursor_pointer), all.len())
+                .map_err(|pagination_error| {
+                    CommandError(format!("{operation} returns {pagination_error}"))
+                })?;
+            body = with(body, cursor_parameter, page.at(cursor_pointer).clone());
         }
     }
 
+    /// The tags of the table with this description. `None` if the service does not implement ListTagsOfResource.
     pub async fn tags(&self, table: &Value) -> Result<Option<Vec<Value>>, CommandError> {
         self.list(
             "ListTagsOfResource",
@@ -152,6 +160,7 @@ impl Service {
             .map_err(|error| CommandError(error.to_string()))
     }
 
+    /// Lets time pass for the service: advances an emulator's virtual clock, and otherwise sleeps.
     pub async fn wait(&self, time: Duration) -> Result<(), CommandError> {
         self.target
             .wait(time)

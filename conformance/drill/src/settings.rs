@@ -15,13 +15,19 @@ enum Kind {
     TimeToLive,
     Tags,
     Stream,
+    /// Point-in-time recovery.
     Recovery,
     DeletionProtection,
+    /// The resource-based policy.
     Policy,
+    /// Kinesis streaming destinations.
     Destinations,
+    /// Contributor Insights.
     Insights,
+    /// The table class.
     Class,
     Encryption,
+    /// The billing mode and the provisioned capacity.
     Capacity,
     OnDemandLimits,
     WarmThroughput,
@@ -49,10 +55,11 @@ const KINDS: [(Kind, &str); 15] = [
     (Kind::Policy, "resource policy"),
 ];
 
+/// Compares each setting of the source table with that of the copy, whose table description is `copy`.
 pub async fn compare(plan: &Plan, copy: &Value) -> Vec<Setting> {
     let mut settings = Vec::new();
     for (kind, name) in KINDS {
-        let state = state(plan, kind, copy)
+        let state = compare_setting(plan, kind, copy)
             .await
             .unwrap_or_else(|reason| SettingState::NotCompared { reason });
         settings.push(Setting {
@@ -63,7 +70,12 @@ pub async fn compare(plan: &Plan, copy: &Value) -> Vec<Setting> {
     settings
 }
 
-async fn state(plan: &Plan, kind: Kind, table: &Value) -> Result<SettingState, String> {
+/// Compares one setting. The error is the reason why it could not be compared.
+async fn compare_setting(
+    plan: &Plan,
+    kind: Kind,
+    copy_table: &Value,
+) -> Result<SettingState, String> {
     if plan.overrides_billing() && matches!(kind, Kind::Capacity | Kind::WarmThroughput) {
         return Err("the drill restored the copy as an on-demand table".to_owned());
     }
@@ -74,26 +86,26 @@ async fn state(plan: &Plan, kind: Kind, table: &Value) -> Result<SettingState, S
         None => values::from_backup_description(kind, &plan.source_description)
             .ok_or("the table no longer exists, and a backup does not record this")?,
     };
-    let copy = values::read(&plan.service, kind, table)
+    let copy = values::read(&plan.service, kind, copy_table)
         .await
         .map_err(|error| error.0)?;
-    // Warm throughput cannot be lowered, and more of it is no loss.
-    let is_warm_enough = kind == Kind::WarmThroughput
+    // Warm throughput cannot be lowered, so a higher value on the copy counts as the same.
+    let has_enough_warm_throughput = kind == Kind::WarmThroughput
         && ["/ReadUnitsPerSecond", "/WriteUnitsPerSecond"]
             .iter()
             .all(|rate| copy.count(rate) >= source.count(rate));
-    if source == copy || is_warm_enough {
+    if source == copy || has_enough_warm_throughput {
         return Ok(SettingState::Same);
     }
-    let change = commands::Change {
+    let difference = commands::SettingDifference {
         region: &plan.service.target.describe().identities.region,
         source_table: plan.live.as_ref().unwrap_or(&plan.source_description),
-        copy_table: table,
-        wanted: &source,
-        found: &copy,
+        copy_table,
+        source_value: &source,
+        copy_value: &copy,
     };
     Ok(SettingState::Differs {
-        commands: change.commands(kind),
+        commands: difference.commands(kind),
         source,
         copy,
     })

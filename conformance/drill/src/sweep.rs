@@ -1,4 +1,4 @@
-//! Deletes the restored tables (copies) and exported files that killed restore drills have left, and spares running drills.
+//! Deletes the restored tables (copies) and exported files left behind by killed restore drills. Running drills are skipped.
 //!
 //! Copies are found by ListTables and exported files by ListExports, so no state of the drill is needed.
 
@@ -18,14 +18,14 @@ use crate::json::Pointers;
 use crate::service::Service;
 use crate::{heartbeat, names, restore};
 
-/// The options of a sweep for drills.
+/// The options for cleaning up after killed drills.
 #[derive(Clone, Debug)]
 pub struct Sweep {
     /// Which drills to consider, by name and age.
     pub filter: ResourceFilter,
     /// Only report what would be deleted.
     pub is_dry_run: bool,
-    /// How long to wait for what cannot be deleted yet.
+    /// How long to wait for a restore, an export or a deletion to finish.
     pub wait_max: Duration,
     /// How long a drill's heartbeat tag must stay unchanged before the drill counts as killed.
     pub watch: Duration,
@@ -43,7 +43,7 @@ impl Default for Sweep {
 }
 
 impl Sweep {
-    /// Adds to `report`, and passes a line about each decision to `on_progress`.
+    /// Finds and deletes the leftovers, records the results in `report`, and passes a line about each decision to `on_progress`.
     ///
     /// # Errors
     /// The tables cannot be listed.
@@ -59,7 +59,8 @@ impl Sweep {
             wait_max: self.wait_max,
         };
         let mut drills = BTreeMap::new();
-        // A copy is created before the exports, so in this order a running drill's exports are never seen without it.
+        // List exports before tables. A drill creates its copy first, so whenever a running drill's exports are found, its copy,
+        // which carries the heartbeat, is found too.
         if let Err(error) = self.find_exports(&reader, &mut drills).await {
             report
                 .unseen
@@ -123,8 +124,8 @@ impl Sweep {
         reader: &Service,
         drills: &mut BTreeMap<String, Resources>,
     ) -> Result<(), CommandError> {
-        let mut unreadable = 0;
-        let mut is_empty = BTreeMap::new();
+        let mut unreadable_count = 0;
+        let mut is_empty_by_folder = BTreeMap::new();
         for summary in reader
             .list("ListExports", json!({}), "/ExportSummaries")
             .await?
@@ -149,7 +150,7 @@ impl Sweep {
                 .ok()
                 .and_then(|answer| answer.at("/ExportDescription"))
             else {
-                unreadable += 1;
+                unreadable_count += 1;
                 continue;
             };
             let name = export
@@ -161,8 +162,8 @@ impl Sweep {
                 continue;
             }
             let folder = Folder::of(export);
-            if !is_empty.contains_key(&folder) {
-                is_empty.insert(
+            if !is_empty_by_folder.contains_key(&folder) {
+                is_empty_by_folder.insert(
                     folder.clone(),
                     folder
                         .objects(reader)
@@ -171,17 +172,17 @@ impl Sweep {
                 );
             }
             if export.text("/ExportStatus") == "IN_PROGRESS"
-                || is_empty.get(&folder) == Some(&false)
+                || is_empty_by_folder.get(&folder) == Some(&false)
             {
                 let resources = drills.entry(name.to_owned()).or_default();
                 resources.folders.insert(folder);
                 resources.exports.push(arn.to_owned());
             }
         }
-        match unreadable {
+        match unreadable_count {
             0 => Ok(()),
             _ => Err(CommandError(format!(
-                "{unreadable} exports cannot be described"
+                "{unreadable_count} exports cannot be described"
             ))),
         }
     }
@@ -206,7 +207,7 @@ impl Sweep {
         };
         // A table that is being restored can be neither tagged nor deleted.
         if restore::is_building(&copy) {
-            // A restore can take hours, so only a sweep for this very drill waits in real time.
+            // A restore can take hours, so wait in real time only if the filter names exactly this drill.
             if self.is_dry_run
                 || (self.filter.prefix != *name && !service.target.describe().movable_clock)
             {

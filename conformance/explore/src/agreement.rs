@@ -1,5 +1,5 @@
 //! Finds responses on which several services agree with each other but not with the reference model. These are the most
-//! likely defects of the model.
+//! likely defects of the model. The services (targets) must have run the same random request sequences (programs).
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,17 +10,17 @@ use super::difference::Cause;
 use super::known::{Class, KnownCauses, Matchers};
 use super::report::{Report, truncate};
 
-/// How many targets have to agree, if that many are compared.
+/// The minimum number of targets that must agree, provided that at least that many are compared.
 pub const SIDES: usize = 3;
 
-/// One answer that several targets give to the same request of the same program, and the model does not.
+/// A response that several targets give to the same request of the same program, and that differs from the model's.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Agreement {
-    /// The difference, with their common answer.
+    /// How the targets' common response differs from the model's.
     pub cause: Cause,
-    /// For each of those targets, by name, the distinct classifications of the difference; `None` is unclassified.
+    /// For each agreeing target, by name, the distinct classifications of the difference; `None` is unclassified.
     pub sides: BTreeMap<String, Vec<Option<Class>>>,
-    /// The requests on which they agree, in program order.
+    /// The requests on which the targets agree, in program order.
     pub requests: Vec<Example>,
 }
 
@@ -55,7 +55,9 @@ pub fn agreements(
         ));
     }
     let no_causes = KnownCauses::default();
-    let mut found: BTreeMap<Cause, BTreeMap<(u64, String), Respondents>> = BTreeMap::new();
+    // For each class of difference: the targets that showed it, by program number and request.
+    let mut requests_by_cause: BTreeMap<Cause, BTreeMap<(u64, String), Respondents>> =
+        BTreeMap::new();
     for mut report in reports {
         let target_causes = known.iter().find(|known| known.target == report.target);
         let target_causes = target_causes.unwrap_or(&no_causes);
@@ -65,7 +67,7 @@ pub fn agreements(
                 .judged
                 .and_then(|index| target_causes.causes.get(index));
             let class = classification.map(|classification| classification.class);
-            let requests = found.entry(cause_report.cause).or_default();
+            let requests = requests_by_cause.entry(cause_report.cause).or_default();
             for example in cause_report.examples {
                 let respondents = requests.entry((example.program, example.request));
                 respondents
@@ -74,14 +76,14 @@ pub fn agreements(
             }
         }
     }
-    let agreed = found
+    let agreed = requests_by_cause
         .into_iter()
         .map(|(cause, requests)| agreement_for_cause(cause, requests, targets_min));
-    let mut found: Vec<Agreement> = agreed
+    let mut agreements: Vec<Agreement> = agreed
         .filter(|agreement| !agreement.requests.is_empty())
         .collect();
-    found.sort_by_key(|agreement| (agreement.is_decided(), Reverse(agreement.requests.len())));
-    Ok(found)
+    agreements.sort_by_key(|agreement| (agreement.is_decided(), Reverse(agreement.requests.len())));
+    Ok(agreements)
 }
 
 fn agreement_for_cause(
@@ -162,7 +164,7 @@ mod tests {
     use crate::known::Classification;
     use crate::report::CauseReport;
 
-    /// A report in which each answer occurs in programs 1 to the given number.
+    /// A report with a differing error message for each `(message, count)`, which occurs in programs 1 to `count`.
     fn report(target: &str, answers: &[(&str, u64)]) -> Report {
         let cause_report = |(found, count): &(&str, u64)| CauseReport {
             cause: Cause {

@@ -1,7 +1,7 @@
-//! Converts a shrunk program of item operations into a test case that asserts the model's response.
+//! Converts a shrunk random sequence of item operations (a program) into a test case that asserts the model's response.
 //!
-//! Documented requirements (clauses) determine the returned items and the outcome of a condition. For other differences, the
-//! case only records the response, because the model may be the one that is wrong.
+//! This is done only for differences in the returned items or in the outcome of a condition, which documented requirements
+//! determine. For other differences the model may be the one that is wrong, so [`case_file`] only records the response.
 
 use std::sync::Arc;
 
@@ -21,7 +21,8 @@ use crate::side::{Outcome, Side};
 
 const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 
-/// The text of a case that passes on the model and fails on the target. `None` if no clause supports the assertion.
+/// The text of a case that passes on the model and fails on the target. `None` if no documented requirement supports the
+/// assertion, or if running the case does not give those two results.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
     let cause = &shrunk.difference.cause;
     let differs_in_condition_check = matches!(cause.kind, Kind::Accepted | Kind::Refused)
@@ -40,12 +41,12 @@ pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Opti
     };
     let asserted_step_count = reads.len().max(1);
     steps.extend(reads);
-    let model = || -> Arc<dyn Target> { Arc::new(Model::new(Default::default())) };
-    let mut side = Side::new(model(), "model");
-    side.prepare(&shrunk.program).await;
+    let new_model = || -> Arc<dyn Target> { Arc::new(Model::new(Default::default())) };
+    let mut model_side = Side::new(new_model(), "model");
+    model_side.prepare(&shrunk.program).await;
     let mut outcomes = Vec::new();
     for step in &shrunk.program.steps {
-        outcomes.push(side.call(step).await);
+        outcomes.push(model_side.call(step).await);
     }
     let mut case: Value =
         serde_json::from_str(&case_file::text(&shrunk, "The service", command)).ok()?;
@@ -76,7 +77,10 @@ pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Opti
     }
     let text = serde_json::to_string_pretty(&case).ok()? + "\n";
     let case = load::parse("traces/found", "found.json", &text).ok()?;
-    for (target, verdict) in [(model(), Verdict::Pass), ((pair.target)(), Verdict::Fail)] {
+    for (target, verdict) in [
+        (new_model(), Verdict::Pass),
+        ((pair.target)(), Verdict::Fail),
+    ] {
         run_case(&*target, &case, 0, &Options::new())
             .await
             .ok()
@@ -100,7 +104,7 @@ fn expectation(cause: &Cause, outcome: &Outcome, is_paged: bool) -> Option<Value
     }
     if let Some(items) = body.get("Items").and_then(Value::as_array) {
         let items: Value = items.iter().map(|item| json!({ "$item": item })).collect();
-        // Only a Query that was read in one piece has a promised order.
+        // The order is asserted only for a Query that was read in a single call.
         let items = if cause.operation == "Query" && !is_paged {
             items
         } else {

@@ -29,12 +29,12 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(500);
 /// Creates the target that one program runs on: a fresh model, or an endpoint that all programs share.
 pub type TargetFactory = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;
 
-/// Two services and how they are compared.
+/// The service under test, the reference service, and the settings for comparing them.
 #[derive(Clone)]
 pub struct Pair {
-    /// The explored service.
+    /// The service under test.
     pub target: TargetFactory,
-    /// The service that it is compared with.
+    /// The reference service, usually the model.
     pub reference: TargetFactory,
     /// Error messages that count as equal although their wording differs.
     pub permitted: Arc<EquivalentMessages>,
@@ -59,7 +59,7 @@ impl Pair {
         program_result
     }
 
-    /// Whether the target answers again, within some seconds.
+    /// Polls an unreachable target, and returns whether it answered before the attempts ran out.
     async fn reconnects(&self) -> bool {
         let target = (self.target)();
         let probe = Request::of("ListTables", &json!({ "Limit": 1 }));
@@ -107,7 +107,7 @@ pub struct CampaignControl {
 pub struct Occurrences {
     /// The first difference.
     pub first: Difference,
-    /// Every request that showed it and the number of its program, in order.
+    /// Every request with such a difference, with the number of its program, in order.
     pub examples: Vec<Example>,
 }
 
@@ -131,7 +131,7 @@ pub struct CampaignResult {
     pub different: u64,
     /// The operations and parameters that were used.
     pub coverage: Coverage,
-    /// The differences, by the index of their classification and by cause.
+    /// The differences, grouped by cause and by the index of the known classification that matches (`None` for new ones).
     pub causes: BTreeMap<(Option<usize>, Cause), Occurrences>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
@@ -141,7 +141,7 @@ pub struct CampaignResult {
     pub deaths: u64,
     /// Why the run ended early, usually because the target became unreachable.
     pub lost: Option<String>,
-    /// Whether it was interrupted.
+    /// Whether the run was interrupted.
     pub interrupted: bool,
 }
 
@@ -169,7 +169,7 @@ pub async fn explore_shard(
             });
             async move { (number, run.await) }
         })
-        // In the order of their numbers, so that the first difference is the first one in every run.
+        // Results arrive in program order, so that every run with this seed reports the same first difference.
         .buffered(plan.jobs.max(1));
     while result.steps < shard.share(plan.steps) {
         let (number, program_result) = match programs.next().await {

@@ -1,4 +1,5 @@
-//! Converts a random program of item operations into a case (docs/cases.md) that records responses without asserting them.
+//! Converts a random sequence of item operations (a program) into a test case file (docs/cases.md) that records responses
+//! without asserting them.
 
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
@@ -30,12 +31,13 @@ pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
     let mut case = json!({
         "$schema": "../case.schema.json",
         "title": format!("{} of a program found by exploration", cause.operation),
-        "clauses": [clause(&cause.operation)],
+        "clauses": [requirement_id(&cause.operation)],
         "unspecified": "found by exploration and not judged yet",
         "why": format!("{target} answers {}; expected was {}. Found by: {command}", difference.found, difference.expected),
         "steps": steps,
     });
     if difference.step >= table_count {
+        // A program has at most two tables, which its requests call `${t}` and `${u}`.
         let specs: Map<String, Value> = shrunk
             .program
             .tables
@@ -94,6 +96,7 @@ fn table_spec(table: &Value) -> Value {
             .and_then(|key| key.get("AttributeName")?.as_str())
             .map(name_with_type)
     };
+    // `settle: false` skips the wait until backups of the new table can be taken.
     let mut table_spec = json!({ "settle": false, "with": other_parameters });
     for (index, name) in ["hash", "range"].into_iter().enumerate() {
         if let Some(key) = key(index) {
@@ -113,7 +116,7 @@ fn with_case_prefix(table: &Value) -> Value {
 }
 
 /// The id of the requirement that covers an operation in general.
-fn clause(operation: &str) -> &'static str {
+fn requirement_id(operation: &str) -> &'static str {
     match operation {
         "PutItem" => "ITEM-003",
         "GetItem" => "ITEM-011",

@@ -1,4 +1,4 @@
-//! Counts the operations, parameters and errors that random programs of item operations exercise.
+//! Counts the operations, parameters and errors that random sequences of item operations (programs) exercise.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,9 +37,9 @@ pub const OPERATIONS: [&str; 21] = [
     "UpdateTimeToLive",
 ];
 
-/// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings, and a
-/// table cannot have enough tags for a second page.
-const EXCLUDED: [&str; 15] = [
+/// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings, and
+/// `NextToken` is never needed, because a table cannot have enough tags for a second page.
+const EXCLUDED_PARAMETERS: [&str; 15] = [
     "DisassociationProtectionEnabled",
     "GlobalTableSettingsReplicationMode",
     "GlobalTableSourceArn",
@@ -67,7 +67,7 @@ pub const STEPS_JUDGED_MIN: u64 = 10_000;
 pub struct CallCounts {
     /// Calls that were made.
     pub sent: u64,
-    /// Calls that the reference side accepted.
+    /// Calls that the reference service accepted.
     pub accepted: u64,
 }
 
@@ -76,7 +76,7 @@ pub struct CallCounts {
 pub struct Coverage {
     /// By operation.
     pub operations: BTreeMap<String, CallCounts>,
-    /// By operation and parameter, `PutItem.Item`.
+    /// By operation and parameter, such as `PutItem.Item`.
     pub parameters: BTreeMap<String, CallCounts>,
     /// By operation and error, such as `PutItem ValidationException`.
     pub errors: BTreeMap<String, u64>,
@@ -154,7 +154,7 @@ impl Coverage {
             ));
         }
         for operation in OPERATIONS.iter().filter(|name| !missing.contains(**name)) {
-            for name in parameters(operation) {
+            for name in parameters_to_cover(operation) {
                 let counts = self.parameters.get(&name).copied().unwrap_or_default();
                 if counts.sent == 0 {
                     gaps.push(format!("{name} never occurs"));
@@ -170,18 +170,18 @@ impl Coverage {
     }
 }
 
-/// The parameters of an operation that a run must reach.
-fn parameters(operation: &str) -> Vec<String> {
+/// The parameters of an operation that a run must cover, such as `PutItem.Item`.
+fn parameters_to_cover(operation: &str) -> Vec<String> {
     let Some(definition) = api().ok().and_then(|api| api.operations.get(operation)) else {
         return Vec::new();
     };
     let Kind::Structure(members) = &definition.input.kind else {
         return Vec::new();
     };
-    let wanted = members
+    let included = members
         .iter()
-        .filter(|member| !EXCLUDED.contains(&member.name.as_str()));
-    wanted
+        .filter(|member| !EXCLUDED_PARAMETERS.contains(&member.name.as_str()));
+    included
         .map(|member| format!("{operation}.{}", member.name))
         .collect()
 }

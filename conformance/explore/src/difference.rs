@@ -15,15 +15,15 @@ use super::side::{Outcome, raw};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// The target accepts what the reference side rejects.
+    /// The target accepts what the reference service rejects.
     Accepted,
-    /// The target rejects what the reference side accepts.
+    /// The target rejects what the reference service accepts.
     Refused,
     /// Both reject, with different error types.
     Error,
     /// Both reject with the same error type and different messages.
     Message,
-    /// The outcome is the same, and the bodies differ.
+    /// Both accept, or both reject with the same error, but the bodies differ.
     Body,
     /// One of them does not answer at all.
     Unanswered,
@@ -39,7 +39,7 @@ pub struct Cause {
     /// The path in the response body at which they differ. Empty unless the kind is [`Kind::Body`].
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub at: String,
-    /// The answer of the reference side, without quoted names and values.
+    /// The answer of the reference service, without quoted names and values.
     pub expected: String,
     /// The answer of the target, without quoted names and values.
     pub found: String,
@@ -48,12 +48,13 @@ pub struct Cause {
 impl Cause {
     /// The severity of the difference: wrong data, other behaviour, or only wording.
     pub fn tier(&self) -> Tier {
+        // `normalise` adds the member "(order of the index)" to a Query response; it lists the sort keys in returned order.
         let member = self.at.split('/').nth(1).unwrap_or_default();
         match (self.kind, member) {
             (Kind::Body, "Item" | "Items" | "Responses" | "Count" | "(order of the index)") => {
                 Tier::Data
             }
-            // Returning an empty map instead of omitting it loses no data.
+            // Differing `Attributes` are wrong data, unless the target merely returns an empty map instead of omitting it.
             (Kind::Body, "Attributes") if (&*self.expected, &*self.found) != ("nothing", "{}") => {
                 Tier::Data
             }
@@ -148,7 +149,7 @@ pub fn between(
     )]
 }
 
-/// A path in a body, and the shape of the value on each side.
+/// A path in a response body, the shape of the reference service's value there, and the shape of the target's.
 type BodyDifference = (String, String, String);
 
 /// The paths at which two bodies differ, comparing numbers by value. If there is none, also reports numbers that are only

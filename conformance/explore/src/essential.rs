@@ -9,7 +9,8 @@ const ESSENTIAL_OPERATIONS: [&str; 4] = ["CreateTable", "PutItem", "GetItem", "S
 const CALLS_MIN: u64 = 10;
 
 impl Report {
-    /// Describes what could not be compared because the target failed, even if those failures are known and expected.
+    /// Describes what could not be compared because the target failed, even if those failures are known and expected. An
+    /// essential operation is listed if the target does not have it, or failed more than half of its valid calls.
     pub(crate) fn not_compared(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         if self.steps == 0 {
@@ -26,16 +27,16 @@ impl Report {
                 .operations
                 .get(operation)
                 .map_or(0, |it| it.accepted);
-            let failed = self.causes.iter().filter(|cause_report| {
+            let failures = self.causes.iter().filter(|cause_report| {
                 cause_report.cause.operation == operation
                     && matches!(cause_report.cause.kind, Kind::Refused | Kind::Unanswered)
             });
-            let failed: u64 = failed.map(CauseReport::count).sum();
+            let failed_calls: u64 = failures.map(CauseReport::count).sum();
             if self.missing.iter().any(|name| name == operation) {
                 reasons.push(format!("{operation}, which the target does not have"));
-            } else if valid_calls >= CALLS_MIN && failed * 2 > valid_calls {
+            } else if valid_calls >= CALLS_MIN && failed_calls * 2 > valid_calls {
                 reasons.push(format!(
-                    "{operation}, which failed in {failed} of {valid_calls} valid calls"
+                    "{operation}, which failed in {failed_calls} of {valid_calls} valid calls"
                 ));
             }
         }

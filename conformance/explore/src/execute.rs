@@ -1,4 +1,5 @@
-//! Runs one random program of item operations on the target and on the reference service, and compares their responses.
+//! Runs one random sequence of item operations (a program) on the target and on the reference service, and compares their
+//! responses.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +52,7 @@ pub struct ProgramResult {
     pub lost: Option<String>,
 }
 
-/// Runs a program on both sides, up to the first difference after which their states may differ.
+/// Runs a program on both services, up to the first difference after which their states may differ.
 pub async fn execute(
     program: &Program,
     equivalent: &EquivalentMessages,
@@ -67,12 +68,12 @@ pub async fn execute(
         reading: Reading::Whole,
     });
     let mut in_sync = true;
-    for (number, (step, (expected, found))) in
+    for (step_index, (step, (expected, found))) in
         creations.zip(expected.into_iter().zip(found)).enumerate()
     {
         in_sync &= result.compare(
             program,
-            number,
+            step_index,
             &step,
             equivalent,
             (&expected, &found),
@@ -80,12 +81,12 @@ pub async fn execute(
         );
     }
     if in_sync {
-        for (number, step) in program.steps.iter().enumerate() {
+        for (step_index, step) in program.steps.iter().enumerate() {
             let (expected, found) = futures::join!(reference.call(step), target.call(step));
-            let number = number + program.tables.len();
+            let step_index = step_index + program.tables.len();
             let outcomes = (&expected, &found);
             let differences_before = result.differences.len();
-            if !result.compare(program, number, step, equivalent, outcomes, target) {
+            if !result.compare(program, step_index, step, equivalent, outcomes, target) {
                 break;
             }
             if !(expected.is_ok() && found.is_ok()) {
@@ -98,7 +99,7 @@ pub async fn execute(
                 for cause in between(program, &read, equivalent, &expected, &found) {
                     in_sync &= !implies_diverged_state(&cause);
                     result.differences.push(Difference {
-                        step: number,
+                        step: step_index,
                         request: step.text(),
                         cause: Cause {
                             operation: step.operation.clone(),
@@ -151,7 +152,7 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
     reads.collect()
 }
 
-/// Whether this difference in an accepted write means that the two sides now hold different items.
+/// Whether this difference in an accepted write means that the two services now hold different items.
 fn implies_diverged_state(cause: &Cause) -> bool {
     ["/Item", "/Attributes", "/Unprocessed"]
         .iter()
@@ -159,11 +160,11 @@ fn implies_diverged_state(cause: &Cause) -> bool {
 }
 
 impl ProgramResult {
-    /// Counts and compares one step. Returns whether both sides still hold the same items.
+    /// Counts and compares one step. Returns whether both services still hold the same items.
     fn compare(
         &mut self,
         program: &Program,
-        number: usize,
+        step_index: usize,
         step: &ProgramStep,
         equivalent: &EquivalentMessages,
         (expected, found): (&Outcome, &Outcome),
@@ -196,7 +197,7 @@ impl ProgramResult {
                 Kind::Accepted | Kind::Refused | Kind::Unanswered => !is_write(&step.operation),
             };
             self.differences.push(Difference {
-                step: number,
+                step: step_index,
                 request: step.text(),
                 cause,
                 expected: target.unnamed(&expected.shown()),

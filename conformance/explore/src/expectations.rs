@@ -17,13 +17,13 @@ const VERSION: u32 = 1;
 pub struct Expectations {
     #[serde(default)]
     version: u32,
-    /// The seed of the recorded run. Another seed may show further causes.
+    /// The seed of the run that this file was written from. Another seed may show further causes.
     pub seed: Option<u64>,
-    /// The expected differences of backup and restore programs, with their severities.
+    /// The expected differences in random backup and restore sequences (recovery programs), with their severities.
     recovery: BTreeMap<String, Tier>,
-    /// The expected differences of item programs, with their severities.
+    /// The expected differences in random sequences of item operations (item programs), with their severities.
     items: BTreeMap<String, Tier>,
-    /// The features that the service lacked, if recovery programs were recorded.
+    /// The backup and restore features that the service did not offer. `None` if no run has checked them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     left_out: Option<BTreeSet<String>>,
 }
@@ -32,7 +32,7 @@ impl Expectations {
     /// Reads the file.
     ///
     /// # Errors
-    /// It is missing or has another format.
+    /// The file is missing or has another format.
     pub fn read(path: &Path) -> Result<Self, CommandError> {
         let invalid = |reason: String| {
             CommandError(format!(
@@ -41,11 +41,12 @@ impl Expectations {
             ))
         };
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
-        let read: Self =
+        let expectations: Self =
             lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))?;
         // Without a seed, every run would compare different programs with the expectations.
-        read.seed
-            .map(|_| read)
+        expectations
+            .seed
+            .map(|_| expectations)
             .ok_or_else(|| invalid("`seed` has no value".to_owned()))
     }
 
@@ -104,7 +105,7 @@ impl Expectations {
         updated
     }
 
-    /// The expected causes that a run did not show.
+    /// The expected causes that did not occur in `run`.
     pub fn unseen(&self, run: &Exploration) -> BTreeSet<String> {
         &self.gate(Tier::Wording).expected - &self.updated(run).gate(Tier::Wording).expected
     }
@@ -120,8 +121,9 @@ impl Expectations {
 pub struct Gate {
     /// The lowest severity that fails a run.
     tier: Tier,
+    /// The causes that are expected, and so never fail a run.
     expected: BTreeSet<String>,
-    /// Whether the expectations record which features the service lacked.
+    /// Whether the expectations record which features the service did not offer.
     has_recorded_features: bool,
 }
 
@@ -137,7 +139,8 @@ impl Gate {
             .filter(|cause| self.has_recorded_features && !self.expected.contains(cause))
     }
 
-    /// Whether a class of differences fails the run: it is severe enough, and not expected.
+    /// Whether a class of differences fails the run: it is severe enough, and not expected. A smaller [`Tier`] is more
+    /// severe.
     pub(crate) fn fails(&self, tier: Tier, cause: &str) -> bool {
         tier <= self.tier && !self.expected.contains(cause)
     }

@@ -1,4 +1,4 @@
-//! The report of a whole run, with one outcome for its exit status, text and JSON.
+//! The report of a whole `lookback explore` run. Its exit status, text and JSON all derive from one outcome.
 
 use serde::{Deserialize, Serialize};
 
@@ -39,6 +39,7 @@ impl Exploration {
         self.outcome().0
     }
 
+    /// The exit status and the name of the verdict.
     fn outcome(&self) -> (u8, &'static str) {
         let (items, recovery) = (&self.items, &self.recovery);
         if items.lost.is_some() || recovery.lost.is_some() {
@@ -56,8 +57,8 @@ impl Exploration {
         }
     }
 
-    /// The essential comparisons that the run could not make. They prevent a pass even if the failure behind them is
-    /// expected.
+    /// The essential comparisons that the run could not make. They prevent a pass even if the failure that caused them is
+    /// listed as expected.
     fn not_compared(&self) -> Vec<String> {
         let ran_item_programs = self.items.programs > 0;
         let mut reasons = if ran_item_programs {

@@ -14,11 +14,11 @@ use lookback_runner::corpus::{CorpusError, Source};
 #[allow(deprecated)]
 pub use crate::compat::{Judged, Known, Measured};
 
-/// The evidence on a difference between a target and the model.
+/// The kind of evidence that shows who is right where a target and the model differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Class {
-    /// A recorded response of the live service shows that the model is right.
+    /// A recorded response of AWS shows that the model is right.
     RecordSaysModel,
     /// The documentation says that the model is right.
     DocumentSaysModel,
@@ -46,7 +46,7 @@ pub struct KnownCauses {
     /// The exact versions of the measured software.
     #[serde(default)]
     pub versions: Vec<String>,
-    /// The run that the counts come from.
+    /// The run in which the occurrences ([`Classification::seen`]) were counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<Measurement>,
     /// Causes in the order in which they are tried: the first that matches counts.
@@ -54,13 +54,13 @@ pub struct KnownCauses {
     pub causes: Vec<Classification>,
 }
 
-/// The run that counts come from.
+/// The date, seed and totals of the run in which the occurrences of known differences were counted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Measurement {
-    /// The day, `YYYY-MM-DD`.
+    /// The date of the run, `YYYY-MM-DD`.
     pub on: String,
-    /// The seed of the programs.
+    /// The seed of the random request sequences.
     pub seed: u64,
     /// How many calls were compared.
     pub steps: u64,
@@ -70,7 +70,7 @@ pub struct Measurement {
     pub differences: u64,
 }
 
-/// A pattern of causes, with its classification.
+/// A known difference: patterns that match its causes, and the evidence on who is right.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Classification {
@@ -99,7 +99,7 @@ pub struct Classification {
     /// Regular expression for the request's body.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// How often it was seen in the measured run.
+    /// How often the difference occurred in the run described by [`KnownCauses::measured`].
     #[serde(default)]
     pub seen: u64,
 }
@@ -119,8 +119,9 @@ impl KnownCauses {
         let Some(text) = source.file(&path)? else {
             return Ok(None);
         };
-        let read: Result<Self, _> = lookback_files::read(&text, 1);
-        read.map(Some).map_err(|error| CorpusError::Malformed {
+        // 1 is the newest supported version of the file format.
+        let parsed: Result<Self, _> = lookback_files::read(&text, 1);
+        parsed.map(Some).map_err(|error| CorpusError::Malformed {
             path: source.display(&path),
             reason: error.to_string(),
         })
@@ -136,6 +137,7 @@ impl KnownCauses {
             let name = path
                 .trim_start_matches("exploration/")
                 .trim_end_matches(".json");
+            // `messages.json` lists equivalent error messages, and belongs to no target.
             if name != "messages" {
                 all.extend(Self::load(source, name)?);
             }
@@ -150,7 +152,7 @@ impl KnownCauses {
         text
     }
 
-    /// Records the counts of a run.
+    /// Records a run. `counts` maps an index into [`Self::causes`] to its number of occurrences.
     pub fn update(&mut self, measured: Measurement, counts: &BTreeMap<usize, u64>) {
         self.measured = Some(measured);
         for (index, classification) in self.causes.iter_mut().enumerate() {

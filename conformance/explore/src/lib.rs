@@ -1,9 +1,9 @@
-//! Runs random programs against a service, and reports where it differs from the model.
+//! Runs random request sequences (programs) against a service, and reports where it differs from the reference model.
 //!
 //! - [`recovery::Explorer`] runs and shrinks programs of backups, restores, exports and imports.
 //! - [`campaign::explore`] runs programs of item operations on two services and compares every answer; [`shrink::shrink`]
-//!   minimises one, and [`assertion`] or [`case_file`] turns it into a case.
-//! - [`exploration::Exploration`] is the report of both. [`expectations`] and [`known`] decide which causes fail a run.
+//!   minimises one, and [`assertion`] or [`case_file`] turns it into a test case.
+//! - [`exploration::Exploration`] is the report of both. [`expectations`] and [`known`] decide which differences fail a run.
 
 pub mod agreement;
 pub mod assertion;

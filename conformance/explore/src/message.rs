@@ -1,6 +1,6 @@
 //! Compares error messages.
 //!
-//! Messages differ by region and release (VALIDATION-002; section 7 of the recorded AWS responses). They are compared as
+//! Messages differ by region and release (VALIDATION-002; AWS records 7.x in `corpus/records`). They are compared as
 //! [templates](template): without quoted parts, and with the validation errors that they list in sorted order. The messages
 //! of one set in `corpus/exploration/messages.json` count as equal.
 
@@ -20,17 +20,20 @@ pub struct EquivalentMessages {
     sets: Vec<Vec<Regex>>,
 }
 
+/// The content of `exploration/messages.json`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
     sets: Vec<Set>,
 }
 
+/// One set of equivalent messages in `exploration/messages.json`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Set {
     #[expect(dead_code, reason = "for the reader of the file")]
     about: String,
+    /// Regular expressions. All messages that match one of them are equivalent.
     texts: Vec<String>,
 }
 
@@ -60,7 +63,7 @@ impl EquivalentMessages {
     }
 
     /// Whether two results of [`template`] are equivalent. The prefix "1 validation error detected" is ignored, because it
-    /// varies by region (recorded AWS response 11.1).
+    /// varies by region (AWS record 11.1 in `corpus/records`).
     pub fn equal(&self, left: &str, right: &str) -> bool {
         let (left, right) = (without_count(left), without_count(right));
         left == right
@@ -79,7 +82,7 @@ fn without_count(template: &str) -> &str {
 
 /// A message without its quoted names, values and numbers, and with its validation errors sorted.
 pub fn template(text: &str) -> String {
-    static QUOTED: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    static VARIABLE_PARTS: LazyLock<Option<Regex>> = LazyLock::new(|| {
         Regex::new(r#"lb-[a-z0-9]+-[A-Za-z0-9!.-]+|'[^']*'|"[^"]*"|\[[^\]]*\]|\{[^}]*\}|[#:][A-Za-z0-9_]+\b|\d+"#).ok()
     });
     let text = match text.split_once("detected: ") {
@@ -90,8 +93,8 @@ pub fn template(text: &str) -> String {
         }
         None => text.to_owned(),
     };
-    match &*QUOTED {
-        Some(quoted) => quoted
+    match &*VARIABLE_PARTS {
+        Some(variable_parts) => variable_parts
             .replace_all(&text, |found: &regex::Captures<'_>| {
                 let found = &found[0];
                 let first = found.chars().next().unwrap_or('_');
@@ -99,6 +102,7 @@ pub fn template(text: &str) -> String {
                     '\'' | '"' => "'_'".to_owned(),
                     '[' => "[_]".to_owned(),
                     '{' => "{_}".to_owned(),
+                    // A generated table name, which starts with `lb-`.
                     'l' => "${t}".to_owned(),
                     '#' | ':' => format!("{first}_"),
                     _ => "0".to_owned(),
@@ -129,28 +133,28 @@ mod tests {
 
     #[test]
     fn the_order_of_validation_errors_is_ignored() {
-        let one = template("2 validation errors detected: A at 'x'; B at 'y'");
+        let in_order = template("2 validation errors detected: A at 'x'; B at 'y'");
         assert_eq!(
-            one,
+            in_order,
             template("2 validation errors detected: B at 'y'; A at 'x'")
         );
     }
 
     #[test]
     fn the_prefix_of_a_single_validation_error_is_ignored() {
-        let (counted, bare) = (
+        let (prefixed, bare) = (
             template(
                 "1 validation error detected: Invalid UpdateExpression: The expression can not be empty;",
             ),
             template("Invalid UpdateExpression: The expression can not be empty;"),
         );
-        assert!(EquivalentMessages::default().equal(&counted, &bare));
+        assert!(EquivalentMessages::default().equal(&prefixed, &bare));
         let two = template("2 validation errors detected: A; B");
         assert!(!EquivalentMessages::default().equal(&two, "A; B"));
     }
 
     #[test]
-    fn the_texts_of_one_set_are_equal() {
+    fn messages_in_the_same_set_are_equivalent() {
         let set = |texts: &[&str]| texts.iter().map(|text| Regex::new(text).unwrap()).collect();
         let equivalent = EquivalentMessages {
             sets: vec![set(&["^Start", "^Begin"]), set(&["^End"])],

@@ -5,15 +5,15 @@ use lookback_protocol::number::Number;
 use lookback_traffic::program::{Body, Program, ProgramStep};
 use serde_json::{Value, json};
 
-/// Members of answers about tables that differ between any two services.
-const IDENTIFIERS: [&str; 5] = [
+/// The identifiers and transient statuses in a table description, which may differ between any two services.
+const MASKED_MEMBERS: [&str; 5] = [
     "TableId",
     "LatestStreamLabel",
     "LatestStreamArn",
     "TableStatus",
     "IndexStatus",
 ];
-/// Statistics, which lag behind (TABLE-019).
+/// The statistics in a table description, which lag behind the table's content (TABLE-019).
 const STATISTICS: [&str; 4] = [
     "ItemCount",
     "TableSizeBytes",
@@ -21,7 +21,8 @@ const STATISTICS: [&str; 4] = [
     "Backfilling",
 ];
 
-/// Normalises an answer for comparison. With `canonical_numbers`, numbers are also rewritten in canonical form.
+/// Normalises a response body for comparison; masked values become "~". With `canonical_numbers`, numbers are also rewritten
+/// in canonical form.
 pub fn answer(
     program: &Program,
     step: &ProgramStep,
@@ -39,7 +40,7 @@ pub fn answer(
         "BatchGetItem" | "BatchWriteItem" | "TransactWriteItems" => {
             sort_lists(&mut json, &["Responses", "ItemCollectionMetrics"])
         }
-        // The listing includes the tables of other programs.
+        // The listing includes the tables of other request sequences that run concurrently.
         "ListTables" => return json!({ "TableNames": "~" }),
         "ListTagsOfResource" => sort(json.get_mut("Tags")),
         _ => mask_table_description(&mut json),
@@ -51,7 +52,7 @@ pub fn answer(
     json
 }
 
-/// Sorts a page. A Scan has no promised order, and a Query of an index has none among equal keys.
+/// Sorts a page. A Scan has no guaranteed order, and a Query of an index has none among equal keys.
 fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     let Body::Json(request) = &step.body else {
         return;
@@ -73,7 +74,7 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     }
     sort(json.get_mut("Items"));
     if let ("Scan", Some(members)) = (step.operation.as_str(), json.as_object_mut()) {
-        // What a Scan costs depends on the number of partitions (recorded AWS response 17.8).
+        // What a Scan costs depends on the number of partitions (AWS record 17.8 in `corpus/records`).
         members.remove("ConsumedCapacity");
     }
     if (request.get("Limit").is_some() || request.get("TotalSegments").is_some())
@@ -177,7 +178,7 @@ fn mask_table_description(value: &mut Value) {
             for (name, inner) in members.iter_mut() {
                 let is_time = name.ends_with("DateTime");
                 match inner {
-                    _ if is_time || IDENTIFIERS.contains(&name.as_str()) => *inner = "~".into(),
+                    _ if is_time || MASKED_MEMBERS.contains(&name.as_str()) => *inner = "~".into(),
                     Value::String(text) if text.starts_with("arn:") => *inner = "arn".into(),
                     Value::String(text) if text == "ENABLING" => *inner = "ENABLED".into(),
                     Value::String(text) if text == "DISABLING" => *inner = "DISABLED".into(),

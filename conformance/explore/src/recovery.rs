@@ -1,4 +1,4 @@
-//! Runs random programs of backups, restores, exports and imports against a service.
+//! Runs random sequences (programs) of backups, restores, exports and imports against a service.
 //!
 //! Each program runs as a test case that asserts only guaranteed behaviour, so a failing one can be saved unchanged. A failure
 //! counts only if the reference model passes the same case.
@@ -32,11 +32,11 @@ pub struct Settings {
     pub steps: u64,
     /// The share of the programs that this job runs.
     pub shard: Shard,
-    /// How many programs send requests at once on a real clock. Those that wait do not count.
+    /// How many programs may send requests at once; waiting ones do not count. Forced to 1 if the service has a virtual clock.
     pub jobs: usize,
     /// Whether to continue after a new finding.
     pub keeps_going: bool,
-    /// On a real clock: the limit on a program's total waiting time, and on each poll.
+    /// If the service has no virtual clock: the limit, in seconds, on a program's total waiting time and on each poll.
     pub wait_s_max: u64,
     /// The settings of the program generator.
     pub programs: Programs,
@@ -75,13 +75,14 @@ pub struct Explorer {
 }
 
 impl Explorer {
-    /// `target` is called once for each program.
+    /// Creates an explorer. The factory `target` is called for each program.
     pub fn new(target: TargetFactory, mut settings: Settings) -> Self {
         let has_movable_clock = target().describe().movable_clock;
         if has_movable_clock {
             // Concurrent programs would advance each other's clock.
             settings.jobs = 1;
         } else {
+            // Waits take real time here, so programs are kept shorter.
             settings.programs.wait_s_max = settings.wait_s_max;
             settings.programs.length /= 3;
         }

@@ -1,4 +1,4 @@
-//! The report as a self-contained page, without scripts.
+//! The report of a restore drill as a self-contained page, without scripts.
 
 use lookback_runner::report::page::document;
 use maud::{Markup, html};
@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::text::{COMMANDS_HINT, duration, setting_value};
 use super::{Report, SettingState, Status};
 
-fn class(status: Status) -> &'static str {
+fn css_class(status: Status) -> &'static str {
     match status {
         Status::Passed => "good",
         Status::Unproved => "warn",
@@ -14,11 +14,11 @@ fn class(status: Status) -> &'static str {
     }
 }
 
-fn figure(name: &str, value: Option<String>) -> Markup {
+fn key_figure(name: &str, value: Option<String>) -> Markup {
     html! { div { dt { (name) } dd { (value.as_deref().unwrap_or("–")) } } }
 }
 
-fn list(heading: &str, lines: &[String]) -> Markup {
+fn list_section(heading: &str, lines: &[String]) -> Markup {
     html! { @if !lines.is_empty() { h2 { (heading) } ul { @for line in lines { li { (line) } } } } }
 }
 
@@ -28,35 +28,35 @@ impl Report {
         let body = html! {
             main {
                 h1 { "Restore drill: " (self.table) }
-                p.headline.(class(self.verdict())) { (self.headline()) }
+                p.headline.(css_class(self.verdict())) { (self.headline()) }
                 p.quiet {
                     "As of " (self.instant) " (" (duration(self.times.restored_age_s)) " before the drill), from "
                     (self.backup.as_deref().unwrap_or("point-in-time recovery")) ", in " (self.region)
                     " at " (self.endpoint.as_deref().unwrap_or("AWS")) ", into " code { (self.copy) }
                 }
                 dl.figures {
-                    (figure("Until ACTIVE", self.times.active_s.map(duration)))
-                    (figure("Until indexes are ready", self.times.indexes_ready_s.map(duration)))
-                    (figure("Newest restorable instant", self.times.latest_restorable_age_s.map(|age_s| duration(age_s) + " ago")))
-                    (figure("Items in the copy", self.data.as_ref().map(|data| data.items.to_string())))
+                    (key_figure("Until ACTIVE", self.times.active_s.map(duration)))
+                    (key_figure("Until indexes are ready", self.times.indexes_ready_s.map(duration)))
+                    (key_figure("Newest restorable instant", self.times.latest_restorable_age_s.map(|age_s| duration(age_s) + " ago")))
+                    (key_figure("Items in the copy", self.data.as_ref().map(|data| data.items.to_string())))
                 }
                 h2 { "Checks" }
                 ul.rows {
                     @for check in &self.checks {
-                        li { b.(class(check.status)) { (check.status.label()) } b { (check.name) } span { (check.detail) } }
+                        li { b.(css_class(check.status)) { (check.status.label()) } b { (check.name) } span { (check.detail) } }
                     }
                 }
                 @if let Some([from, to]) = self.data.as_ref().and_then(|data| data.band) {
                     p.quiet { "The band: the restore may read an item at any instant from " (from) " to " (to) "." }
                 }
-                @if let Some((class, lines)) = self.examples() {
-                    @if let Some((count, differences)) = lines.split_last() {
-                        (list(&format!("Differences: {class}"), differences))
-                        p.quiet { (count) }
+                @if let Some((classification, lines)) = self.examples() {
+                    @if let Some((count_line, differences)) = lines.split_last() {
+                        (list_section(&format!("Differences: {classification}"), differences))
+                        p.quiet { (count_line) }
                     }
                 }
-                (list("Not deleted", &self.left))
-                (list("Not proved", &self.not_proved))
+                (list_section("Not deleted", &self.left))
+                (list_section("Not proved", &self.not_proved))
                 @if !self.settings.is_empty() { (self.settings_html()) }
             }
         };

@@ -1,4 +1,4 @@
-//! The report as JUnit XML. Settings that differ or were not compared appear as skipped.
+//! The report of a restore drill as JUnit XML. Table settings that differ or were not compared appear as skipped.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ impl Report {
             let status = match check.status {
                 Status::Passed => TestCaseStatus::success(),
                 Status::Failed => TestCaseStatus::non_success(NonSuccessKind::Failure),
-                // Consumers would count a skipped test as green.
+                // An unproved check is an error rather than skipped, because CI systems count a skipped test as green.
                 Status::Unproved | Status::Error => {
                     TestCaseStatus::non_success(NonSuccessKind::Error)
                 }

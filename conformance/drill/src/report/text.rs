@@ -1,4 +1,4 @@
-//! The report for the terminal, and the phrases that all formats share.
+//! The report of a restore drill as text for the terminal, and the phrases that all formats share.
 
 use lookback_client::shortened;
 use lookback_verify_export::compare::DifferenceKind;
@@ -31,6 +31,7 @@ pub fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
+/// Formats a duration: to a tenth of a second below a minute, otherwise to whole seconds.
 pub fn duration(seconds: f64) -> String {
     match seconds {
         ..60.0 => format!("{seconds:.1}s"),
@@ -49,7 +50,7 @@ pub(super) fn setting_value(value: &Value) -> String {
     }
 }
 
-fn kind(kind: DifferenceKind) -> &'static str {
+fn kind_label(kind: DifferenceKind) -> &'static str {
     match kind {
         DifferenceKind::Missing => "missing",
         DifferenceKind::Unexpected => "extra",
@@ -58,7 +59,8 @@ fn kind(kind: DifferenceKind) -> &'static str {
     }
 }
 
-fn example(difference: &Difference) -> String {
+/// One line about a differing item. A null key means that keys and values are hidden.
+fn format_difference(difference: &Difference) -> String {
     let value = |value: &Option<Value>| value.as_ref().map_or("nothing".to_owned(), setting_value);
     let attributes = difference.attributes.iter().map(|it| match difference.key {
         Value::Null => it.name.clone(),
@@ -77,22 +79,24 @@ fn example(difference: &Difference) -> String {
     };
     format!(
         "{} {key}{}{attributes}",
-        kind(difference.kind),
+        kind_label(difference.kind),
         if attributes.is_empty() { "" } else { ": " }
     )
 }
 
 impl Data {
+    /// The number of differences of each kind, such as "2 missing, 1 changed".
     pub(crate) fn counts_text(&self) -> String {
         self.difference_counts
             .iter()
-            .map(|(difference_kind, count)| format!("{count} {}", kind(*difference_kind)))
+            .map(|(difference_kind, count)| format!("{count} {}", kind_label(*difference_kind)))
             .collect::<Vec<_>>()
             .join(", ")
     }
 }
 
 impl Report {
+    /// The verdict with a one-line summary.
     pub(super) fn headline(&self) -> String {
         let verdict = self.verdict();
         let names = self
@@ -160,7 +164,7 @@ impl Report {
             ("drift", data.drifted),
         ];
         let (class, count) = classes.into_iter().find(|(_, count)| *count > 0)?;
-        let mut lines: Vec<String> = data.examples.iter().map(example).collect();
+        let mut lines: Vec<String> = data.examples.iter().map(format_difference).collect();
         lines.sort();
         lines.dedup();
         let hint = if data.examples.iter().all(|it| it.key.is_null()) {
@@ -205,7 +209,7 @@ impl Report {
             .iter()
             .map(|it| row(it.status.label(), &format!("{}: {}", it.name, it.detail)))
             .collect();
-        let newest = self
+        let newest_age_text = self
             .times
             .latest_restorable_age_s
             .map_or(String::new(), |age_s| {
@@ -214,7 +218,7 @@ impl Report {
         checks += &row(
             "age",
             &format!(
-                "the restored instant was {} old{newest}",
+                "the restored instant was {} old{newest_age_text}",
                 duration(self.times.restored_age_s)
             ),
         );
@@ -250,7 +254,7 @@ impl Report {
             [] => String::new(),
             commands => format!("{COMMANDS_HINT}\n  {}\n", commands.join("\n  ")),
         };
-        let limits = self
+        let caveats = self
             .not_proved
             .iter()
             .map(|it| row("not proved", it))
@@ -261,7 +265,7 @@ impl Report {
             examples,
             settings,
             commands,
-            limits,
+            caveats,
             self.headline() + "\n",
         ];
         sections

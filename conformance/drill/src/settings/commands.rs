@@ -1,24 +1,26 @@
-//! The AWS CLI commands that give a restored table a setting. The shell variables TABLE and TABLE_ARN name the table.
+//! Builds the AWS CLI commands that reapply a setting which a restore dropped. The shell variables TABLE and TABLE_ARN name
+//! the restored table.
 
 use lookback_command::quote;
 use serde_json::{Value, json};
 
 use super::Kind;
-use super::values::{OWN_ARN, capacity};
+use super::values::{TABLE_ARN_PLACEHOLDER, capacity};
 use crate::json::{Pointers, with};
 
 /// A setting that differs between the source table and its restored copy.
-pub struct Change<'c> {
+pub struct SettingDifference<'c> {
     pub region: &'c str,
     pub source_table: &'c Value,
     pub copy_table: &'c Value,
     /// The setting's value on the source table.
-    pub wanted: &'c Value,
+    pub source_value: &'c Value,
     /// The setting's value on the copy.
-    pub found: &'c Value,
+    pub copy_value: &'c Value,
 }
 
-fn argument(value: &Value) -> String {
+/// A JSON value as a quoted shell argument.
+fn json_argument(value: &Value) -> String {
     quote(&value.to_string())
 }
 
@@ -26,118 +28,149 @@ fn members(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
     value.as_object().into_iter().flatten()
 }
 
-impl Change<'_> {
-    fn command_by_name(&self, command: &str, rest: &str) -> String {
+impl SettingDifference<'_> {
+    fn command_by_name(&self, command: &str, arguments: &str) -> String {
         format!(
-            "aws dynamodb {command} --region {} --table-name \"$TABLE\" {rest}",
+            "aws dynamodb {command} --region {} --table-name \"$TABLE\" {arguments}",
             quote(self.region)
         )
         .trim_end()
         .to_owned()
     }
 
-    fn command_by_arn(&self, command: &str, rest: &str) -> String {
+    fn command_by_arn(&self, command: &str, arguments: &str) -> String {
         format!(
-            "aws dynamodb {command} --region {} --resource-arn \"{OWN_ARN}\" {rest}",
+            "aws dynamodb {command} --region {} --resource-arn \"{TABLE_ARN_PLACEHOLDER}\" {arguments}",
             quote(self.region)
         )
     }
 
     /// An `update-table` command followed by a wait, because a table accepts only one update at a time.
-    fn update(&self, rest: &str) -> Vec<String> {
+    fn update_table(&self, arguments: &str) -> Vec<String> {
         vec![
-            self.command_by_name("update-table", rest),
+            self.command_by_name("update-table", arguments),
             self.command_by_name("wait table-exists", ""),
         ]
     }
 
-    /// The elements of a list that the copy lacks.
-    fn lacking(&self) -> impl Iterator<Item = &Value> {
-        self.wanted
+    /// For a setting that is a list: the source's elements that the copy does not have.
+    fn missing_from_copy(&self) -> impl Iterator<Item = &Value> {
+        self.source_value
             .list("")
             .iter()
-            .filter(|it| !self.found.list("").contains(it))
+            .filter(|it| !self.copy_value.list("").contains(it))
     }
 
-    /// The commands that restore a setting. Empty if the copy has something that the source lacks, but misses nothing.
+    /// The commands that restore a setting. Empty if the copy only has more than the source: nothing is ever removed.
     pub fn commands(&self, kind: Kind) -> Vec<String> {
-        let wanted = self.wanted;
+        let source_value = self.source_value;
         match kind {
-            _ if wanted.is_null() => Vec::new(),
+            _ if source_value.is_null() => Vec::new(),
             Kind::TimeToLive => {
-                let specification = argument(&json!({ "Enabled": true, "AttributeName": wanted }));
+                let specification =
+                    json_argument(&json!({ "Enabled": true, "AttributeName": source_value }));
                 vec![self.command_by_name(
                     "update-time-to-live",
                     &format!("--time-to-live-specification {specification}"),
                 )]
             }
             Kind::Tags => {
-                let tags = members(wanted)
+                let tags = members(source_value)
                     .map(|(key, value)| json!({ "Key": key, "Value": value }))
                     .collect();
-                vec![self.command_by_arn("tag-resource", &format!("--tags {}", argument(&tags)))]
+                vec![
+                    self.command_by_arn(
+                        "tag-resource",
+                        &format!("--tags {}", json_argument(&tags)),
+                    ),
+                ]
             }
             Kind::Recovery => {
-                let specification =
-                    argument(&with(wanted.clone(), "PointInTimeRecoveryEnabled", true));
+                let specification = json_argument(&with(
+                    source_value.clone(),
+                    "PointInTimeRecoveryEnabled",
+                    true,
+                ));
                 vec![self.command_by_name(
                     "update-continuous-backups",
                     &format!("--point-in-time-recovery-specification {specification}"),
                 )]
             }
             Kind::Policy => {
-                let parts: Vec<String> = wanted.to_string().split(OWN_ARN).map(quote).collect();
+                let parts: Vec<String> = source_value
+                    .to_string()
+                    .split(TABLE_ARN_PLACEHOLDER)
+                    .map(quote)
+                    .collect();
                 vec![self.command_by_arn(
                     "put-resource-policy",
-                    &format!("--policy {}", parts.join(&format!("\"{OWN_ARN}\""))),
+                    &format!(
+                        "--policy {}",
+                        parts.join(&format!("\"{TABLE_ARN_PLACEHOLDER}\""))
+                    ),
                 )]
             }
-            Kind::Destinations => members(wanted)
-                .map(|(arn, precision)| self.destination(arn, precision))
+            Kind::Destinations => members(source_value)
+                .map(|(arn, precision)| self.enable_kinesis_destination(arn, precision))
                 .collect(),
-            Kind::Insights => self.insights(),
-            Kind::Stream => self.update(&format!(
+            Kind::Insights => self.enable_contributor_insights(),
+            Kind::Stream => self.update_table(&format!(
                 "--stream-specification {}",
-                argument(&json!({ "StreamEnabled": true, "StreamViewType": wanted }))
+                json_argument(&json!({ "StreamEnabled": true, "StreamViewType": source_value }))
             )),
-            Kind::DeletionProtection => self.update("--deletion-protection-enabled"),
-            Kind::Class => self.update(&format!("--table-class {}", quote(wanted.text("")))),
-            Kind::Encryption => self.update(&format!(
-                "--sse-specification {}",
-                argument(&json!({ "Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": wanted }))
-            )),
-            Kind::Capacity if wanted.is_string() => self.update("--billing-mode PAY_PER_REQUEST"),
-            Kind::Capacity => self.provisioned(),
-            Kind::OnDemandLimits => {
-                self.update(&format!("--on-demand-throughput {}", argument(wanted)))
+            Kind::DeletionProtection => self.update_table("--deletion-protection-enabled"),
+            Kind::Class => {
+                self.update_table(&format!("--table-class {}", quote(source_value.text(""))))
             }
+            Kind::Encryption => self.update_table(&format!(
+                "--sse-specification {}",
+                json_argument(
+                    &json!({ "Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": source_value })
+                )
+            )),
+            // The value is the string "PAY_PER_REQUEST" for an on-demand table, and an object for a provisioned one.
+            Kind::Capacity if source_value.is_string() => {
+                self.update_table("--billing-mode PAY_PER_REQUEST")
+            }
+            Kind::Capacity => self.set_provisioned_capacity(),
+            Kind::OnDemandLimits => self.update_table(&format!(
+                "--on-demand-throughput {}",
+                json_argument(source_value)
+            )),
             Kind::WarmThroughput => {
-                let rates = members(wanted).map(|(name, rate)| {
+                let rates = members(source_value).map(|(name, rate)| {
                     (
                         name,
-                        rate.count("").max(self.found.count(&format!("/{name}"))),
+                        rate.count("")
+                            .max(self.copy_value.count(&format!("/{name}"))),
                     )
                 });
-                self.update(&format!("--warm-throughput {}", argument(&rates.collect())))
+                self.update_table(&format!(
+                    "--warm-throughput {}",
+                    json_argument(&rates.collect())
+                ))
             }
             Kind::Indexes => self
-                .lacking()
-                .filter_map(|name| index(self.source_table, name.text("")))
+                .missing_from_copy()
+                .filter_map(|name| find_global_index(self.source_table, name.text("")))
                 .flat_map(|index| self.create_index(index))
                 .collect(),
             Kind::Replicas => {
                 let creations = self
-                    .lacking()
-                    .map(|region| argument(&json!([{ "Create": { "RegionName": region } }])));
+                    .missing_from_copy()
+                    .map(|region| json_argument(&json!([{ "Create": { "RegionName": region } }])));
                 creations
-                    .flat_map(|creation| self.update(&format!("--replica-updates {creation}")))
+                    .flat_map(|creation| {
+                        self.update_table(&format!("--replica-updates {creation}"))
+                    })
                     .collect()
             }
         }
     }
 
-    fn destination(&self, arn: &str, precision: &Value) -> String {
-        let configuration = argument(&json!({ "ApproximateCreationDateTimePrecision": precision }));
+    fn enable_kinesis_destination(&self, arn: &str, precision: &Value) -> String {
+        let configuration =
+            json_argument(&json!({ "ApproximateCreationDateTimePrecision": precision }));
         self.command_by_name(
             "enable-kinesis-streaming-destination",
             &format!(
@@ -147,12 +180,15 @@ impl Change<'_> {
         )
     }
 
-    fn insights(&self) -> Vec<String> {
-        let table = self.wanted.get("table").map(|mode| (String::new(), mode));
-        let indexes = members(self.wanted.at("/indexes"))
+    fn enable_contributor_insights(&self) -> Vec<String> {
+        let table = self
+            .source_value
+            .get("table")
+            .map(|mode| (String::new(), mode));
+        let indexes = members(self.source_value.at("/indexes"))
             .map(|(name, mode)| (format!("--index-name {} ", quote(name)), mode));
         let enable = |(index, mode): (String, &Value)| {
-            // Older versions of the CLI do not know the option, so the default is left out.
+            // Older versions of the CLI do not know `--contributor-insights-mode`, so it is omitted for the default mode.
             let mode = if mode == "THROTTLED_KEYS" {
                 "--contributor-insights-mode THROTTLED_KEYS"
             } else {
@@ -167,32 +203,33 @@ impl Change<'_> {
     }
 
     /// The commands that set provisioned capacity. Unchanged values are omitted, because UpdateTable rejects them.
-    fn provisioned(&self) -> Vec<String> {
+    fn set_provisioned_capacity(&self) -> Vec<String> {
         let mut options = Vec::from_iter(
-            self.found
+            self.copy_value
                 .is_string()
                 .then(|| "--billing-mode PROVISIONED".to_owned()),
         );
-        if self.wanted.at("/table") != self.found.at("/table") {
+        if self.source_value.at("/table") != self.copy_value.at("/table") {
             options.push(format!(
                 "--provisioned-throughput {}",
-                argument(self.wanted.at("/table"))
+                json_argument(self.source_value.at("/table"))
             ));
         }
-        let changed = members(self.wanted.at("/indexes")).filter(|(name, wanted)| {
-            index(self.copy_table, name).is_some_and(|it| capacity(it) != **wanted)
+        let changed = members(self.source_value.at("/indexes")).filter(|(name, source_value)| {
+            find_global_index(self.copy_table, name)
+                .is_some_and(|it| capacity(it) != **source_value)
         });
-        let updates: Vec<Value> = changed.map(|(name, wanted)| json!({ "Update": { "IndexName": name, "ProvisionedThroughput": wanted } })).collect();
+        let updates: Vec<Value> = changed.map(|(name, source_value)| json!({ "Update": { "IndexName": name, "ProvisionedThroughput": source_value } })).collect();
         if !updates.is_empty() {
             options.push(format!(
                 "--global-secondary-index-updates {}",
-                argument(&updates.into())
+                json_argument(&updates.into())
             ));
         }
         if options.is_empty() {
             Vec::new()
         } else {
-            self.update(&options.join(" "))
+            self.update_table(&options.join(" "))
         }
     }
 
@@ -217,15 +254,15 @@ impl Change<'_> {
             .filter(is_key)
             .cloned()
             .collect();
-        self.update(&format!(
+        self.update_table(&format!(
             "--attribute-definitions {} --global-secondary-index-updates {}",
-            argument(&definitions),
-            argument(&json!([{ "Create": creation }]))
+            json_argument(&definitions),
+            json_argument(&json!([{ "Create": creation }]))
         ))
     }
 }
 
-fn index<'t>(table: &'t Value, name: &str) -> Option<&'t Value> {
+fn find_global_index<'t>(table: &'t Value, name: &str) -> Option<&'t Value> {
     table
         .list("/GlobalSecondaryIndexes")
         .iter()

@@ -1,4 +1,4 @@
-//! Reads a setting in a form that can be compared. Null means off.
+//! Reads a table setting as a normalised JSON value, so that two tables can be compared. Null means that the setting is off.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::json::{Pointers, with};
 use crate::service::Service;
 
 /// Stands for the table's own ARN in a policy.
-pub const OWN_ARN: &str = "$TABLE_ARN";
+pub const TABLE_ARN_PLACEHOLDER: &str = "$TABLE_ARN";
 
 fn is_on(status: &str) -> bool {
     matches!(status, "ENABLED" | "ENABLING" | "ACTIVE" | "UPDATING")
@@ -30,7 +30,7 @@ fn set_or_null<'n>(names: impl Iterator<Item = &'n str>) -> Value {
     (!names.is_empty()).then(|| json!(names)).into()
 }
 
-/// An object with those of the named members that are positive numbers.
+/// Copies the throughput fields `names` from `parent`, omitting absent and zero ones. Null if none remains.
 fn rates(parent: &Value, names: [&str; 2]) -> Value {
     object_or_null(names.map(|name| {
         (
@@ -94,7 +94,7 @@ pub fn from_backup_description(kind: Kind, table: &Value) -> Option<Value> {
     })
 }
 
-/// A setting of the table with this description.
+/// Reads a setting of a live table, whose description is `table`.
 pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value, CommandError> {
     let by_name = json!({ "TableName": table.at("/TableName") });
     Ok(match kind {
@@ -116,6 +116,7 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
             let response = service.call("DescribeContinuousBackups", by_name).await?;
             let recovery =
                 response.at("/ContinuousBackupsDescription/PointInTimeRecoveryDescription");
+            // 35 days is the default recovery period.
             let days = recovery.at("/RecoveryPeriodInDays").as_u64().unwrap_or(35);
             is_on(recovery.text("/PointInTimeRecoveryStatus"))
                 .then(|| json!({ "RecoveryPeriodInDays": days }))
@@ -184,6 +185,7 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
     })
 }
 
+/// The Contributor Insights mode of a table or index, or null if it is off.
 async fn insights(service: &Service, request: Value) -> Result<Value, CommandError> {
     let response = service.call("DescribeContributorInsights", request).await?;
     let mode = response
@@ -195,6 +197,7 @@ async fn insights(service: &Service, request: Value) -> Result<Value, CommandErr
         .into())
 }
 
+/// A table's resource policy, with the table's own ARN replaced by [`TABLE_ARN_PLACEHOLDER`]. Null if it has none.
 async fn policy(service: &Service, arn: &str) -> Result<Value, CommandError> {
     let Some(found) = service
         .find(
@@ -211,8 +214,12 @@ async fn policy(service: &Service, arn: &str) -> Result<Value, CommandError> {
             .map_err(|_| CommandError("the policy is not JSON".to_owned()))
     };
     // The character after the ARN keeps `orders` from matching `orders-archive`.
-    let replace_own_arn =
-        |text: String, end| text.replace(&format!("{arn}{end}"), &format!("{OWN_ARN}{end}"));
+    let replace_own_arn = |text: String, end| {
+        text.replace(
+            &format!("{arn}{end}"),
+            &format!("{TABLE_ARN_PLACEHOLDER}{end}"),
+        )
+    };
     parse(
         &['"', '/', '*']
             .into_iter()

@@ -1,4 +1,4 @@
-//! Probes which recovery features a service offers, then runs the random backup and restore programs in batches.
+//! Probes which recovery features a service offers, then runs random backup and restore sequences (programs) in batches.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -11,13 +11,14 @@ use lookback_traffic::recovery::{Feature, Program};
 use super::execute::{Abort, Execution, model_failure};
 use super::{Explorer, Finding, Summary};
 
-/// The batch size on a real clock, where programs run concurrently so that their waits overlap.
+/// The batch size for a service without a virtual clock. Its programs run concurrently, so that their waits overlap.
 const BATCH_PROGRAMS: usize = 32;
-/// The longest real wait of a probe. A service reports a missing feature at once.
+/// The longest that a feature probe may wait in real time. It is short, because a service reports a missing feature at once.
 const PROBE_WAIT_S_MAX: u64 = 2;
 
 impl Explorer {
-    /// Runs programs until the steps are done or, unless the run keeps going, until a batch has a new finding.
+    /// Runs programs until the configured number of steps is reached. Unless `keeps_going` is set, stops after the first batch
+    /// with a new finding.
     pub async fn explore(&self, summary: &mut Summary) {
         let started = Instant::now();
         summary.lost = self
@@ -45,7 +46,7 @@ impl Explorer {
         let mut generated_steps = 0;
         let mut programs = (0..)
             .map_while(|number| {
-                // Emulators are slow on large tables, and most defects show on small ones: those come first.
+                // The first batch uses only small tables: emulators are slow on large ones, and most defects show on small ones.
                 let mut generator = settings.programs;
                 generator.has_small_data |=
                     !self.has_movable_clock && number < BATCH_PROGRAMS as u64;
@@ -77,7 +78,7 @@ impl Explorer {
             {
                 self.record(summary, execution).await;
             }
-            // An in-process target never yields, and signals and progress share this task.
+            // An in-process target never yields, which would starve the signal handling and progress display in this task.
             tokio::task::yield_now().await;
         }
         Ok(())
@@ -119,6 +120,7 @@ impl Explorer {
         Ok(missing)
     }
 
+    /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
     async fn record(&self, summary: &mut Summary, execution: Execution) {
         summary.programs += 1;
         summary.steps += execution.program.steps().len() as u64;

@@ -1,4 +1,5 @@
-//! Runs random recovery programs as test cases, and maps each failure back to the program step that caused it.
+//! Runs random backup and restore sequences (programs) as test cases, and maps each failure back to the program step that
+//! caused it.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -22,7 +23,7 @@ pub(super) enum Abort {
     InvalidCase(String),
 }
 
-/// One program after its run.
+/// A program, the test case generated from it, and the result of running that case.
 pub(super) struct Execution {
     pub program: Program,
     pub script: Script,
@@ -40,7 +41,7 @@ impl Explorer {
         &self,
         cases: &[Case],
         wait_s_max: u64,
-        done: impl FnMut(&CaseRun),
+        on_finished: impl FnMut(&CaseRun),
     ) -> Result<Vec<CaseRun>, TargetLost> {
         let defaults = Options::new();
         let options = Options {
@@ -63,17 +64,17 @@ impl Explorer {
             &Vec::from_iter(cases),
             self.settings.jobs,
             &options,
-            done,
+            on_finished,
         )
         .await
     }
 
-    /// Runs programs concurrently, and calls `done` as each one ends.
+    /// Runs programs concurrently, and calls `on_finished` as each one ends.
     pub(super) async fn execute(
         &self,
         programs: Vec<Program>,
         wait_s_max: u64,
-        done: impl Fn(&Program),
+        on_finished: impl Fn(&Program),
     ) -> Result<Vec<Execution>, Abort> {
         let scripts: Vec<Script> = programs.iter().map(Program::script).collect();
         let cases = scripts.iter().enumerate().map(|(position, script)| {
@@ -82,14 +83,14 @@ impl Explorer {
                 .map_err(|error| Abort::InvalidCase(error.to_string()))
         });
         let cases = cases.collect::<Result<Vec<_>, _>>()?;
-        let done = |run: &CaseRun| {
+        let on_finished = |run: &CaseRun| {
             cases
                 .iter()
                 .zip(&programs)
                 .filter(|(case, _)| case.id == run.id)
-                .for_each(|(_, program)| done(program))
+                .for_each(|(_, program)| on_finished(program))
         };
-        let runs = self.run_cases(&cases, wait_s_max, done).await?;
+        let runs = self.run_cases(&cases, wait_s_max, on_finished).await?;
         let combined = programs.into_iter().zip(scripts).zip(cases).zip(runs);
         Ok(combined
             .map(|(((program, script), case), run)| Execution {
@@ -102,7 +103,7 @@ impl Explorer {
     }
 }
 
-/// Why the reference model does not pass a case.
+/// Runs a case on the reference model, and returns why it does not pass; `None` if it passes.
 pub(super) async fn model_failure(case: &Case) -> Option<String> {
     match run_case(&Model::new(Default::default()), case, 0, &Options::new()).await {
         Ok(run) if run.verdict == Verdict::Pass => None,
@@ -121,7 +122,7 @@ pub(super) fn explanation(run: &CaseRun) -> String {
 }
 
 impl Execution {
-    /// The findings up to the first step with wrong items. Later ones may only be its consequences.
+    /// The findings up to the first step with wrong items. Later findings are dropped, because they may only be consequences.
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
@@ -178,10 +179,10 @@ impl Execution {
         }
     }
 
-    /// The descriptions of the restores, exports and imports that verifiably returned the right items. An empty result proves
-    /// nothing.
+    /// The descriptions of the restores, exports and imports that verifiably returned the right items. Those whose result
+    /// may be empty are left out, because that proves nothing.
     pub fn verified(&self) -> impl Iterator<Item = &str> {
-        let end = match &self.run.failure {
+        let passed_step_count = match &self.run.failure {
             Some(failure) => failure
                 .by_step()
                 .first()
@@ -190,7 +191,7 @@ impl Execution {
             None if self.run.verdict == Verdict::Pass => usize::MAX,
             None => 0,
         };
-        let origins = self.script.origins().iter().take(end);
+        let origins = self.script.origins().iter().take(passed_step_count);
         origins
             .filter(|it| it.compares_items && !it.may_be_empty)
             .map(|it| it.subject.as_str())

@@ -1,4 +1,4 @@
-//! Replays the cases that earlier runs saved.
+//! Replays the regression test cases that earlier runs saved for their findings.
 
 use std::io::ErrorKind;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Shrinks a failing backup and restore program to the smallest one that fails in the same way.
+//! Shrinks a failing backup and restore sequence (a program) to the smallest one that fails in the same way.
 
 use std::time::{Duration, Instant};
 
@@ -7,7 +7,7 @@ use lookback_traffic::recovery::Program;
 use super::execute::model_failure;
 use super::{Explorer, Finding};
 
-/// The batch size on a real clock, where candidates run concurrently so that their waits overlap.
+/// The batch size for a service without a virtual clock. Its candidates run concurrently, so that their waits overlap.
 const BATCH_CANDIDATES: usize = 6;
 /// No further candidate starts after this time.
 const DURATION_MAX: Duration = Duration::from_secs(45);
@@ -25,7 +25,8 @@ pub struct Reproduction {
 }
 
 impl Explorer {
-    /// Shrinks a finding, if it comes from a program. `command` is mentioned in the case.
+    /// Shrinks the program behind a finding; `None` if the finding has no program. `command` is the command line that found
+    /// it, which the case file quotes.
     pub async fn shrink(
         &self,
         finding: &Finding,

@@ -1,4 +1,4 @@
-//! What the recovery programs and the saved cases showed.
+//! The results of the random backup and restore sequences (programs) and of the saved regression cases.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::expectations::Gate;
 use crate::report::truncate;
 
-/// How many reasons and leftovers the text lists.
+/// The most entries of `not_compared`, and of `leftovers`, that the text report lists.
 const LISTED_MAX: usize = 5;
 
 /// A class of failures that differ from the expected behaviour in the same way.
@@ -23,7 +23,7 @@ pub struct Finding {
     pub cause: String,
     /// The id of the documented requirement behind the expectation; empty if there is none.
     pub clause: String,
-    /// One example.
+    /// The full description of one occurrence.
     pub detail: String,
     /// How often it occurred.
     pub count: u64,
@@ -75,11 +75,11 @@ pub struct Summary {
     pub programs: u64,
     /// The total number of steps in those programs.
     pub steps: u64,
-    /// How long they took.
+    /// How long the programs took, in seconds.
     pub took_s: f64,
     /// For each kind of restore, export or import, how many returned the right items.
     pub verified: BTreeMap<String, u64>,
-    /// The features that the service lacks, each with the reason.
+    /// The features that were not tested because the service does not offer them, each with the reason.
     pub left_out: BTreeMap<String, String>,
     /// The findings, with those about wrong data first.
     pub findings: Vec<Finding>,
@@ -89,11 +89,12 @@ pub struct Summary {
     pub leftovers: Vec<String>,
     /// Why the run ended early.
     pub lost: Option<String>,
-    /// Whether it was interrupted.
+    /// Whether the run was interrupted.
     pub interrupted: bool,
 }
 
 impl Summary {
+    /// Adds a finding, or merges it into the one with the same cause, keeping the shorter program.
     pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
         finding.is_new = gate.fails(finding.tier, &finding.cause);
         let length = |it: &Finding| it.program.as_ref().map(|program| program.steps().len());
@@ -111,7 +112,7 @@ impl Summary {
             Some(existing) => existing.count += 1,
             None => self.findings.push(finding),
         }
-        // Wrong items go unnoticed in a user's tests, so they come before errors.
+        // Within a severity, wrong items come before errors, because they can go unnoticed in a user's tests.
         self.findings
             .sort_by_key(|it| (it.tier, !it.has_wrong_items, std::cmp::Reverse(it.count)));
     }
@@ -175,8 +176,8 @@ impl fmt::Display for Summary {
         if !self.verified.is_empty() {
             writeln!(out, "\nthe right items came back:")?;
         }
-        for (path, count) in &self.verified {
-            writeln!(out, "  {count:6}  {path}")?;
+        for (description, count) in &self.verified {
+            writeln!(out, "  {count:6}  {description}")?;
         }
         for (heading, lines) in [
             ("not compared", &self.not_compared),

@@ -1,7 +1,7 @@
-//! Chooses the periods of the incremental exports that show a table around the instant of a restore.
+//! Chooses the periods of the incremental exports that show how a table changed around the restored instant.
 //!
-//! A restore may read each item at any time within a tolerance window, the *band*. Each export samples the table's state at
-//! one instant in or near that window.
+//! A restore may read each item at any time within a tolerance window around that instant, and so may a full export. Each
+//! incremental export samples the table's state at one time in or near those windows.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -12,16 +12,18 @@ use lookback_protocol::time::{MINUTE_US, SECOND_US};
 /// The shortest period of an incremental export (EXPORT-INCR-006).
 const PERIOD_US_MIN: i64 = 15 * MINUTE_US;
 /// The number of sampling intervals per tolerance window. Fewer are used if they would be shorter than a second.
-const STEPS: i64 = 24;
+const INTERVALS_PER_WINDOW: i64 = 24;
 
 /// The export periods. All times are whole seconds, given in microseconds since the Unix epoch.
 #[derive(Debug)]
 pub struct ExportPeriods {
     /// The time window in which the restore may read each item.
-    pub band_us: RangeInclusive<i64>,
-    /// The end that all periods share: before the sample times if the recovery window allows, else after them.
+    pub tolerance_window_us: RangeInclusive<i64>,
+    /// The boundary that all periods share: their start if the point-in-time recovery window reaches back far enough, else
+    /// their end.
     pub base_us: i64,
-    /// The other end of each period. These times are spread across the tolerance windows of the restore and of the full export.
+    /// The other boundary of each period. These times are spread across the tolerance windows of the restore and of the full
+    /// export.
     pub sample_times_us: BTreeSet<i64>,
     /// The largest distance between two consecutive sample times.
     pub step_us: i64,
@@ -37,25 +39,27 @@ impl ExportPeriods {
     pub fn new(instant_us: i64, is_backup: bool, earliest_us: i64) -> Option<Self> {
         let contract = Contract::dynamodb();
         // A sample excludes the writes at its own instant, so the last one is taken after the window's end.
-        let band = |kind: &str| {
-            let band = contract.artefacts.get(kind)?.band_us;
+        let tolerance_window = |kind: &str| {
+            let margins_us = contract.artefacts.get(kind)?.band_us;
             Some((
-                floor_to_second(instant_us - band.before),
-                floor_to_second(instant_us + band.after) + SECOND_US,
+                floor_to_second(instant_us - margins_us.before),
+                floor_to_second(instant_us + margins_us.after) + SECOND_US,
             ))
         };
-        let (start_us, end_us) = band(if is_backup {
+        let (start_us, end_us) = tolerance_window(if is_backup {
             "on-demand-backup"
         } else {
             "point-in-time-restore"
         })?;
-        let (export_start_us, export_end_us) = band("export-at")?;
-        // Unlike a backup, a point-in-time restore cannot hold a state from before the window.
-        let first_us = floor_to_second(earliest_us + SECOND_US - 1);
-        if first_us > if is_backup { start_us } else { instant_us } {
+        let (export_start_us, export_end_us) = tolerance_window("export-at")?;
+        // Unlike a backup, a point-in-time restore cannot hold a state from before the recovery window.
+        let recovery_start_us = floor_to_second(earliest_us + SECOND_US - 1);
+        if recovery_start_us > if is_backup { start_us } else { instant_us } {
             return None;
         }
-        let step = |from_us, to_us| floor_to_second((to_us - from_us) / STEPS).max(SECOND_US);
+        let step = |from_us, to_us| {
+            floor_to_second((to_us - from_us) / INTERVALS_PER_WINDOW).max(SECOND_US)
+        };
         let spread = |from_us: i64, to_us: i64| {
             (from_us..to_us)
                 .step_by(step(from_us, to_us) as usize)
@@ -65,17 +69,18 @@ impl ExportPeriods {
             spread(start_us, end_us).chain(spread(export_start_us, export_end_us));
         let step_us = step(export_start_us, export_end_us);
         let sample_times_us: BTreeSet<i64> = sample_times_us
-            .map(|sample_us| sample_us.max(first_us))
+            .map(|sample_us| sample_us.max(recovery_start_us))
             .collect();
-        let before_us = sample_times_us.first()? - PERIOD_US_MIN;
-        // Once the recovery window has its full length, its start advances while the exports are requested.
-        let base_us = if before_us >= first_us + MINUTE_US {
-            before_us
+        let early_base_us = sample_times_us.first()? - PERIOD_US_MIN;
+        // Once the recovery window has its full length, its start advances while the exports are requested, so keep a
+        // minute of margin.
+        let base_us = if early_base_us >= recovery_start_us + MINUTE_US {
+            early_base_us
         } else {
             sample_times_us.last()? + PERIOD_US_MIN
         };
         Some(Self {
-            band_us: start_us.max(first_us)..=end_us,
+            tolerance_window_us: start_us.max(recovery_start_us)..=end_us,
             base_us,
             sample_times_us,
             step_us,
