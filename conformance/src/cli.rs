@@ -2,7 +2,7 @@
 //!
 //! Exit statuses: 0 nothing unexpected, 1 unexpected verdicts, 2 usage or setup error, 3 an expected verdict is missing, 130
 //! interrupted. [`history::run`], [`soak::run`], [`explore::run`] and [`verify_export::run`] document their own; `simulate`
-//! returns that of `lookback-simulate`.
+//! returns the exit status of the program `lookback-simulate`.
 
 pub mod args;
 mod at;
@@ -73,8 +73,9 @@ fn block_on(command: impl Future<Output = ExitCode>) -> ExitCode {
 }
 
 /// Completes the connection options with defaults and with settings from the environment.
-async fn resolve_connection(at: &mut At, aws: &AwsArgs) -> Result<(), CommandError> {
-    at.resolve_defaults(aws.aws, aws.profile_name.as_deref())
+async fn resolve_connection(connection: &mut At, aws: &AwsArgs) -> Result<(), CommandError> {
+    connection
+        .resolve_defaults(aws.aws, aws.profile_name.as_deref())
         .await
 }
 
@@ -85,7 +86,8 @@ async fn load_ca_bundle_for(urls: impl IntoIterator<Item = &String>) -> Result<(
 }
 
 async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
-    // Only `serve` logs why an import failed: cases send broken imports on purpose.
+    // Only `serve` logs at INFO, which shows why an import failed. Elsewhere that is noise: test cases send broken imports
+    // on purpose.
     log(match cli.command {
         Some(Command::Serve(_)) => Level::INFO,
         _ => Level::WARN,
@@ -126,6 +128,7 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
         Some(Command::Bench(args)) => bench::run(&args).await,
         Some(Command::Explore(args)) => explore::run(&args).await,
         Some(Command::Soak(args)) => soak::run(&args).await,
+        // These two forward their arguments to a separate executable.
         Some(Command::Simulate(args)) => sibling::run("simulate", &args.words),
         Some(Command::Report(args)) => sibling::run("report", &args.words),
         Some(Command::Sweep(args)) => sweep::run(&args).await,

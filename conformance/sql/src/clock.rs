@@ -13,7 +13,7 @@ use crate::store::connect;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Uses `clock_timestamp()`, because `now()` is the start of the transaction.
-const NOW: &str = "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint";
+const CURRENT_TIME_QUERY: &str = "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint";
 
 /// An estimate of the server's clock.
 #[derive(Debug, Default)]
@@ -34,18 +34,19 @@ impl Clock {
         }
     }
 
-    /// Reads the server's clock once. Returns false if the query fails.
+    /// Reads the server's clock once and updates the estimate. Returns false if the query fails.
     pub async fn ask(&self, client: &Client, recorder: &Recorder, time: &Time) -> bool {
         let called_us = time.now_us();
-        let Ok(row) = client.query_one(NOW, &[]).await else {
+        let Ok(row) = client.query_one(CURRENT_TIME_QUERY, &[]).await else {
             return false;
         };
         let reading = ClockReading {
             called_us,
             returned_us: time.now_us(),
-            // `told_us` is the time that the server reported. It is not under test, so it is not `doubted`.
+            // The time that the server reported.
             told_us: row.get(0),
             unit_us: 1,
+            // Unlike a backup's creation time, this reading is not itself under test.
             doubted: false,
         };
         let mut estimator = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -4,10 +4,10 @@
 //! |---|---|
 //! | `LB_DIR` | a folder for the whole run |
 //! | `LB_OUT` | a folder for this backup and restore |
-//! | `LB_NAME` | its unique name, such as `lookback_12` |
+//! | `LB_NAME` | a unique name for this backup and restore, such as `lookback_12` |
 //! | `LB_ISOLATE` | options for `pg_ctl start -o` that separate a restored copy from its source |
 //! | `LB_CLEANUP` | a file of commands that run at the end, however the run ends |
-//! | `LB_URL`, `LB_URL_2`, ... | the databases of the store |
+//! | `LB_URL`, `LB_URL_2`, ... | the addresses of the databases under test |
 //! | `LB_TIME`, `LB_TIME_US` | the time to restore to: `2026-12-22 14:05:00.123456+00`, and in microseconds since 1970 |
 
 use std::ffi::OsString;
@@ -64,7 +64,7 @@ pub struct Shell {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CommandOutput {
-    /// Where the result can be read: one address for each database of the store.
+    /// The addresses of the started server or the restored copy, one for each database under test.
     #[serde(default)]
     pub url: Urls,
     /// The backup's nominal time on the server's clock, in microseconds since the Unix epoch.
@@ -78,7 +78,7 @@ pub struct CommandOutput {
 pub enum Urls {
     /// For a single database.
     One(String),
-    /// In the order of the store's databases.
+    /// For several databases, in the order of `LB_URL`, `LB_URL_2`, ...
     Several(Vec<String>),
 }
 
@@ -102,7 +102,7 @@ impl Urls {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{what}: {why}")]
 pub struct CommandError {
-    /// Which command of the profile.
+    /// The name of the command, such as `start of the server`.
     pub what: String,
     /// What went wrong.
     pub why: String,
@@ -151,25 +151,27 @@ impl Shell {
         }
     }
 
-    /// Runs a command and returns its last line, if that is JSON. Its output is captured in `output_folder`.
+    /// Runs `script` and returns the last line of its output, if that is JSON. The output is captured in `output_folder`.
+    /// `command_name` appears in errors.
     ///
     /// # Errors
-    /// It does not start, does not end, or fails.
+    /// The script cannot be started, times out, or fails.
     pub async fn run(
         &self,
-        what: &str,
+        command_name: &str,
         script: &str,
         output_folder: &Path,
     ) -> Result<Option<CommandOutput>, CommandError> {
         self.execute(script, output_folder)
             .await
             .map_err(|failure| CommandError {
-                what: what.to_owned(),
+                what: command_name.to_owned(),
                 why: failure.to_string(),
             })
     }
 
-    /// Like [`Self::run`], but classifies a failure. Dropping the future terminates the command's processes.
+    /// Like [`Self::run`], but says whether a failure counts against the database. Dropping the future terminates the
+    /// command's processes.
     pub(crate) async fn execute(
         &self,
         script: &str,
@@ -253,9 +255,10 @@ fn is_setup_failure(status: ExitStatus, output: &str) -> bool {
         || SETUP_ERRORS.iter().any(|it| output.contains(it))
 }
 
-/// The processes of a command that has not ended.
+/// The process group of a running command. Dropping it terminates the group, unless `id` has been cleared.
 struct ProcessGroup {
     id: Option<u32>,
+    /// Holds `id` for the watchdog, which terminates the group if this process is killed.
     file: PathBuf,
 }
 
@@ -263,7 +266,7 @@ impl ProcessGroup {
     fn new(id: Option<u32>, output_folder: &Path) -> Self {
         let file = output_folder.join(PROCESS_GROUP_FILE);
         if let Some(id) = id {
-            // Only the clean-up after a kill needs it.
+            // A write error is ignored: only the watchdog needs the file.
             let _ = std::fs::write(&file, id.to_string());
         }
         Self { id, file }

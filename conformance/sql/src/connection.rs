@@ -15,11 +15,11 @@ use settings::{Endpoint, Mode, Settings};
 /// Why there is no connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// The server accepts connections later.
+    /// The server is still starting, and will accept connections later.
     Starting,
     /// The address, the credentials, TLS or a limit is at fault: this says nothing about the server's data.
     Access,
-    /// No server answers, or it lacks the database.
+    /// No server answers, or the database does not exist.
     Absent,
 }
 
@@ -41,7 +41,7 @@ impl From<ConnectError> for StoreError {
     }
 }
 
-/// The settings of an address in this process's environment.
+/// The connection settings for `url`, completed from this process's environment.
 pub fn settings(url: &str) -> Result<Settings, ConnectError> {
     Settings::resolve(url, &|name| std::env::var(name).ok()).map_err(|why| ConnectError {
         cause: Cause::Access,
@@ -95,9 +95,9 @@ async fn negotiate(settings: &Settings, endpoint: &Endpoint) -> Result<Client, (
         let mut config = endpoint.config.clone();
         config.ssl_mode(*mode);
         let connected = match mode {
-            SslMode::Disable => config.connect(NoTls).await.map(detach),
+            SslMode::Disable => config.connect(NoTls).await.map(spawn_connection),
             _ => match tls::connector(settings) {
-                Ok(tls) => config.connect(tls).await.map(detach),
+                Ok(tls) => config.connect(tls).await.map(spawn_connection),
                 Err(why) => {
                     reasons.push(why);
                     continue;
@@ -121,8 +121,8 @@ async fn negotiate(settings: &Settings, endpoint: &Endpoint) -> Result<Client, (
     Err((Cause::Access, reasons.join("; ")))
 }
 
-/// The connection's task ends with its client.
-fn detach(
+/// Drives the connection in a background task, which ends when the returned client is dropped.
+fn spawn_connection(
     (client, connection): (
         Client,
         impl Future<Output = Result<(), Error>> + Send + 'static,
@@ -137,7 +137,7 @@ fn cause_of(error: &Error) -> Cause {
     let io = std::error::Error::source(error).and_then(|it| it.downcast_ref::<std::io::Error>());
     match (error.code(), io) {
         (Some(&SqlState::CANNOT_CONNECT_NOW), _) => Cause::Starting,
-        // Authorisation, privileges or options, and resources.
+        // The SQLSTATE classes for failed authorisation (28), missing privileges or bad options (42), and lack of resources (53).
         (Some(code), _)
             if ["28", "42", "53"]
                 .iter()

@@ -11,7 +11,7 @@ use crate::profile::Profile;
 use crate::programs::path_with;
 
 /// An example time: 22 December 2026.
-const TIME_US: i64 = 1_797_948_300_123_456;
+const EXAMPLE_TIME_US: i64 = 1_797_948_300_123_456;
 
 /// The result of a dry run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct DryRun {
     pub wrong: Vec<String>,
 }
 
-/// Shows and tests all commands of a profile.
+/// Lists a profile's commands, checks their syntax, and checks that the programs they need are installed.
 pub fn dry_run(profile: &Profile) -> DryRun {
     let mut text = format!("{}\n\n", profile.about);
     let mut wrong = Vec::new();
@@ -44,8 +44,8 @@ pub fn dry_run(profile: &Profile) -> DryRun {
         ),
         ("LB_NAME", "lookback_1".to_owned()),
         ("LB_URL", "the first --url".to_owned()),
-        ("LB_TIME", timestamp_text(TIME_US)),
-        ("LB_TIME_US", TIME_US.to_string()),
+        ("LB_TIME", timestamp_text(EXAMPLE_TIME_US)),
+        ("LB_TIME_US", EXAMPLE_TIME_US.to_string()),
     ];
     for (name, value) in variables {
         let _ = writeln!(text, "{name}='{value}'");

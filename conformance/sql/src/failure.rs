@@ -12,7 +12,7 @@ pub enum Failure {
     /// The profile, this machine or a limit of the run is at fault.
     #[error("{0}")]
     Inconclusive(String),
-    /// The restored copy can harm its source: the run stops.
+    /// The restored copy can harm the source database, for example by writing to its WAL archive: the run stops.
     #[error("{0}")]
     HarmsSource(String),
 }

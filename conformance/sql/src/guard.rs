@@ -15,10 +15,10 @@ pub(crate) const CLEANUP: &str = r#"[ ! -s "$LB_CLEANUP" ] || sh -u "$LB_CLEANUP
 pub struct Guard(Child);
 
 impl Guard {
-    /// Starts the watchdog. With `own_server`, it also stops the profile's server.
+    /// Starts the watchdog. `own_server` says that the run started the profile's server, so the watchdog must stop it too.
     ///
     /// # Errors
-    /// It does not start.
+    /// The watchdog process cannot be started.
     pub fn spawn(shell: &Shell, profile: &Profile, own_server: bool) -> std::io::Result<Self> {
         let mut command = Command::new("sh");
         shell.prepare(&mut command);
@@ -41,7 +41,8 @@ impl Guard {
     }
 }
 
-/// Terminates running commands, drops the remaining copies, stops the server and deletes the folder.
+/// The watchdog's script. It waits until standard input closes, then terminates running commands, drops the remaining
+/// restored copies, stops the server and deletes the run's folder.
 fn script(profile: &Profile, own_server: bool) -> String {
     let drops = profile.artefacts.iter().filter_map(|it| it.drop.as_deref());
     let drops: String = drops.map(|drop| format!("(\n{drop}\n)\n")).collect();

@@ -1,4 +1,5 @@
-//! A physical copy inherits its source's settings. It must not use the source's archive, ports, primary, slots or subscriptions.
+//! Keeps restored PostgreSQL servers from harming the source server. A physical copy inherits its source's settings, but must
+//! not use the source's WAL archive, ports, primary, replication slots or subscriptions.
 
 use std::path::Path;
 
@@ -8,14 +9,15 @@ use crate::failure::Failure;
 use crate::profile::{ArtefactCommands, Profile};
 use crate::store::{StoreError, connect};
 
-/// A restore creates this file in `$LB_OUT` to declare that its copy has an archive and peers of its own.
+/// A restore creates this file in `$LB_OUT` to declare that its copy has a WAL archive and replication peers of its own.
 pub const ISOLATED_MARKER: &str = "isolated";
 
 const ISOLATION_HINT: &str = "start it with pg_ctl start -o \"$LB_ISOLATE\"";
 const REPAIR_HINT: &str = "Check your archive for .history files of test restores: they make your next recovery fail unless it sets \
     recovery_target_timeline = 'current' (docs/postgresql.md, \"Repair an archive\")";
 
-/// Each hazard, with a query that returns a row if it applies. They use `pg_settings`, since not every version has every setting.
+/// The ways in which a copy can harm its source, each with a query that returns a row if it applies. The queries use
+/// `pg_settings`, since not every version has every setting.
 const HAZARDS: [(&str, &str); 4] = [
     (
         "archives its WAL",
@@ -38,10 +40,11 @@ const HAZARDS: [(&str, &str); 4] = [
     ),
 ];
 
-/// `$LB_ISOLATE`. Options on the command line override every configuration file, including what ALTER SYSTEM wrote.
+/// The value of `$LB_ISOLATE`: server options that isolate a restored copy. Options on the command line override every
+/// configuration file, including what ALTER SYSTEM wrote.
 pub fn options(output_folder: &Path) -> String {
     let output_folder = output_folder.display().to_string().replace('\'', r"'\''");
-    // The port only names the socket; this is the one that clients use where an address has none.
+    // The port only determines the name of the Unix socket. It is the default that clients use if an address has no port.
     let port = std::env::var("PGPORT")
         .ok()
         .and_then(|it| it.parse().ok())
@@ -54,7 +57,8 @@ pub fn options(output_folder: &Path) -> String {
     )
 }
 
-/// The first value that a query returns. Other stores that speak the protocol lack these catalogues, and the hazards with them.
+/// The first value that a query returns; `None` if it fails. Other PostgreSQL-compatible databases do not have the catalogues
+/// that [`HAZARDS`] queries, and do not have those hazards either.
 async fn query_value(client: &Client, query: &str) -> Option<String> {
     let query = format!("SELECT ({query} LIMIT 1)::text");
     client
@@ -66,7 +70,7 @@ async fn query_value(client: &Client, query: &str) -> Option<String> {
         .ok()
 }
 
-/// Fails if a restored server is a physical copy of the source and acts in its place.
+/// Fails if a restored server is a physical copy of the source and shows one of the [`HAZARDS`].
 pub async fn check(copy: &Client, source_url: &str) -> Result<(), Failure> {
     let mut found = Vec::new();
     for (hazard, query) in HAZARDS {
@@ -78,11 +82,11 @@ pub async fn check(copy: &Client, source_url: &str) -> Result<(), Failure> {
     let source = connect(source_url)
         .await
         .map_err(|error| Failure::Inconclusive(error.to_string()))?;
-    let started = "SELECT extract(epoch FROM pg_postmaster_start_time())";
-    let system = "SELECT system_identifier FROM pg_control_system()";
+    let start_time_query = "SELECT extract(epoch FROM pg_postmaster_start_time())";
+    let system_id_query = "SELECT system_identifier FROM pg_control_system()";
     // A dump may be loaded into the source's own server, or into an unrelated one.
-    if same_value(copy, &source, started).await == Some(true)
-        || same_value(copy, &source, system).await == Some(false)
+    if same_value(copy, &source, start_time_query).await == Some(true)
+        || same_value(copy, &source, system_id_query).await == Some(false)
     {
         return Ok(());
     }
@@ -96,15 +100,20 @@ async fn same_value(first: &Client, second: &Client, query: &str) -> Option<bool
     Some(query_value(first, query).await? == query_value(second, query).await?)
 }
 
-/// Rejects a profile whose copies would archive, before the first one does: one timeline is enough to damage an archive.
+/// Rejects a profile whose restored copies would write to the source's WAL archive. This runs before the first restore,
+/// because a single stray timeline is enough to damage an archive.
 pub async fn check_profile(profile: &Profile, source_url: &str) -> Result<(), StoreError> {
-    let Some(commands) = profile.artefacts.iter().find(|it| keeps_alter_system(it)) else {
+    let Some(commands) = profile
+        .artefacts
+        .iter()
+        .find(|it| keeps_alter_system_settings(it))
+    else {
         return Ok(());
     };
-    // An unprivileged user cannot see the file, which may then be this one.
-    let inherited = "SELECT 1 FROM pg_settings WHERE name = 'archive_mode' AND setting <> 'off' \
+    // For an unprivileged user `sourcefile` is NULL, so the setting may then come from postgresql.auto.conf.
+    let inherited_archiving_query = "SELECT 1 FROM pg_settings WHERE name = 'archive_mode' AND setting <> 'off' \
         AND (sourcefile IS NULL OR sourcefile LIKE '%postgresql.auto.conf')";
-    match query_value(&connect(source_url).await?, inherited).await {
+    match query_value(&connect(source_url).await?, inherited_archiving_query).await {
         None => Ok(()),
         Some(_) => Err(StoreError::Statement(format!(
             "restore of {}: nothing was restored, because the copy keeps postgresql.auto.conf and can write into this server's WAL archive; {ISOLATION_HINT}. {REPAIR_HINT}",
@@ -115,7 +124,7 @@ pub async fn check_profile(profile: &Profile, source_url: &str) -> Result<(), St
 
 /// Recognises commands that start a base backup after changing only `postgresql.conf`, so that settings made with
 /// ALTER SYSTEM still apply.
-fn keeps_alter_system(commands: &ArtefactCommands) -> bool {
+fn keeps_alter_system_settings(commands: &ArtefactCommands) -> bool {
     let scripts = commands
         .prepare
         .iter()

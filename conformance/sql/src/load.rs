@@ -1,4 +1,4 @@
-//! Generates the clients' operations from a seed. They never depend on responses.
+//! Generates the clients' operations from a seed. An operation never depends on an earlier response.
 
 use oorandom::Rand64;
 use serde_json::{Value, json};
@@ -34,9 +34,9 @@ pub enum Operation {
     Put(RowId, Row),
     /// Inserts a row if it does not exist.
     Insert(RowId, Row),
-    /// Increments an existing row's number and returns the row.
+    /// Increments an existing row's number, sets its [`Row::writer`] to the string, and returns the row.
     Count(RowId, String),
-    /// Replaces a row if its number is below this limit.
+    /// A conditional write: replaces a row if its current number is below the given limit.
     Claim(RowId, Row, i64),
     /// Deletes a row.
     Delete(RowId),
@@ -51,7 +51,7 @@ pub enum Operation {
 pub struct TransactionOptions {
     /// REPEATABLE READ instead of READ COMMITTED.
     pub repeatable: bool,
-    /// How long it pauses after its first row, in microseconds, so that later transactions commit first.
+    /// How long the transaction pauses after its first row, in microseconds, so that later transactions commit first.
     pub held_us: u64,
 }
 
@@ -60,8 +60,9 @@ pub struct TransactionOptions {
 pub struct Calls {
     rng: Rand64,
     client: u32,
+    /// How many operations have been generated.
     calls: u64,
-    /// The tables by database.
+    /// The table indexes of each database.
     databases: Vec<Vec<usize>>,
 }
 
@@ -134,10 +135,11 @@ impl Calls {
     /// The next call.
     pub fn next_operation(&mut self) -> Operation {
         self.calls += 1;
-        let kind = self.random_below(100);
-        if kind >= 78 {
+        // Each type of operation has a range of this percentile: 78..94 write transactions, 94..100 read transactions.
+        let percentile = self.random_below(100);
+        if percentile >= 78 {
             let row_ids = self.row_ids();
-            if kind >= 94 {
+            if percentile >= 94 {
                 return Operation::Look(row_ids);
             }
             let options = TransactionOptions {
@@ -157,7 +159,7 @@ impl Calls {
         let tables = self.tables();
         let row_id = self.row_id(&tables);
         let row = self.row(&row_id);
-        match kind {
+        match percentile {
             0..25 => Operation::Get(row_id),
             25..50 => Operation::Put(row_id, row),
             50..56 => Operation::Insert(row_id, row),
@@ -169,7 +171,7 @@ impl Calls {
 }
 
 impl Operation {
-    /// The equivalent DynamoDB operation and request body, for the history.
+    /// The equivalent DynamoDB operation and request body, for the history. `names` are the table names by index.
     pub fn request(&self, names: &[String]) -> (&'static str, Value) {
         let name = |row_id: &RowId| names.get(row_id.table).cloned().unwrap_or_default();
         let put =
@@ -231,7 +233,7 @@ impl Operation {
         }
     }
 
-    /// Its first table, which determines the database.
+    /// The index of the operation's first table, which determines the database.
     pub fn table(&self) -> usize {
         let first = |row_id: Option<&RowId>| row_id.map_or(0, |row_id| row_id.table);
         match self {

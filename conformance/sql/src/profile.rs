@@ -1,7 +1,8 @@
 //! Profiles: TOML files with a database's backup and restore commands.
 //!
 //! Each command runs with `sh -eu` in the profile's folder, with the variables listed in [`crate::command`]. `start` and
-//! `restore` end by printing the result's address: `{"url": "postgresql://..."}`, or a list for several databases.
+//! `restore` end by printing the address of the server or the restored copy: `{"url": "postgresql://..."}`, or a list
+//! for several databases.
 
 use std::path::{Path, PathBuf};
 
@@ -26,7 +27,7 @@ pub struct Profile {
     pub version: u32,
     /// A description of the database and its backup tool.
     pub about: String,
-    /// The name or file of the contract to check against.
+    /// The consistency guarantees to check (the contract): a built-in name or a file.
     pub contract: String,
     /// Programs that the commands call.
     #[serde(default)]
@@ -75,7 +76,7 @@ pub struct ServerCommands {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ArtefactCommands {
-    /// Its kind, as the contract names it.
+    /// The kind of backup, as the contract names it, such as `point-in-time-restore`.
     pub kind: String,
     /// The number of restores in a run.
     #[serde(default = "one")]
@@ -96,7 +97,7 @@ pub struct ArtefactCommands {
 /// Why a profile cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ProfileError {
-    /// Neither shipped nor a file.
+    /// The name is neither a built-in profile nor a readable file.
     #[error("{name}: {why}; give a file, or one of {shipped}", shipped = shipped())]
     Unknown {
         /// The given name.
@@ -173,7 +174,8 @@ impl Profile {
         }
     }
 
-    /// Whether it restores as a shipped profile does, from the files that its own server leaves in `$LB_DIR`.
+    /// Whether this profile works only with the server that it starts itself. That is so if it shares its restore commands
+    /// with a built-in profile, because those read the files that this server leaves in `$LB_DIR`.
     pub(crate) fn needs_own_server(&self) -> bool {
         let shipped = SHIPPED
             .iter()

@@ -10,7 +10,7 @@ const VERSIONED_ROOTS: [&str; 3] = [
     "/opt/homebrew/opt",   // Homebrew
     "/usr/local/opt",
 ];
-/// Where the packages of Red Hat and its relatives keep them.
+/// The same for Red Hat and related distributions.
 const RED_HAT_ROOT: &str = "/usr";
 
 /// A PATH that contains all `needed` programs.
@@ -33,7 +33,7 @@ pub fn path_with(needed: &[String]) -> Result<OsString, String> {
         let complete_folder = all
             .iter()
             .find(|it| missing.iter().all(|name| is_in(it, name)));
-        // Before the PATH: its psql may be an older one.
+        // The folder goes first, because the psql on PATH may be an older version.
         match complete_folder {
             Some(folder) => folders.insert(0, folder.clone()),
             None => folders.extend(all),

@@ -40,7 +40,7 @@ pub struct Plan {
     pub seconds: f64,
     /// How long after the load a restore may still start, in seconds.
     pub wait_s_max: f64,
-    /// How the store takes backups and restores them.
+    /// The commands that take backups and restore them.
     pub profile: Profile,
     /// The guarantees that are checked.
     pub contract: Contract,
@@ -58,7 +58,7 @@ pub enum SqlError {
     /// The history or a folder cannot be written.
     #[error("cannot write: {0}")]
     Write(#[from] std::io::Error),
-    /// The store cannot be used.
+    /// A database under test cannot be used.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The `start` or `prepare` command failed.
@@ -108,7 +108,7 @@ pub async fn soak(
         }
         None if plan.urls.is_empty() => Err(SqlError::NoServer),
         None => {
-            run_on_store(
+            run_on_databases(
                 plan,
                 plan.urls.clone(),
                 shell,
@@ -187,6 +187,7 @@ fn owner(user: Option<&str>) -> Result<Option<(u32, u32)>, SqlError> {
     }
 }
 
+/// Starts the profile's temporary server, runs the plan on it, and stops it.
 async fn run_on_own_server(
     plan: &Plan,
     server: &ServerCommands,
@@ -195,7 +196,7 @@ async fn run_on_own_server(
     progress: &Progress,
     stop: impl Future<Output = ()>,
 ) -> Result<Recorded, SqlError> {
-    // This watchdog covers only the start. The run gets another one, which knows the addresses.
+    // This watchdog covers only the server's start. The run gets another one, which knows the database addresses.
     let guard = Guard::spawn(shell, &plan.profile, true)?;
     let started = shell
         .run("start of the server", &server.start, folder)
@@ -204,15 +205,16 @@ async fn run_on_own_server(
     let result = match started {
         Ok(output) => {
             let urls = output.unwrap_or_default().url.into_vec();
-            run_on_store(plan, urls, shell.clone(), folder, progress, stop).await
+            run_on_databases(plan, urls, shell.clone(), folder, progress, stop).await
         }
         Err(error) => Err(error.into()),
     };
-    // Also stops a partly started server. An error of the run takes precedence over one of `stop`.
+    // Also stops a partly started server. An error of the run takes precedence over one of the stop command.
     let guard = Guard::spawn(shell, &plan.profile, true);
     let stopped = shell.run("stop of the server", &server.stop, folder).await;
     guard?.cancel().await;
     let mut recorded = result?;
+    // `skipped` counts, by message, the failures that do not affect the verdict.
     recorded
         .notes
         .skipped
@@ -220,7 +222,8 @@ async fn run_on_own_server(
     Ok(recorded)
 }
 
-async fn run_on_store(
+/// Runs the plan on the databases at `urls`, with a watchdog that cleans up if this process is killed.
+async fn run_on_databases(
     plan: &Plan,
     urls: Vec<String>,
     shell: Shell,
@@ -237,12 +240,13 @@ async fn run_on_store(
     });
     let shell = shell.with(variables);
     let guard = Guard::spawn(&shell, &plan.profile, plan.urls.is_empty())?;
-    let result = run_with_watchdog_started(plan, urls, shell, folder, progress, stop).await;
+    let result = run_and_record(plan, urls, shell, folder, progress, stop).await;
     guard.cancel().await;
     result
 }
 
-async fn run_with_watchdog_started(
+/// Creates the tables, records the load and the restores, and cleans up.
+async fn run_and_record(
     plan: &Plan,
     urls: Vec<String>,
     shell: Shell,
@@ -250,6 +254,7 @@ async fn run_with_watchdog_started(
     progress: &Progress,
     stop: impl Future<Output = ()>,
 ) -> Result<Recorded, SqlError> {
+    // A real clock, which the run cannot advance.
     let time = Arc::new(Time::new(false));
     let recorder = Recorder::begin(time.clone(), plan.header.clone(), plan.file.as_deref())?;
     let driver = Arc::new(Driver {
@@ -336,17 +341,17 @@ impl LoadPhase<'_> {
             }
         });
         let begun_us = time.now_us();
-        // Known once everything is prepared.
-        let until = Arc::new(AtomicI64::new(i64::MAX));
+        // When the clients stop. The schedule sets it after the profile's `prepare` commands have run.
+        let until_us = Arc::new(AtomicI64::new(i64::MAX));
         let mut clients = JoinSet::new();
         for number in 0..self.plan.clients {
-            let (driver, time, until) = (driver.clone(), time.clone(), until.clone());
+            let (driver, time, until_us) = (driver.clone(), time.clone(), until_us.clone());
             let calls = Calls::new(self.plan.seed, number, &driver.store.databases());
             clients.spawn(async move {
-                client::run(number, calls, &driver, &time, &until).await;
+                client::run(number, calls, &driver, &time, &until_us).await;
             });
         }
-        let working = async {
+        let load_and_restores = async {
             // Runs under load, like a base backup in production.
             let prepared = unless_stopped(time, driver.prepare()).await.transpose();
             if prepared.is_err() {
@@ -358,7 +363,7 @@ impl LoadPhase<'_> {
                 driver,
                 time,
                 ready_us: time.now_us(),
-                until_us: &until,
+                until_us: &until_us,
                 load_finished: &load_finished,
             };
             let loading = async {
@@ -377,28 +382,28 @@ impl LoadPhase<'_> {
             restored.map_err(StoreError::from)?;
             loaded.map(drop)
         };
-        let reporting = async {
+        let report_progress = async {
             loop {
-                let (calls, artefacts) = driver.recorder.counts();
+                let (calls, restores) = driver.recorder.counts();
                 progress.calls.store(calls, Ordering::Relaxed);
-                progress.artefacts.store(artefacts, Ordering::Relaxed);
-                let passed_s = (time.now_us() - begun_us) / 1_000_000;
+                progress.artefacts.store(restores, Ordering::Relaxed);
+                let elapsed_s = (time.now_us() - begun_us) / 1_000_000;
                 progress
                     .passed_s
-                    .store(u64::try_from(passed_s).unwrap_or(0), Ordering::Relaxed);
+                    .store(u64::try_from(elapsed_s).unwrap_or(0), Ordering::Relaxed);
                 tokio::time::sleep(PROGRESS_INTERVAL).await;
             }
         };
-        let stopping = async {
+        let forward_stop = async {
             stop.await;
             time.stop();
             // The other tasks notice the stop and finish.
             std::future::pending::<()>().await;
         };
         let result: Result<(), SqlError> = tokio::select! {
-            result = working => result,
-            () = reporting => Ok(()),
-            () = stopping => Ok(()),
+            result = load_and_restores => result,
+            () = report_progress => Ok(()),
+            () = forward_stop => Ok(()),
         };
         let interrupted = time.is_stopped();
         driver.recorder.end();
@@ -409,7 +414,7 @@ impl LoadPhase<'_> {
     }
 
     /// Ends the load with two transactions that commit in the opposite order of their starts. This exposes restores that
-    /// take the highest transaction id for the last commit.
+    /// assume that the transaction with the highest id committed last.
     async fn commit_out_of_order(&self) -> Result<(), SqlError> {
         let (store, recorder) = (&self.driver.store, &self.driver.recorder);
         let _call_guard = self.time.lock_for_call().await;

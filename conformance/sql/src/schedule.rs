@@ -1,8 +1,9 @@
 //! Decides when restores run, and which times they target.
 //!
-//! Some restores are *barriers*: a correct database need not restore to a time before their end. An in-place restore discards
-//! the interval that it rewinds. YugabyteDB also cannot read at a time before its last DDL, such as the creation of a clone, or
-//! rewind to a time during one. A run with barriers restores sequentially, and postpones later targets and the end of the load.
+//! Some restores are *barriers*: afterwards, a correct database may refuse to restore to any time before the barrier ended.
+//! An in-place restore discards the interval that it rewinds. YugabyteDB also cannot read at a time before its last DDL
+//! statement, such as the creation of a clone, or rewind to a time during such a statement. A run with barriers restores
+//! sequentially, and postpones the later target times and the end of the load.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -21,9 +22,10 @@ use crate::store::connect;
 
 /// The number of the client that reads whole tables.
 const SCAN_CLIENT_ID: u32 = FIRST_CLIENT - 1;
-/// The delay between a target and its scan, which covers the error of the clock estimate.
+/// The delay between a restore's target time and the table scan that follows it. It covers the error of the clock estimate.
 const SCAN_DELAY_US: i64 = 2_000;
-/// The distance from a barrier, beyond the contract's skew: the server's clock is only estimated.
+/// The minimum gap between a barrier and the next target time, in addition to the maximum clock skew. It is needed because
+/// the server's clock is only estimated.
 const BARRIER_MARGIN_US: i64 = 100_000;
 
 /// The restores of one run.
@@ -31,7 +33,7 @@ pub struct Schedule<'a> {
     pub plan: &'a Plan,
     pub driver: &'a Driver,
     pub time: &'a Time,
-    /// When `prepare` ended.
+    /// When the profile's `prepare` commands ended.
     pub ready_us: i64,
     /// When the clients stop; the schedule sets it.
     pub until_us: &'a AtomicI64,
@@ -68,6 +70,7 @@ impl Schedule<'_> {
             return self.run_sequentially(&restores, &barriers).await;
         }
         self.until_us.store(self.due_us(1.0), Ordering::Relaxed);
+        // `at` is a fraction of the load's duration; 1 means after the last write.
         let targets_us: Vec<i64> = restores
             .iter()
             .filter(|it| it.at < 1.0)
@@ -85,7 +88,8 @@ impl Schedule<'_> {
         self.ready_us + (self.plan.seconds * 1e6 * fraction) as i64
     }
 
-    /// `isolated_kinds` holds the kinds for which a copy has passed the isolation check.
+    /// Runs restores from `queue` until it is empty. `isolated_kinds` holds the kinds of backup for which a restored copy has
+    /// been found not to harm its source.
     async fn run_worker(
         &self,
         job: u32,
@@ -117,15 +121,16 @@ impl Schedule<'_> {
         }
     }
 
+    /// `barriers` says for each kind of backup, by index, whether its restores are barriers.
     async fn run_sequentially(
         &self,
         restores: &[PlannedRestore],
         barriers: &[bool],
     ) -> Result<(), Failure> {
         let skew_us = self.plan.contract.skew_us;
-        let (mut barrier_us, mut delay_us) = (self.ready_us, 0);
+        let (mut barrier_end_us, mut delay_us) = (self.ready_us, 0);
         for planned in restores {
-            let earliest_us = barrier_us + skew_us + BARRIER_MARGIN_US;
+            let earliest_us = barrier_end_us + skew_us + BARRIER_MARGIN_US;
             let due_us = self.due_us(planned.at);
             delay_us = delay_us.max(earliest_us - due_us);
             let mut at_us = due_us + delay_us;
@@ -144,15 +149,15 @@ impl Schedule<'_> {
                 .attempt(FIRST_CLIENT, planned, at_us, self.time)
                 .await?;
             if barriers.get(planned.kind) == Some(&true) {
-                barrier_us = self.time.now_us();
+                barrier_end_us = self.time.now_us();
             }
         }
         Ok(())
     }
 
-    /// Waits for the last write, and returns the time.
+    /// Waits for the last write, and returns the current time.
     async fn after_load_us(&self) -> i64 {
-        // It cannot fail while the sender is borrowed.
+        // The wait cannot fail while the sender is borrowed.
         let _ = self
             .load_finished
             .subscribe()
@@ -161,7 +166,8 @@ impl Schedule<'_> {
         self.time.now_us()
     }
 
-    /// Whether the run is still going and its deadline has not passed. A restore that is too late is noted.
+    /// Whether the run is still going and its deadline has not passed. A restore that is too late is recorded as
+    /// inconclusive.
     fn may_start(&self, planned: &PlannedRestore) -> bool {
         if self.time.is_stopped() {
             return false;
@@ -173,7 +179,7 @@ impl Schedule<'_> {
         !is_late
     }
 
-    /// Scans all tables just after each target, so that the restore can be compared with what readers saw.
+    /// Scans all tables just after each target time, so that the restore can be compared with what readers saw.
     async fn scan_after(&self, targets_us: &[i64]) {
         let store = &self.driver.store;
         let clients = join_all(store.urls.iter().map(|url| connect(url))).await;

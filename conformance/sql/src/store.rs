@@ -17,8 +17,7 @@ pub use crate::compat::words;
 const TABLE_COMMENT: &str = "made by lookback soak";
 /// The id of the advisory lock that keeps two runs out of one database.
 const LOCK: i64 = 0x6c6f_6f6b_6261_636b;
-/// How many tables each database gets.
-const TABLES: usize = 2;
+const TABLES_PER_DATABASE: usize = 2;
 /// The time limit for a restored server to replay its log.
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -79,7 +78,7 @@ impl From<tokio_postgres::Error> for StoreError {
 /// The databases of a run and its tables in them.
 #[derive(Debug)]
 pub struct Store {
-    /// The databases.
+    /// The addresses of the databases.
     pub urls: Vec<String>,
     /// The names of the tables.
     pub names: Vec<String>,
@@ -120,7 +119,7 @@ impl Store {
         }
         for client in &store.locks {
             drop_test_tables(client).await?;
-            for _ in 0..TABLES {
+            for _ in 0..TABLES_PER_DATABASE {
                 let letter = char::from(b'a' + u8::try_from(store.names.len() % 26).unwrap_or(0));
                 let name = format!("lookback_{letter}");
                 let statement = format!(
@@ -133,17 +132,19 @@ impl Store {
         Ok(store)
     }
 
-    /// The tables by database.
+    /// For each database, the indexes of its tables in [`Self::names`].
     pub fn databases(&self) -> Vec<Vec<usize>> {
         let databases = 0..self.urls.len();
         databases
-            .map(|it| (it * TABLES..(it + 1) * TABLES).collect())
+            .map(|it| (it * TABLES_PER_DATABASE..(it + 1) * TABLES_PER_DATABASE).collect())
             .collect()
     }
 
-    /// The database of a table.
+    /// The address of the database that holds the table with this index.
     pub fn url_of(&self, table: usize) -> &str {
-        self.urls.get(table / TABLES).map_or("", String::as_str)
+        self.urls
+            .get(table / TABLES_PER_DATABASE)
+            .map_or("", String::as_str)
     }
 
     /// Reads all restored tables, from one snapshot per database. A missing table counts as empty.
@@ -206,7 +207,7 @@ async fn lock(client: &Client, url: &str) -> Result<(), StoreError> {
     {
         Ok(row) if row.get::<_, bool>(0) => Ok(()),
         Ok(_) => Err(StoreError::Busy(without_password(url))),
-        // Some stores that speak the protocol have no such locks.
+        // Some PostgreSQL-compatible databases have no advisory locks.
         Err(error) if error.code() == Some(&SqlState::FEATURE_NOT_SUPPORTED) => Ok(()),
         Err(error) => Err(error.into()),
     }
@@ -242,7 +243,7 @@ async fn drop_test_tables(client: &Client) -> Result<(), StoreError> {
 }
 
 /// Connects to a restored server and waits until it has finished or paused log replay. Before that, it rejects connections
-/// or shows an intermediate state. Meanwhile, its isolation from `source` is checked.
+/// or shows an intermediate state. Meanwhile, this checks that it cannot harm the server at `source`, if one is given.
 async fn connect_after_replay(url: &str, source: Option<&str>) -> Result<Client, Failure> {
     let replay_query =
         "SELECT CASE WHEN pg_is_in_recovery() THEN NOT pg_is_wal_replay_paused() ELSE false END";

@@ -119,7 +119,7 @@ pub enum Command {
     /// Print the manual page
     Man,
     /// Ask a reference server whether it answers
-    #[command(after_help = HEALTH_STATUS)]
+    #[command(after_help = HEALTH_HELP)]
     Health(HealthArgs),
 }
 
@@ -152,7 +152,7 @@ const COMPLETIONS_EXAMPLE: &str = "\
 Example:
   lookback completions bash > ~/.local/share/bash-completion/completions/lookback";
 
-const HEALTH_STATUS: &str = "\
+const HEALTH_HELP: &str = "\
 For the health check of a container. Exit status: 0 the server answers, 2 it does not.";
 
 // Headings of the options that `--help` shows and `-h` omits.
@@ -296,7 +296,7 @@ impl CheckArgs {
         self.max_wait.as_ref().map_or(default, |seconds| seconds.0)
     }
 
-    /// A separate, shorter limit for polls, in seconds: on emulators a status changes either quickly or never.
+    /// A separate, shorter time limit for polling a status, in seconds: on emulators a status changes either quickly or never.
     pub fn poll_s_max(&self) -> Option<f64> {
         let is_quick = self.profile == Profile::Quick && !self.aws.aws;
         (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)
@@ -345,7 +345,7 @@ pub struct SweepArgs {
 /// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a minute of
 /// its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
 const QUICK_WAITS_S: f64 = 61.0;
-/// The quick profile's limit for polls, in seconds.
+/// The quick profile's time limit for polling a status, in seconds.
 const QUICK_POLLS_S: f64 = 15.0;
 
 /// The set of cases to run.
@@ -358,7 +358,7 @@ pub enum Profile {
     Full,
 }
 
-/// Seconds on the command line.
+/// A duration in seconds, given on the command line.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Seconds(pub f64);
 
@@ -449,6 +449,7 @@ pub(super) fn url(text: &str) -> Result<String, String> {
     }
 }
 
+/// Parses the name of a conformance level.
 fn level(text: &str) -> Result<Level, String> {
     Level::named(text).ok_or_else(|| {
         let names: Vec<&str> = LEVELS.iter().map(|level| level.name).collect();

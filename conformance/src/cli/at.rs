@@ -1,4 +1,4 @@
-//! The connection options that commands share, and how they become a target.
+//! The connection options that commands share, and how they are used to connect to a service.
 
 use std::path::{Path, PathBuf};
 
@@ -115,8 +115,8 @@ impl At {
         Ok(())
     }
 
-    /// The `--access-key` of a command that repeats this one. The environment's key is left out: as an option, it would be paired
-    /// with the dummy secret.
+    /// The `--access-key` to print in a command that reruns this one; `None` for the default key. A key from the environment
+    /// is left out too: given as an option, it would be paired with the dummy secret.
     pub(crate) fn repeated_access_key(&self) -> Option<&String> {
         Some(&self.access_key).filter(|key| *key != ACCESS_KEY && !self.is_prepared)
     }
@@ -125,6 +125,7 @@ impl At {
         let Some(keys) = environment.keys() else {
             return;
         };
+        // Records that the keys come from the environment.
         self.is_prepared = true;
         keys.access_key_id().clone_into(&mut self.access_key);
         keys.secret_access_key().clone_into(&mut self.secret_key);
@@ -156,6 +157,7 @@ impl At {
             identities: self.identities(),
             clock_url: self.clock_url.clone(),
             s3_endpoint: self.s3_endpoint.clone(),
+            // With the environment's keys, the service may verify them and offer no second account or region.
             probe_identities: self.is_prepared,
         }
     }
@@ -203,18 +205,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_key_from_the_command_line_is_repeated() {
-        for (key, is_prepared, is_repeated) in [
+    fn only_a_key_from_the_command_line_appears_in_the_rerun_command() {
+        for (key, is_from_environment, is_in_rerun_command) in [
             ("alice", false, true),
             ("AKIAFROMTHESHELL", true, false),
             (ACCESS_KEY, false, false),
         ] {
             let at = At {
                 access_key: key.to_owned(),
-                is_prepared,
+                is_prepared: is_from_environment,
                 ..At::default()
             };
-            assert_eq!(at.repeated_access_key().is_some(), is_repeated, "{key}");
+            assert_eq!(
+                at.repeated_access_key().is_some(),
+                is_in_rerun_command,
+                "{key}"
+            );
         }
     }
 }

@@ -83,7 +83,7 @@ pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefi
 }
 
 /// Like [`sweep_command`], with all connection options.
-pub fn sweep_command_at(args: &AwsArgs, at: &At, prefix: &str) -> String {
+pub fn sweep_command_with_connection(args: &AwsArgs, at: &At, prefix: &str) -> String {
     let extra_options = [
         (
             "s3-endpoint",
@@ -110,7 +110,7 @@ fn print_cleanup_hint(prefix: &str, sweep: &str) {
 /// A run of `lookback soak` or `lookback explore` on real DynamoDB.
 pub struct AwsRun {
     pub target: Arc<RateLimitedTarget>,
-    /// The prefix of all names.
+    /// The prefix of the names of all resources that the run creates.
     pub prefix: String,
     /// The command line that deletes what this run leaves behind.
     sweep: String,
@@ -121,7 +121,7 @@ impl AwsRun {
     pub async fn start(args: &AwsArgs, at: &At) -> Result<Self, CommandError> {
         let (target, _) = super::setup::connect_to_aws(args, at, []).await?;
         let prefix = Options::new().prefix;
-        let sweep = sweep_command_at(args, at, &prefix);
+        let sweep = sweep_command_with_connection(args, at, &prefix);
         print_cleanup_hint(&prefix, &sweep);
         Ok(Self {
             target,
@@ -148,7 +148,7 @@ impl AwsRun {
         let status = tokio::select! {
             biased;
             _ = self.target.until_expired() => Ok(EXIT_ERROR),
-            // `work` handles the first signal.
+            // `work` handles the first signal; the second one skips the clean-up.
             () = async { signals.next().await; signals.next().await } => {
                 eprintln!("to delete what is left: {}", self.sweep);
                 return Ok(INTERRUPTED);
@@ -183,11 +183,12 @@ async fn clean_up(
     completion
 }
 
-/// Runs the cases and cleans up, also after a signal; a second one stops at once.
+/// Runs the cases and cleans up, even after a signal; a second signal stops at once. `sweep` is the command that is
+/// printed for a manual clean-up.
 ///
 /// # Errors
 /// The target became unreachable.
-pub async fn run_all(
+pub async fn run_cases(
     target: &Arc<RateLimitedTarget>,
     cases: &[&Case],
     jobs: usize,
@@ -197,10 +198,10 @@ pub async fn run_all(
 ) -> Result<(Vec<CaseRun>, Completion), CommandError> {
     print_cleanup_hint(&options.prefix, sweep);
     let mut progress = Progress::new(cases.len(), options);
-    let done = |run: &CaseRun| progress.done(run);
-    let (mut runs, ended) = guard::run(target, cases, jobs, options, signals, done).await;
+    let on_case_done = |run: &CaseRun| progress.done(run);
+    let (mut runs, run_end) = guard::run(target, cases, jobs, options, signals, on_case_done).await;
     progress.finish();
-    let interrupted = ended == RunEnd::Interrupted;
+    let interrupted = run_end == RunEnd::Interrupted;
     if interrupted {
         eprintln!("interrupted: cleaning up; a second Ctrl-C stops at once");
     }
@@ -210,7 +211,7 @@ pub async fn run_all(
         // The final clean-up has deleted what individual cases could not.
         runs.iter_mut().for_each(|run| run.leftovers.clear());
     }
-    match ended {
+    match run_end {
         // If the credentials expired, the verdicts so far are still reported, because they may have taken hours.
         RunEnd::Lost(why) if !completion.has_expired => Err(CommandError(format!(
             "{why}; check whether the service can be reached"
@@ -219,7 +220,7 @@ pub async fn run_all(
     }
 }
 
-/// Prints the problems of a clean-up, and returns whether everything was deleted.
+/// Prints the problems of a clean-up, and returns whether everything was deleted. `report` is `None` if it was interrupted.
 fn print_cleanup_problems(report: Option<Result<CleanupReport, String>>) -> bool {
     match report {
         None => {
@@ -235,6 +236,7 @@ fn print_cleanup_problems(report: Option<Result<CleanupReport, String>>) -> bool
                 .left
                 .iter()
                 .for_each(|line| print_diagnostic(&format!("left: {line}")));
+            // The listings that failed, so that resources may have been missed.
             report.unseen.iter().for_each(|line| print_diagnostic(line));
             report
                 .system_backups_note()

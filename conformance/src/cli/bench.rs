@@ -89,7 +89,7 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<Report>, CommandError>
     let measurements = tokio::select! {
         measurements = &mut work => measurements,
         () = signals.next() => {
-            // The services end when this work is dropped.
+            // Cancelling the comparison stops the services that it started.
             let _ = stop.send(());
             work.await
         }
@@ -100,7 +100,7 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<Report>, CommandError>
         version: VERSION,
         tool: format!("lookback {}", env!("CARGO_PKG_VERSION")),
         day: Timestamp::now().strftime("%Y-%m-%d").to_string(),
-        command: command(),
+        command: command_line(),
         hardware: usage::hardware(),
         took_s: started.elapsed().as_secs_f64(),
         load_cpu_pct: measurements.load_cpu_pct,
@@ -138,7 +138,7 @@ async fn compare_with_progress(
 }
 
 /// The command line without its output options.
-fn command() -> String {
+fn command_line() -> String {
     let mut arguments = std::env::args().skip(1).peekable();
     let mut kept_arguments = vec!["lookback".to_owned()];
     while let Some(argument) = arguments.next() {

@@ -6,7 +6,7 @@ use super::args::CasesArgs;
 
 use super::{CommandError, load_corpus, print};
 
-/// Prints id, clause and title of each case.
+/// Prints each test case's id, the id of the requirement that it checks, and its title.
 ///
 /// # Errors
 /// The corpus cannot be read.

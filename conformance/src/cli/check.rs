@@ -44,11 +44,11 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         args.target.as_deref(),
         args.is_external() || args.in_process,
     )?;
-    let declared_missing = UnsupportedCapabilities::declare(&args.lacks, &corpus.cases)
+    let declared_unsupported = UnsupportedCapabilities::declare(&args.lacks, &corpus.cases)
         .map_err(|why| CommandError(format!("--lacks: {why}")))?;
     let output = args.output(&selection)?;
     let mut expectation_file = args.expectation_file(&source)?;
-    let mut missing_capabilities: Vec<_> = declared_missing.needs().collect();
+    let mut missing_capabilities: Vec<_> = declared_unsupported.needs().collect();
     missing_capabilities.extend(
         expectation_file
             .expectations()
@@ -156,13 +156,13 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         })
         .transpose()?;
     options.shared =
-        Arc::new(Shared::with_unsupported(declared_missing).with_recorder(recorder.clone()));
+        Arc::new(Shared::with_unsupported(declared_unsupported).with_recorder(recorder.clone()));
 
     let started = Instant::now();
     let (mut runs, completion) = match &setup.aws {
         Some(target) => {
             let sweep = args.sweep_command(&options.prefix);
-            aws::run_all(
+            aws::run_cases(
                 target,
                 &cases,
                 args.job_count(),
@@ -222,6 +222,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     let replay_status = history_verdicts.as_ref().map_or(EXIT_ERROR, |it| {
         u8::from(!traces::all_as_before(it.as_deref().unwrap_or_default()))
     });
+    // Combines the exit statuses of the cases, the load test, the recorded histories, and an interruption or failed clean-up.
     let outcome = Outcome::of(&report)
         .and_soak(*soak_status.as_ref().unwrap_or(&EXIT_ERROR))
         .and(
@@ -236,6 +237,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
 
     output.print(&report, &outcome);
     if report.exit_status() != 0 {
+        // Suggests `--lacks` for capabilities that the target rejected in two cases or more, or in the only case.
         let suggestions = options.shared.lacks().suggestions(cases.len().min(2));
         suggestions
             .values()

@@ -5,7 +5,7 @@ use super::{CommandError, load_corpus, print};
 
 use crate::corpus::coverage;
 
-/// Prints the coverage of each group, or the uncovered clauses.
+/// Prints the coverage of each group of requirements or, with `--open`, the requirements that have no test case.
 ///
 /// # Errors
 /// The corpus cannot be read.

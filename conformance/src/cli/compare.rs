@@ -41,19 +41,19 @@ pub struct CompareArgs {
 /// # Errors
 /// A report cannot be read.
 pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
-    let now = ReportFile::read(&args.now)?.report;
-    let before = ReportFile::read_baseline(&args.before, now.tier())?;
-    let outcome = moved::outcome(&before, &now);
+    let newer = ReportFile::read(&args.now)?.report;
+    let older = ReportFile::read_baseline(&args.before, newer.tier())?;
+    let outcome = moved::outcome(&older, &newer);
     print(&format!(
         "{}result: {}\n",
-        moved::text(&before, &now),
+        moved::text(&older, &newer),
         outcome.text
     ));
     if let Some(path) = &args.html {
         let (_, corpus) = load_corpus(args.corpus.as_deref())?;
         lookback_command::write(
             path,
-            &page::with_outcome(&now, &corpus, Some(&before), &outcome),
+            &page::with_outcome(&newer, &corpus, Some(&older), &outcome),
         )?;
         print(&format!("wrote {}\n", path.display()));
     }

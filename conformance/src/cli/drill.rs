@@ -96,18 +96,25 @@ pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
 }
 
 async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), CommandError> {
-    let (at, mut options) = (&args.connection, args.options());
-    options.s3.endpoint = at.s3_endpoint.clone().or(at.endpoint.clone());
-    options.s3.region.clone_from(&at.region);
+    let (connection, mut options) = (&args.connection, args.options());
+    options.s3.endpoint = connection
+        .s3_endpoint
+        .clone()
+        .or(connection.endpoint.clone());
+    options.s3.region.clone_from(&connection.region);
     if !args.aws {
         options.s3.credentials = Some((
-            at.access_key.clone(),
-            at.secret_key.clone(),
-            at.session_token.clone(),
+            connection.access_key.clone(),
+            connection.secret_key.clone(),
+            connection.session_token.clone(),
         ));
         return Ok((
             Arc::new(
-                at.connect(at.endpoint.as_deref().unwrap_or_default(), "endpoint")
+                connection
+                    .connect(
+                        connection.endpoint.as_deref().unwrap_or_default(),
+                        "endpoint",
+                    )
                     .await?,
             ),
             options,
@@ -117,16 +124,16 @@ async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), Command
         profile_name: args.profile_name.clone(),
         ..AwsArgs::default()
     };
-    let (target, _) = setup::connect_to_aws(&aws, at, []).await?;
-    let provider = credentials(&at.region, aws.profile_name.as_deref())
+    let (target, _) = setup::connect_to_aws(&aws, connection, []).await?;
+    let provider = credentials(&connection.region, aws.profile_name.as_deref())
         .await
         .map_err(|error| CommandError(error.to_string()))?;
     options.s3_credentials = Some(Arc::new(CredentialCache::new(provider)));
     options.s3.endpoint.get_or_insert_with(|| {
         format!(
             "https://s3.{}.{}",
-            at.region,
-            lookback_client::partition::of(&at.region).domain
+            connection.region,
+            lookback_client::partition::of(&connection.region).domain
         )
     });
     Ok((target, options))
@@ -196,7 +203,7 @@ async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
 }
 
 /// The command that deletes what this drill has left. It never contains a secret key.
-fn sweep_command(args: &DrillArgs, name: &str) -> String {
+fn sweep_command(args: &DrillArgs, name_prefix: &str) -> String {
     let At {
         endpoint,
         s3_endpoint,
@@ -215,7 +222,7 @@ fn sweep_command(args: &DrillArgs, name: &str) -> String {
         .filter_map(|(name, value)| Some(format!(" --{name} {}", quote((*value)?))))
         .collect();
     format!(
-        "lookback sweep{}{options} --prefix {name} --older-than 0s",
+        "lookback sweep{}{options} --prefix {name_prefix} --older-than 0s",
         if args.aws {
             " --aws --i-accept-costs"
         } else {

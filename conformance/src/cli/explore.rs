@@ -70,18 +70,20 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
     }
 }
 
-/// The options, and the files that they name.
+/// One invocation of `lookback explore`: its options, and the contents of the files that they name.
 struct Session<'a> {
     args: &'a ExploreArgs,
     source: Source,
     /// The differences that the corpus has already classified for `--target`.
     known: KnownCauses,
+    /// The differences that the file of `--expectations` lists as expected.
     expectations: Expectations,
 }
 
 impl Session<'_> {
     async fn explore(&mut self, matchers: Matchers) -> Result<u8, CommandError> {
         let args = self.args;
+        // Rejects contradictory options early.
         args.focus()?;
         super::setup::require_address(
             args.target.as_deref(),
@@ -121,7 +123,7 @@ impl Session<'_> {
             ..args.at.clone()
         };
         let reference = Service::connect(reference_address, Default::default()).await?;
-        let (pair, plan) = self.item_campaign(&target, &reference, matchers, seed)?;
+        let (pair, plan) = self.plan_item_programs(&target, &reference, matchers, seed)?;
         let mut settings =
             args.recovery_settings(seed, target.has_movable_clock, target.prefix.as_deref())?;
         settings.gate = self.expectations.gate(args.tier);
@@ -146,7 +148,7 @@ impl Session<'_> {
         let should_continue = |summary: &Summary| {
             summary.lost.is_none() && (plan.keeps_going || !summary.has_new_findings())
         };
-        let recovery = async {
+        let recovery_phase = async {
             explorer.replay(regression_cases, &mut summary).await;
             if focus != Focus::Items && should_continue(&summary) {
                 explorer.explore(&mut summary).await;
@@ -157,7 +159,7 @@ impl Session<'_> {
                 "recovery steps",
                 &explorer.progress,
                 args.shard.share(settings.steps),
-                recovery,
+                recovery_phase,
             )
             .await
             .is_none()
@@ -207,7 +209,7 @@ impl Session<'_> {
     }
 
     /// The two services to compare and the plan for the item programs.
-    fn item_campaign(
+    fn plan_item_programs(
         &self,
         target: &Service,
         reference: &Service,
@@ -234,6 +236,7 @@ impl Session<'_> {
                 .map_or(if shares_movable_clock { 1 } else { 8 }, usize::from),
             keeps_going: self.args.keeps_going(),
             programs: Programs {
+                // Programs contain waits only if both clocks can be advanced.
                 gaps: target.has_movable_clock && reference.has_movable_clock,
                 ..Programs::default()
             },
@@ -274,7 +277,7 @@ impl Session<'_> {
         if let Some(path) = &args.json {
             lookback_command::write(path, &run.json())?;
         }
-        // The counts of an interrupted run replace those of a complete run only on request.
+        // The counts of an interrupted run replace those in the corpus only if its report is passed explicitly with `--report`.
         if args.update
             && run.items.programs > 0
             && (!run.items.interrupted || args.report.is_some())

@@ -21,10 +21,10 @@ pub(super) enum MoreCommands {
 impl MoreCommands {
     pub(super) async fn run(self) -> ExitCode {
         log(Level::WARN);
-        let done = match self {
+        let result = match self {
             Self::Rehearse(args) => rehearse::run(&args).await,
             Self::Drill(args) => drill::run(*args).await,
         };
-        done.map_or_else(|error| report_error(&error), ExitCode::from)
+        result.map_or_else(|error| report_error(&error), ExitCode::from)
     }
 }

@@ -13,9 +13,9 @@ const SYNTAX_HINT: &str = "write postgresql://USER@HOST:PORT/DATABASE with perce
 /// An address, split into its options.
 #[derive(Default)]
 pub struct Address {
-    /// In the order of the text.
+    /// The keywords and their values, in the order in which they are written.
     pub options: Vec<(String, String)>,
-    /// Where passwords are in the text, each with its keyword or colon.
+    /// The byte range of each password in the text, including the keyword or colon before it.
     pub secrets: Vec<Range<usize>>,
 }
 
@@ -25,7 +25,7 @@ pub fn is_secret(keyword: &str) -> bool {
 }
 
 impl Address {
-    /// An error never quotes the text.
+    /// Parses either form. An error never quotes the text, which may contain a password.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut address = Self::default();
         let read = match text.split_once("://") {
@@ -44,7 +44,7 @@ impl Address {
         Some(())
     }
 
-    /// `rest` follows the scheme and ends at byte `end` of the text.
+    /// Parses a URL. `rest` is the part after `://`, and `end` is the length of the whole URL.
     fn read_url(&mut self, mut rest: &str, end: usize) -> Option<()> {
         if let Some(at) = end_of_credentials(rest) {
             let (credentials, start) = (rest.get(..at)?, end - rest.len());
@@ -84,7 +84,7 @@ impl Address {
         while !rest.is_empty() {
             let start = text.len() - rest.len();
             let (keyword, after) = rest.split_once('=')?;
-            let (value, after) = value(after.trim_start())?;
+            let (value, after) = split_value(after.trim_start())?;
             self.push(
                 keyword.trim_end().to_owned(),
                 value,
@@ -106,7 +106,8 @@ impl Address {
     }
 }
 
-/// The `@` before the host. People leave `/`, `?` and `@` unencoded in passwords, and a query may contain `@` too.
+/// The index of the `@` before the host. People leave `/`, `?` and `@` unencoded in passwords, and a query may contain
+/// `@` too.
 fn end_of_credentials(rest: &str) -> Option<usize> {
     let mut question_marks = rest.match_indices('?').map(|(at, _)| rest.split_at(at));
     let query = question_marks.find(|(before, query)| {
@@ -122,7 +123,7 @@ fn end_of_credentials(rest: &str) -> Option<usize> {
 }
 
 /// The value at the start of a text, and what follows it.
-fn value(text: &str) -> Option<(String, &str)> {
+fn split_value(text: &str) -> Option<(String, &str)> {
     let quoted = text.strip_prefix('\'');
     let mut chars = quoted.unwrap_or(text).chars();
     let mut value = String::new();
@@ -144,7 +145,7 @@ fn decode(text: &str) -> Option<String> {
     Some(percent_decode_str(text).decode_utf8().ok()?.into_owned())
 }
 
-/// A value as a part of a URL.
+/// Percent-encodes a value for use in a URL.
 pub fn encode(text: &str) -> String {
     utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }

@@ -6,7 +6,8 @@ use regex_lite::Regex;
 
 use super::address::{Address, encode, is_secret};
 
-/// Each pattern has two groups, which are kept. A value that starts with `$` names a variable and is no secret.
+/// Each pattern matches a password, and captures the text before and after it, which is kept. A value that starts with `$`
+/// names a variable and is no secret.
 static PATTERNS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
     let patterns = [
         r#"(?i)(password\s*=\s*)(?:'(?:\\.|[^'\\])*'?|"[^$"][^"]*"?|[^\s$&"](?:\\.|[^\s&"])*)()"#,

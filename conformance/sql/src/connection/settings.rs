@@ -1,4 +1,5 @@
-//! The options of a connection in libpq's order of precedence: the address, its service, the environment, the password file.
+//! The options of a connection in libpq's order of precedence: the address, the entry of `pg_service.conf` that it
+//! names, the environment, the password file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,57 +9,57 @@ use tokio_postgres::Config;
 
 use super::address::{Address, is_secret};
 
-/// How long a connection may take where `connect_timeout` is not set, in seconds.
+/// The time limit for connecting if `connect_timeout` is not set, in seconds.
 const TIMEOUT_S: u64 = 60;
 
 /// How an option is handled.
 #[derive(Clone, Copy)]
 enum Handling {
     /// tokio-postgres applies it.
-    Passed,
+    Forwarded,
     /// Lookback applies it itself.
-    Applied,
+    HandledHere,
     /// It affects neither which server is reached nor how securely.
     Ignored,
     /// Only these values are supported. Ignoring another one would weaken the connection silently.
     Only(&'static [&'static str]),
 }
-use Handling::{Applied, Ignored, Only, Passed};
+use Handling::{Forwarded, HandledHere, Ignored, Only};
 
 /// Each option's keyword, environment variable and handling.
 const OPTIONS: &[(&str, &str, Handling)] = &[
-    ("host", "PGHOST", Applied),
-    ("hostaddr", "PGHOSTADDR", Applied),
-    ("port", "PGPORT", Applied),
-    ("dbname", "PGDATABASE", Passed),
-    ("user", "PGUSER", Passed),
-    ("password", "PGPASSWORD", Passed),
-    ("passfile", "PGPASSFILE", Applied),
-    ("service", "PGSERVICE", Applied),
-    ("options", "PGOPTIONS", Passed),
-    ("application_name", "PGAPPNAME", Passed),
-    ("connect_timeout", "PGCONNECT_TIMEOUT", Passed),
-    ("channel_binding", "PGCHANNELBINDING", Passed),
-    ("target_session_attrs", "PGTARGETSESSIONATTRS", Passed),
-    ("load_balance_hosts", "PGLOADBALANCEHOSTS", Passed),
-    ("tcp_user_timeout", "", Passed),
-    ("keepalives", "", Passed),
-    ("keepalives_idle", "", Passed),
-    ("keepalives_interval", "", Passed),
-    ("keepalives_retries", "", Passed),
+    ("host", "PGHOST", HandledHere),
+    ("hostaddr", "PGHOSTADDR", HandledHere),
+    ("port", "PGPORT", HandledHere),
+    ("dbname", "PGDATABASE", Forwarded),
+    ("user", "PGUSER", Forwarded),
+    ("password", "PGPASSWORD", Forwarded),
+    ("passfile", "PGPASSFILE", HandledHere),
+    ("service", "PGSERVICE", HandledHere),
+    ("options", "PGOPTIONS", Forwarded),
+    ("application_name", "PGAPPNAME", Forwarded),
+    ("connect_timeout", "PGCONNECT_TIMEOUT", Forwarded),
+    ("channel_binding", "PGCHANNELBINDING", Forwarded),
+    ("target_session_attrs", "PGTARGETSESSIONATTRS", Forwarded),
+    ("load_balance_hosts", "PGLOADBALANCEHOSTS", Forwarded),
+    ("tcp_user_timeout", "", Forwarded),
+    ("keepalives", "", Forwarded),
+    ("keepalives_idle", "", Forwarded),
+    ("keepalives_interval", "", Forwarded),
+    ("keepalives_retries", "", Forwarded),
     ("keepalives_count", "", Ignored),
     ("client_encoding", "", Ignored),
     ("fallback_application_name", "", Ignored),
     ("sslcompression", "", Ignored),
-    ("sslmode", "PGSSLMODE", Applied),
-    ("requiressl", "PGREQUIRESSL", Applied),
+    ("sslmode", "PGSSLMODE", HandledHere),
+    ("requiressl", "PGREQUIRESSL", HandledHere),
     ("ssl", "", Only(&["true"])),
-    ("sslnegotiation", "PGSSLNEGOTIATION", Passed),
-    ("sslrootcert", "PGSSLROOTCERT", Applied),
-    ("sslcrl", "PGSSLCRL", Applied),
-    ("sslcert", "PGSSLCERT", Applied),
-    ("sslkey", "PGSSLKEY", Applied),
-    ("sslsni", "PGSSLSNI", Applied),
+    ("sslnegotiation", "PGSSLNEGOTIATION", Forwarded),
+    ("sslrootcert", "PGSSLROOTCERT", HandledHere),
+    ("sslcrl", "PGSSLCRL", HandledHere),
+    ("sslcert", "PGSSLCERT", HandledHere),
+    ("sslkey", "PGSSLKEY", HandledHere),
+    ("sslsni", "PGSSLSNI", HandledHere),
     (
         "ssl_min_protocol_version",
         "PGSSLMINPROTOCOLVERSION",
@@ -114,7 +115,8 @@ type Options = BTreeMap<String, String>;
 type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 impl Settings {
-    /// An error never quotes a password.
+    /// Completes the options in `url` from the service file, the environment and the password file. An error never quotes
+    /// a password.
     pub fn resolve(url: &str, environment: Environment<'_>) -> Result<Self, String> {
         let options = merge(url, environment)?;
         let common = config(&options)?;
@@ -130,8 +132,9 @@ impl Settings {
         let file = settings
             .file("passfile", ".pgpass")
             .filter(|_| common.get_password().is_none());
-        let passwords = file.map_or(Ok(String::new()), |file| read_private(&file));
-        settings.endpoints = settings.hosts(&common, passwords.as_deref().unwrap_or_default())?;
+        let passwords = file.map_or(Ok(String::new()), |file| read_password_file(&file));
+        settings.endpoints =
+            settings.build_endpoints(&common, passwords.as_deref().unwrap_or_default())?;
         settings.warning = passwords.err();
         Ok(settings)
     }
@@ -141,13 +144,14 @@ impl Settings {
         self.options.get(keyword).map(String::as_str)
     }
 
-    /// The file that an option names, or else this one of the home folder if it exists.
+    /// The file that the option `keyword` names, or else the file `default` in the home folder, if that exists.
     pub fn file(&self, keyword: &str, default: &str) -> Option<PathBuf> {
         let default = || Some(self.home.as_ref()?.join(default)).filter(|it| it.exists());
         self.get(keyword).map(PathBuf::from).or_else(default)
     }
 
-    fn hosts(&self, common: &Config, passwords: &str) -> Result<Vec<Endpoint>, String> {
+    /// One endpoint for each host. `passwords` is the content of the password file.
+    fn build_endpoints(&self, common: &Config, passwords: &str) -> Result<Vec<Endpoint>, String> {
         let list = |keyword| {
             self.get(keyword)
                 .map_or(Vec::new(), |it| it.split(',').collect())
@@ -184,7 +188,7 @@ impl Settings {
                     .parse()
                     .map_err(|_| "port (PGPORT) is not a port number")?,
             );
-            // PGHOSTADDR is meant for the source, and must not lead away from the socket of a restored copy.
+            // PGHOSTADDR is meant for the source server, and must not redirect a connection to a restored copy's Unix socket.
             let is_socket = host.starts_with('/');
             if let Some(ip) = ip.filter(|_| !is_socket) {
                 config.hostaddr(
@@ -213,7 +217,8 @@ impl Settings {
     }
 }
 
-/// libpq's default is fixed when it is built: Linux distributions use the first, others the second.
+/// Guesses libpq's default socket folder, which is fixed at build time: `/var/run/postgresql` in Linux distributions,
+/// `/tmp` elsewhere.
 fn default_host() -> &'static str {
     let mut folders = ["/var/run/postgresql", "/tmp"].into_iter();
     folders
@@ -221,7 +226,7 @@ fn default_host() -> &'static str {
         .unwrap_or("localhost")
 }
 
-/// Combines the options of the address, its service and the environment.
+/// Combines the options of the address, the service file and the environment.
 fn merge(url: &str, environment: Environment<'_>) -> Result<Options, String> {
     let given = Address::parse(url)?.options;
     let mut options: Options = given.iter().cloned().collect();
@@ -267,7 +272,7 @@ fn config(options: &Options) -> Result<Config, String> {
     let mut passed = Vec::new();
     for (keyword, variable, handling) in OPTIONS {
         match (options.get(*keyword), handling) {
-            (Some(value), Passed) => passed.push(format!(
+            (Some(value), Forwarded) => passed.push(format!(
                 "{keyword}='{}'",
                 value.replace('\\', r"\\").replace('\'', r"\'")
             )),
@@ -310,14 +315,15 @@ fn mode(options: &Options) -> Result<Mode, String> {
     })
 }
 
+/// The options in the section `[name]` of the user's or the system's `pg_service.conf`.
 fn read_service(name: &str, environment: Environment<'_>) -> Result<Vec<(String, String)>, String> {
-    let within = |variable, file| Some(Path::new(&environment(variable)?).join(file));
+    let path_in = |variable, file| Some(Path::new(&environment(variable)?).join(file));
     let user_file = environment("PGSERVICEFILE")
         .map(PathBuf::from)
-        .or_else(|| within("HOME", ".pg_service.conf"));
+        .or_else(|| path_in("HOME", ".pg_service.conf"));
     for file in user_file
         .into_iter()
-        .chain(within("PGSYSCONFDIR", "pg_service.conf"))
+        .chain(path_in("PGSYSCONFDIR", "pg_service.conf"))
     {
         let text = lookback_command::read(&file).unwrap_or_default();
         let mut lines = (1..)
@@ -337,8 +343,8 @@ fn read_service(name: &str, environment: Environment<'_>) -> Result<Vec<(String,
     ))
 }
 
-/// libpq ignores a password file that other users can access.
-fn read_private(file: &Path) -> Result<String, String> {
+/// Reads the password file. Like libpq, it rejects one that other users can access.
+fn read_password_file(file: &Path) -> Result<String, String> {
     let ignored = |why: &str| format!("the password file {} is ignored: {why}", file.display());
     #[cfg(unix)]
     if file
@@ -350,7 +356,7 @@ fn read_private(file: &Path) -> Result<String, String> {
     lookback_command::read(file).map_err(|error| ignored(&error.to_string()))
 }
 
-/// The password of a line `host:port:database:user:password` that matches.
+/// The password in a line `host:port:database:user:password`, if its first four fields match `wanted`.
 fn password_of(line: &str, wanted: [&str; 4]) -> Option<String> {
     let mut chars = line.chars();
     let mut field = || {

@@ -21,7 +21,7 @@ use x509_cert::{Certificate, TbsCertificate};
 
 use super::settings::{Mode, Settings};
 
-/// The TLS side of a connection with these settings.
+/// Builds the TLS connector for these settings.
 pub fn connector(settings: &Settings) -> Result<MakeRustlsConnect, String> {
     let provider = Arc::new(crypto::ring::default_provider());
     let mut versions = Vec::new();
@@ -74,7 +74,8 @@ fn read_pem<T: PemObject>(file: &Path) -> Result<Vec<T>, String> {
 struct Verifier {
     provider: Arc<CryptoProvider>,
     roots: Vec<CertificateDer<'static>>,
-    /// `None` below `verify-ca` without root certificates: libpq then encrypts without authenticating the server.
+    /// Verifies the certificate chain. `None` if `sslmode` is weaker than `verify-ca` and there are no root certificates:
+    /// libpq then encrypts without authenticating the server.
     chain: Option<Arc<WebPkiServerVerifier>>,
     checks_name: bool,
 }
@@ -112,7 +113,7 @@ fn parse(certificate: &CertificateDer<'_>) -> Result<TbsCertificate, Error> {
     Ok(parsed.tbs_certificate)
 }
 
-/// libpq falls back to the common name of a certificate without alternative names.
+/// Whether the certificate has no alternative names and its common name matches `host`. libpq accepts such a certificate.
 fn has_common_name(certificate: &TbsCertificate, host: &str) -> bool {
     let mut extensions = certificate.extensions.iter().flatten();
     let mut attributes = certificate.subject.0.iter().flat_map(|it| it.0.iter());
@@ -141,7 +142,8 @@ impl ServerCertVerifier for Verifier {
         };
         let parsed = parse(certificate)?;
         if parsed.issuer == parsed.subject && self.roots.iter().any(|it| it == certificate) {
-            // A self-signed certificate as its own root: webpki rejects an authority as a server, OpenSSL does not.
+            // The certificate is self-signed and is itself a trusted root. Unlike OpenSSL, webpki rejects a CA certificate as
+            // a server's certificate, so its validity period is checked here.
             let [from, until] = [parsed.validity.not_before, parsed.validity.not_after]
                 .map(|it| it.to_unix_duration().as_secs());
             if !(from..=until).contains(&now.as_secs()) {
@@ -181,7 +183,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        // By the key alone: webpki cannot read the version 1 certificates that `openssl x509 -req` writes.
+        // Uses the raw public key: webpki cannot read the version 1 certificates that `openssl x509 -req` writes.
         let key = parse(certificate)?
             .subject_public_key_info
             .to_der()
@@ -229,7 +231,7 @@ mod tests {
         std::fs::write(&file, root.pem() + &expired_root.pem()).unwrap();
         let issuer = Issuer::new(authority, root_key);
         let signed = |params: CertificateParams| params.signed_by(&key, &issuer).unwrap();
-        for (about, certificate, has_chain, has_name) in [
+        for (description, certificate, is_chain_valid, name_matches) in [
             ("right", signed(params("x", &["db"])), true, true),
             ("common name only", signed(params("DB", &[])), true, true),
             ("other common name", signed(params("x", &[])), true, false),
@@ -261,8 +263,12 @@ mod tests {
             };
             assert_eq!(
                 ["require", "verify-ca", "verify-full"].map(accepts),
-                [has_chain, has_chain, has_chain && has_name],
-                "{about}"
+                [
+                    is_chain_valid,
+                    is_chain_valid,
+                    is_chain_valid && name_matches
+                ],
+                "{description}"
             );
         }
     }

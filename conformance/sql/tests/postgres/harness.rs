@@ -7,7 +7,7 @@ use lookback_soak::run::Progress;
 use lookback_sql::profile::ArtefactCommands;
 use lookback_sql::{Plan, Profile, soak};
 
-/// A run of the shipped profile.
+/// A plan that uses the built-in `postgres` profile.
 pub fn plan(seed: u64, seconds: f64) -> Plan {
     Plan {
         seed,
@@ -25,7 +25,7 @@ pub fn plan(seed: u64, seconds: f64) -> Plan {
     }
 }
 
-/// Keeps only one kind of backup in the profile, and returns its commands.
+/// Keeps only one kind of backup in the profile, to be restored `times` times, and returns its commands.
 pub fn keep_only_kind<'a>(plan: &'a mut Plan, kind: &str, times: u32) -> &'a mut ArtefactCommands {
     let prepare = plan
         .profile

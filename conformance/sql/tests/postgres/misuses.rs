@@ -38,16 +38,15 @@ fn plan_without_fsync(seed: u64, seconds: f64) -> Plan {
 /// Attempts per misuse, because the writes that overlap a restore vary, especially on a loaded machine.
 const RUNS_MAX: u64 = 3;
 
-/// Expects a violation of this rule that names the profile's kind of backup. `grade` says whether the violated guarantee is
-/// documented or only inferred. `CommonCut` requires all rows to come from one instant; `ItemOrder` checks each row's history.
-async fn assert_caught(mut plan: Plan, rule: Rule, grade: Grade) {
+/// Expects a violation of this rule that names the profile's kind of backup. `evidence` says whether the violated guarantee
+/// is documented or only inferred. `CommonCut` requires all rows to come from one instant; `ItemOrder` checks each row's history.
+async fn assert_caught(mut plan: Plan, rule: Rule, evidence: Grade) {
     let kind = plan.profile.artefacts[0].kind.replace('-', " ");
     for run in 1..=RUNS_MAX {
         let (verdict, notes) = run_and_judge(&plan).await;
-        let caught = verdict
-            .violations
-            .iter()
-            .find(|it| it.rule == rule && it.grade == grade && it.witness.summary.contains(&kind));
+        let caught = verdict.violations.iter().find(|it| {
+            it.rule == rule && it.grade == evidence && it.witness.summary.contains(&kind)
+        });
         if let Some(caught) = caught {
             println!("{}: {}", rule.name(), caught.witness.summary);
             for fact in &caught.witness.facts {
@@ -185,7 +184,7 @@ async fn m06_a_hole_in_the_archive_ends_recovery_without_an_error() {
     let mut plan = plan_without_fsync(6, 3.0);
     add_server_settings(&mut plan, "archive_timeout = 1");
     let restore = keep_only_kind(&mut plan, "restore-point", 1);
-    // The second segment after the one in which the base backup began.
+    // Deletes the second WAL segment after the one in which the base backup began.
     edit(
         &mut restore.restore,
         "sh -eu",
@@ -212,7 +211,7 @@ async fn m07_test_restore_that_archives_puts_the_next_on_the_wrong_timeline() {
         "$LB_ISOLATE",
         "$LB_ISOLATE -c archive_mode=on",
     );
-    // Without this declaration the run would stop at the first copy.
+    // Falsely declares the copy isolated with a marker file. Otherwise the run would stop at the first copy.
     edit(
         start_script(&mut plan),
         "touch ",
@@ -277,7 +276,7 @@ async fn m09_asynchronous_commits_are_lost_in_a_crash() {
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
 async fn m10_recovery_to_a_time_is_ahead_of_what_readers_saw() {
     let mut plan = plan(10, 3.0);
-    // A commit waits this long between its time and its visibility, as it does for a slow disk or another server.
+    // A commit becomes visible 100 ms after its timestamp, as if it waited for a slow disk or a synchronous replica.
     add_server_settings(&mut plan, "commit_delay = 100000\ncommit_siblings = 1");
     keep_only_kind(&mut plan, "point-in-time-restore", 8);
     let guarantees = plan

@@ -6,7 +6,7 @@ use lookback_sql::Profile;
 
 use crate::harness::{add_server_settings, plan, run_and_judge};
 
-/// The programs, as shell functions with their state in `$LB_DIR`.
+/// Stubs of YugabyteDB's command-line tools, as shell functions that keep their state in `$LB_DIR`.
 const STUBS: &str = r#"
 YB_MASTERS=stand-in
 now() { psql "$LB_URL" -Atc 'SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint'; }

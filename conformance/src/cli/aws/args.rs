@@ -32,7 +32,7 @@ pub struct AwsArgs {
 }
 
 impl AwsArgs {
-    /// These options for a printed command, each after a space.
+    /// `--profile-name` and `--bucket`, if set, as text to append to a printed command. Each starts with a space.
     pub(in crate::cli) fn command_options(&self) -> String {
         let values = [
             ("profile-name", self.profile_name.clone()),
@@ -44,7 +44,7 @@ impl AwsArgs {
             .collect()
     }
 
-    /// The end of a command that repeats a run; empty without `--aws`.
+    /// The AWS options to append to a printed command that reruns this one; empty without `--aws`.
     pub(in crate::cli) fn repeat_options(&self) -> String {
         if self.aws {
             format!("{} --aws --i-accept-costs", self.command_options())

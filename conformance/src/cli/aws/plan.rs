@@ -23,8 +23,8 @@ const SECOND_BOUNDARY_WAIT_US: u64 = 500_000;
 /// The number of checks at the end of a soak run, in addition to one Scan of each table.
 const FINAL_CHECKS: usize = 2;
 
-/// With `--aws`, lets a run start only with consent and within the budget. `plan` names the run and estimates it; that takes
-/// seconds, so it is skipped if the user has agreed without a budget.
+/// With `--aws`, lets a run start only with consent and within the budget. `plan` yields the run's name and cost estimate;
+/// that takes seconds, so it is skipped if the user has agreed without a budget.
 ///
 /// # Errors
 /// The estimate is above `--budget`, or `--i-accept-costs` is missing.
@@ -53,7 +53,7 @@ pub async fn confirm_cost(
     }
 }
 
-/// A fresh model whose calls are added to `estimate`.
+/// A fresh in-process reference model that adds the cost of each call to `estimate`.
 pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
     estimate.meter(Model::new(Default::default()))
 }
@@ -61,13 +61,13 @@ pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
 /// Describes a `check` run and estimates its cost by running the cases on the model.
 pub async fn estimate_cases(
     args: &CheckArgs,
-    all: &[Case],
+    all_cases: &[Case],
     selected: &[&Case],
 ) -> Result<(String, Estimate), CommandError> {
     let options = Options {
         wait_s_max: f64::INFINITY,
         shared: Arc::new(Shared::with_unsupported(
-            UnsupportedCapabilities::declare(&args.lacks, all).map_err(CommandError)?,
+            UnsupportedCapabilities::declare(&args.lacks, all_cases).map_err(CommandError)?,
         )),
         ..Options::new()
     };
@@ -110,6 +110,7 @@ pub async fn add_soak_cost(
     };
     for table in traffic.tables() {
         send(&table).await;
+        // Lets the new table become active.
         drop(model.wait(Duration::from_secs(60)).await);
     }
     let mut sample_us = CALL_US;
@@ -128,7 +129,7 @@ pub async fn add_soak_cost(
         &sample,
         f64::from(clients) * seconds * 1e6 / sample_us as f64,
     );
-    // `deeds` are the admin operations (backups, restores and so on), with `deed_pause_us` between them.
+    // The mean pause between two admin operations (backups, restores and so on), which the profile lists in `deeds`.
     let pause_us = u64::midpoint(profile.deed_pause_us.0, profile.deed_pause_us.1).max(CALL_US);
     let admin_operations = if profile.deeds.is_empty() {
         0.0

@@ -6,12 +6,12 @@ use maud::{Markup, html};
 
 use crate::report::page::document;
 
-/// The chart's dimensions, in SVG units.
+/// The chart's size and margins, in SVG units.
 const WIDTH: f64 = 520.0;
 const HEIGHT: f64 = 240.0;
-const LEFT: f64 = 64.0;
-const RIGHT: f64 = 40.0;
-const BOTTOM: f64 = 30.0;
+const MARGIN_LEFT: f64 = 64.0;
+const MARGIN_RIGHT: f64 = 40.0;
+const MARGIN_BOTTOM: f64 = 30.0;
 
 /// The HTML of the page.
 pub fn text(report: &Report) -> String {
@@ -97,13 +97,14 @@ impl Axes {
 
     fn x(&self, size: f64) -> f64 {
         let (low, high) = self.size;
-        LEFT + (size.log10() - low) / (high - low).max(0.1) * (WIDTH - LEFT - RIGHT)
+        MARGIN_LEFT
+            + (size.log10() - low) / (high - low).max(0.1) * (WIDTH - MARGIN_LEFT - MARGIN_RIGHT)
     }
 
     fn y(&self, ms: f64) -> f64 {
         let (low, high) = self.ms;
-        let height = HEIGHT - BOTTOM - 12.0;
-        HEIGHT - BOTTOM - (ms.max(0.01).log10() - low) / (high - low) * height
+        let height = HEIGHT - MARGIN_BOTTOM - 12.0;
+        HEIGHT - MARGIN_BOTTOM - (ms.max(0.01).log10() - low) / (high - low) * height
     }
 }
 
@@ -118,8 +119,8 @@ fn chart(curve: &Curve, report: &Report) -> Markup {
             svg.curve viewBox=(format!("0 0 {WIDTH} {HEIGHT}")) role="img" aria-label={ (curve.work) " against " (curve.axis) ": the table below has the figures" } {
                 @for ms in grid_lines_ms {
                     @let y = px(axes.y(ms));
-                    line.grid x1=(px(LEFT)) x2=(px(WIDTH - RIGHT)) y1=(y) y2=(y) {}
-                    text x=(px(LEFT - 6.0)) y=(px(axes.y(ms) + 4.0)) text-anchor="end" { (label(ms)) }
+                    line.grid x1=(px(MARGIN_LEFT)) x2=(px(WIDTH - MARGIN_RIGHT)) y1=(y) y2=(y) {}
+                    text x=(px(MARGIN_LEFT - 6.0)) y=(px(axes.y(ms) + 4.0)) text-anchor="end" { (duration_label(ms)) }
                 }
                 @for point in &curve.points {
                     text x=(px(axes.x(point.size as f64))) y=(px(HEIGHT - 10.0)) text-anchor="middle" { (point.size) }
@@ -154,11 +155,12 @@ fn points(curve: &Curve, axes: &Axes, index: usize) -> String {
 }
 
 /// The polyline of the service with this index. Its CSS class sets both colour and dash pattern, for colour-blind readers.
+/// `page.css` defines six such classes.
 fn line(index: usize, points: &str) -> Markup {
     html! { polyline class=(format!("s{}", index % 6)) points=(points) {} }
 }
 
-fn label(ms: f64) -> String {
+fn duration_label(ms: f64) -> String {
     match ms {
         ..1_000.0 => format!("{ms} ms"),
         _ => format!("{} s", ms / 1e3),

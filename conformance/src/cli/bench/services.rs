@@ -25,7 +25,8 @@ const REFERENCE_ARGS: [&str; 7] = [
     "0",
 ];
 
-/// The selected services, ready for requests: endpoints first, then the reference server and emulators of `--peers`, then start commands.
+/// The selected services, ready for requests: first those of `--endpoint`, then the reference server and emulators of
+/// `--peers`, then those of `--start-cmd`.
 ///
 /// # Errors
 /// There is none, or one of them does not answer.
@@ -51,7 +52,7 @@ pub async fn services(
         progress(&format!("starting {}", spec.name));
         services.push(Service::start(&spec, TIMED_STARTS).await?);
     }
-    number_duplicates(&mut services);
+    disambiguate_names(&mut services);
     match services.is_empty() {
         true => Err(CommandError(
             "nothing to compare: give --endpoint URL twice, or --peers (see `lookback bench --help`)".to_owned(),
@@ -60,8 +61,8 @@ pub async fn services(
     }
 }
 
-/// Numbers the services that have the same name.
-fn number_duplicates(services: &mut [Service]) {
+/// Appends ` (2)`, ` (3)` and so on to repeated service names.
+fn disambiguate_names(services: &mut [Service]) {
     let mut counts_by_name: BTreeMap<String, usize> = BTreeMap::new();
     for service in services {
         let times = counts_by_name.entry(service.name.clone()).or_default();

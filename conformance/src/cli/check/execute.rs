@@ -20,13 +20,13 @@ use crate::signals::Signals;
 /// Runs the cases. After a signal they stop and clean up; a second signal ends the process.
 pub async fn run_cases(
     setup: &Setup,
-    model: Settings,
+    model_settings: Settings,
     cases: &[&Case],
     jobs: usize,
     options: &Options,
     mut signals: Signals,
 ) -> Result<(Vec<CaseRun>, Completion), CommandError> {
-    // Concurrent cases would move each other's clock.
+    // All cases share the target's virtual clock, so concurrent ones would advance it under each other.
     let jobs = if setup.description.movable_clock {
         1
     } else {
@@ -41,17 +41,17 @@ pub async fn run_cases(
         std::process::exit(INTERRUPTED.into());
     });
     let mut progress = Progress::new(cases.len(), options);
-    let done = |run: &CaseRun| progress.done(run);
+    let on_case_done = |run: &CaseRun| progress.done(run);
     let runs = if setup.embedded_server.is_some() && cases.len() > 1 {
         // The target is the embedded reference server, so start a second one and split the cases between the two.
-        run_in_two_lanes(setup.target(), model, cases, options, done).await
+        run_in_two_lanes(setup.target(), model_settings, cases, options, on_case_done).await
     } else {
-        run_many(|| setup.target(), cases, jobs, options, done).await
+        run_many(|| setup.target(), cases, jobs, options, on_case_done).await
     };
     progress.finish();
     interrupt.abort();
     let runs =
-        runs.map_err(|lost| CommandError(format!("{lost}; check that the service still runs")))?;
+        runs.map_err(|error| CommandError(format!("{error}; check that the service still runs")))?;
     let interrupted = options.shared.interrupted.load(Ordering::Relaxed);
     Ok((runs, Completion::without_leftovers(interrupted)))
 }

@@ -47,6 +47,7 @@ impl CheckArgs {
         if !self.case_files.is_empty() {
             // Lint the user's own cases. With a misspelt requirement id, a case would count as only weakly supported, and
             // its failure would not affect the exit status.
+            // `OWN` is the id prefix of these cases.
             let findings = lint::cases(corpus).into_iter();
             for finding in findings.filter(|finding| finding.about.starts_with(OWN)) {
                 eprintln!("warning: {} {}", finding.about, finding.text);
@@ -87,7 +88,7 @@ impl CheckArgs {
         )
     }
 
-    /// Locks and reads the file of `--resume`.
+    /// Locks and reads the state file that `--resume` names.
     pub(super) fn resume_store(
         &self,
         corpus: &Corpus,
@@ -117,6 +118,7 @@ impl CheckArgs {
         Ok(Some(Arc::new(store)))
     }
 
+    /// The name that identifies the target in the state file of `--resume`.
     pub(super) fn resumed_target_name(&self) -> String {
         let default = if self.aws.aws { "aws" } else { "endpoint" };
         self.target.as_deref().unwrap_or(default).to_owned()
@@ -140,7 +142,8 @@ impl CheckArgs {
         let has_expected_verdicts =
             file.expectations().is_some() || setup.is_some_and(|it| it.is_reference);
         let rules = Rules {
-            // The in-process model has no HTTP, so some cases are always unsupported there.
+            // Whether an unexpectedly unsupported case fails the run. The in-process model is exempt: it has no HTTP, so some
+            // cases are always unsupported there.
             wants_everything: has_expected_verdicts && setup.is_none_or(|it| it.description.http),
             expectations: file.expectations().cloned(),
             strict: self.strict,
@@ -160,7 +163,7 @@ impl CheckArgs {
 
     /// The command that cleans up after a run on AWS that was killed.
     pub(super) fn sweep_command(&self, prefix: &str) -> String {
-        let sweep = aws::sweep_command_at(&self.aws, &self.at, prefix);
+        let sweep = aws::sweep_command_with_connection(&self.aws, &self.at, prefix);
         match &self.resume {
             // Keeps the resources of suspended cases.
             Some(path) => format!("{sweep} --resume {}", quote(&path.display().to_string())),

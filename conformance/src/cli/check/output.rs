@@ -53,12 +53,13 @@ impl Output {
         let layout = Layout {
             verbose: self.verbose,
             columns: columns(),
-            groups: is_in_actions(),
+            groups: is_in_github_actions(),
         };
         print_verbatim(&terminal::with_outcome(report, layout, outcome));
     }
 
-    /// Checks before the run that the report files can be written.
+    /// Checks before the run that the report files and the file of `--record` can be written, and that none of them is the
+    /// input file of `--replay`.
     ///
     /// # Errors
     /// A file is unwritable, or is named for two reports.
@@ -107,7 +108,7 @@ impl Output {
         if let Some(path) = &self.badge {
             write_report(path, &levels::badge(&report.levels))?;
         }
-        if is_in_actions() {
+        if is_in_github_actions() {
             print_verbatim(&actions::annotations(report));
             let changes = baseline.map(|baseline| moves(baseline, report));
             append_job_summary(&actions::summary_with_outcome(
@@ -127,7 +128,7 @@ pub fn columns() -> Option<usize> {
     terminal.map(|(width, _)| width.0.into()).or(log)
 }
 
-fn is_in_actions() -> bool {
+fn is_in_github_actions() -> bool {
     env::var_os("GITHUB_ACTIONS").is_some()
 }
 

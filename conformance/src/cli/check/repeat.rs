@@ -40,7 +40,7 @@ pub fn command(args: &CheckArgs) -> String {
         "region",
         Some(args.at.region.as_str()).filter(|region| args.aws.aws || *region != REGION),
     );
-    option("choices", args.choices.and_then(choice_name));
+    option("choices", args.choices.and_then(choice_mode_name));
     option("seed", args.seed.map(|seed| seed.to_string()).as_deref());
     option("corpus", args.corpus.as_ref().map(path).as_deref());
     option(
@@ -58,6 +58,7 @@ pub fn command(args: &CheckArgs) -> String {
         "tier",
         (args.tier() != Tier::default()).then(|| args.tier().word()),
     );
+    // The features that the target is declared not to offer.
     for name in &args.lacks {
         option("lacks", Some(name));
     }
@@ -93,8 +94,9 @@ pub fn add_case_file_options(command: &str, case_files: &[PathBuf], report: &mut
     }
 }
 
-/// The value of `--choices`; `None` for the default.
-fn choice_name(choice: ChoiceMode) -> Option<&'static str> {
+/// The value of `--choices`, which sets how the reference model behaves where the documentation leaves it open; `None` for
+/// the default.
+fn choice_mode_name(choice: ChoiceMode) -> Option<&'static str> {
     match choice {
         ChoiceMode::Exact => None,
         ChoiceMode::Typical => Some("typical"),

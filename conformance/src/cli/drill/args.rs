@@ -23,6 +23,7 @@ Examples:
 Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish,
 3 the data is not proved right (drift, or undecided keys). See docs/drill.md.";
 
+// Headings in the help text.
 const COMPARISON: &str = "Comparison";
 const REPORTS: &str = "Reports";
 const LIMITS: &str = "Limits";
@@ -112,7 +113,7 @@ pub struct DrillArgs {
 }
 
 impl DrillArgs {
-    /// The options of the library, without the access to S3.
+    /// Converts to the options of `lookback_drill`. The caller still has to set the S3 endpoint and credentials.
     pub fn options(&self) -> Options {
         Options {
             table: self.table.clone(),
@@ -138,6 +139,7 @@ impl DrillArgs {
     }
 }
 
+/// Parses a timestamp, or seconds since the Unix epoch, into microseconds since the epoch.
 fn instant_us(text: &str) -> Result<i64, &'static str> {
     match (text.parse::<jiff::Timestamp>(), text.parse::<f64>()) {
         (Ok(instant), _) => Ok(instant.as_microsecond()),

@@ -1,4 +1,5 @@
-//! The options of `lookback explore`.
+//! The options of `lookback explore`, which runs random request sequences (programs). Item programs read and write items;
+//! recovery programs back up, restore, export and import tables.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -180,7 +181,7 @@ pub struct ExploreArgs {
 }
 
 impl ExploreArgs {
-    /// The programs to run, unless the options contradict each other.
+    /// Which kinds of programs to run. Fails if the options contradict each other.
     pub(super) fn focus(&self) -> Result<Focus, CommandError> {
         let focus = self.focus.unwrap_or(if self.against != MODEL {
             Focus::Items
@@ -225,6 +226,7 @@ impl ExploreArgs {
         })
     }
 
+    /// The settings of the reference model, if it is the service under test. They decide undocumented behaviour.
     pub(super) fn model_settings(&self, seed: u64) -> Settings {
         Settings {
             choices: self
@@ -235,6 +237,7 @@ impl ExploreArgs {
         }
     }
 
+    /// The settings of the recovery programs. `prefix` starts the names of the resources that they create.
     pub(super) fn recovery_settings(
         &self,
         seed: u64,
@@ -323,6 +326,7 @@ impl ExploreArgs {
             ("ca-bundle", self.at.ca_bundle.as_deref().map(path_text)),
             (
                 "access-key",
+                // A key from the environment is not printed.
                 (!self.at.is_prepared).then(|| self.at.access_key.clone()),
             ),
             ("region", Some(self.at.region.clone())),

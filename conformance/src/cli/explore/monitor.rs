@@ -24,7 +24,8 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Runs a phase that counts `done` up to `total`. The first signal asks it to stop; the second one abandons it.
+    /// Runs a phase that counts `done` up to `total`. The first signal asks it to stop; the second one abandons it, and the
+    /// result is `None`.
     pub async fn run<T>(
         &mut self,
         unit: &'static str,

@@ -17,7 +17,7 @@ use crate::explore::recovery::{Explorer, Finding};
 use crate::explore::report::CauseReport;
 use crate::explore::shrink::shrink;
 
-/// The findings that are to be saved.
+/// Shrinks and saves the selected findings of a run.
 pub struct Saver<'a> {
     args: &'a ExploreArgs,
     run: &'a Exploration,
@@ -37,7 +37,8 @@ impl<'a> Saver<'a> {
             (None, Source::Folder(root)) => root.join("traces"),
             (None, Source::BuiltIn) => PathBuf::from("traces"),
         };
-        // One defect often shows as missing, extra and changed items at once, so start with one finding per kind of recovery.
+        // One defect often shows as missing, extra and changed items at once, so start with one finding for each kind of
+        // backup, restore or export. That kind is the part of `cause` before the colon.
         let mut recovery_kinds = BTreeSet::new();
         let new_findings = run
             .recovery
@@ -93,6 +94,7 @@ impl<'a> Saver<'a> {
                 shrunk.program.steps().len(),
             )?;
         }
+        // `first().0` is the number of the first program that showed the difference.
         for cause_report in self
             .items
             .iter()

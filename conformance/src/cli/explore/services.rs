@@ -24,11 +24,11 @@ pub struct Service {
     /// Creates the target on which one random request sequence (a program) runs.
     pub factory: TargetFactory,
     pub name: String,
-    /// Whether each program gets an instance of its own.
+    /// Whether this is the in-process reference model, of which each program gets a fresh instance.
     pub is_in_process: bool,
     /// Whether the service has a virtual clock that the run can advance.
     pub has_movable_clock: bool,
-    /// On AWS, the prefix of all names, which the final sweep deletes.
+    /// On AWS, the name prefix of all resources of the run, by which the final clean-up finds them.
     pub prefix: Option<String>,
     /// Keeps the reference server alive.
     _embedded_server: Option<Running>,
@@ -65,10 +65,10 @@ impl Service {
         )
     }
 
-    /// The service at `at.endpoint`: a URL, the model, or by default a new reference server.
-    pub async fn connect(mut at: At, settings: Settings) -> Result<Self, CommandError> {
-        at.resolve_defaults(false, None).await?;
-        let (endpoint, running) = match at.endpoint.as_deref() {
+    /// Connects to the endpoint in `connection`: a URL, the in-process model, or by default a new reference server.
+    pub async fn connect(mut connection: At, settings: Settings) -> Result<Self, CommandError> {
+        connection.resolve_defaults(false, None).await?;
+        let (endpoint, running) = match connection.endpoint.as_deref() {
             Some(MODEL) => {
                 let factory: TargetFactory =
                     Arc::new(move || Arc::new(Model::new(settings.clone())));
@@ -81,9 +81,9 @@ impl Service {
                     _embedded_server: None,
                 });
             }
-            Some(url) => (at.connect(url, url).await?, None),
+            Some(url) => (connection.connect(url, url).await?, None),
             None => {
-                let started = reference::start(settings, at.identities())
+                let started = reference::start(settings, connection.identities())
                     .await
                     .map_err(|error| CommandError(error.to_string()))?;
                 (started.endpoint, Some(started.running))
@@ -93,7 +93,9 @@ impl Service {
         Ok(Self {
             has_movable_clock: shared.describe().movable_clock,
             factory: Arc::new(move || shared.clone()),
-            name: at.endpoint.unwrap_or_else(|| "reference".to_owned()),
+            name: connection
+                .endpoint
+                .unwrap_or_else(|| "reference".to_owned()),
             is_in_process: false,
             prefix: None,
             _embedded_server: running,
@@ -110,27 +112,27 @@ impl Session<'_> {
         seed: u64,
         regression_cases: &[Case],
     ) -> Result<u8, CommandError> {
-        let (args, mut at) = (self.args, self.args.at.clone());
-        crate::cli::resolve_connection(&mut at, &args.aws).await?;
+        let (args, mut connection) = (self.args, self.args.at.clone());
+        crate::cli::resolve_connection(&mut connection, &args.aws).await?;
         plan::confirm_cost(
             &args.aws,
             args.budget,
-            &at.region,
+            &connection.region,
             self.estimate(seed, regression_cases),
         )
         .await?;
-        let run = AwsRun::start(&args.aws, &at).await?;
+        let run = AwsRun::start(&args.aws, &connection).await?;
         let target = run.target.clone();
         let service = Service::with_real_clock(
             Arc::new(move || target.clone()),
-            at.endpoint.as_deref().unwrap_or("aws"),
+            connection.endpoint.as_deref().unwrap_or("aws"),
             Some(run.prefix.clone()),
         );
         run.run_and_clean_up(self.explore_service(service, matchers, seed, regression_cases))
             .await
     }
 
-    /// Estimates the cost by running the same programs on a metered model.
+    /// Estimates the cost by running the same programs on a reference model that prices each call.
     async fn estimate(
         &self,
         seed: u64,
@@ -162,7 +164,7 @@ impl Session<'_> {
                 Settings::default(),
             )
             .await?;
-            let (pair, mut item_plan) = self.item_campaign(
+            let (pair, mut item_plan) = self.plan_item_programs(
                 &metered,
                 &model,
                 super::corpus::load(&self.source, args)?.1,

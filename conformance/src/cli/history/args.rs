@@ -28,7 +28,7 @@ pub struct HistoryArgs {
 #[derive(Clone, Debug, Subcommand)]
 pub enum HistoryCommand {
     /// Judge a history by a contract
-    #[command(after_help = CHECK_STATUS)]
+    #[command(after_help = CHECK_EXAMPLES)]
     Check(CheckHistoryArgs),
     /// Print a history, a line for each call
     Show(ShowHistoryArgs),
@@ -36,7 +36,7 @@ pub enum HistoryCommand {
     Stats(StatsHistoryArgs),
 }
 
-const CHECK_STATUS: &str = "\
+const CHECK_EXAMPLES: &str = "\
 Examples:
   lookback history check run.jsonl --contract dynamodb-observed
   lookback history check run.jsonl --contract ours.contract.json --json
@@ -115,12 +115,12 @@ mod tests {
     use super::attributes;
 
     #[test]
-    fn a_key_is_an_object() {
+    fn the_key_option_requires_a_non_empty_json_object() {
         assert!(attributes(r#"{"pk":{"S":"a"}}"#).is_ok());
-        for wrong in ["a", "\"a\"", "{}", "{pk:1}"] {
+        for invalid in ["a", "\"a\"", "{}", "{pk:1}"] {
             assert!(
-                attributes(wrong).unwrap_err().contains("such as"),
-                "{wrong}"
+                attributes(invalid).unwrap_err().contains("such as"),
+                "{invalid}"
             );
         }
     }

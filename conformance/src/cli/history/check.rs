@@ -20,7 +20,7 @@ use crate::cli::{CommandError, print};
 /// # Errors
 /// The history or the contract cannot be read, or the HTML page cannot be written.
 pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
-    let (checked, conclusion) = judge(args)?;
+    let (checked, conclusion) = check_history(args)?;
     if let (Some(path), Some(violation)) = (&args.html, checked.verdict.violations.first()) {
         let meta = Meta {
             title: "Lookback: a violation".to_owned(),
@@ -54,7 +54,7 @@ pub struct CheckedHistory {
     pub truncated: Option<Truncation>,
 }
 
-fn judge(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion), CommandError> {
+fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion), CommandError> {
     let mut checker_input: Option<Result<(Contract, Builder), CommandError>> = None;
     let truncated = file::for_each_entry(&args.file, |entry| match (&mut checker_input, entry) {
         // The header comes first, and may name the contract.
@@ -102,7 +102,7 @@ fn judge(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion), Comman
 /// The consistency guarantees (contract) named by the option or by the history, or DynamoDB's.
 ///
 /// # Errors
-/// It is neither built in nor a file that can be read.
+/// The name is neither a built-in contract nor a readable, valid contract file.
 pub fn contract(requested: Option<&str>, header: &Header) -> Result<Contract, CommandError> {
     let builtin = Contract::BUILTIN.join(", ");
     let Some(requested) = requested else {

@@ -46,7 +46,7 @@ fn lines(
                 let description = format!("table {}, items: {}", table.name, table.items.len());
                 columns.event(Some(table.at_us), &description)
             }
-            Entry::Artefact(artefact) => columns.recovered_data(artefact, &filter),
+            Entry::Artefact(artefact) => columns.backup_or_restore(artefact, &filter),
             Entry::Fault(fault) => {
                 let mut description = format!("fault: {}", fault.kind);
                 if let Some(call) = fault.call {
@@ -97,7 +97,7 @@ impl Columns {
     }
 
     /// The line of a backup, restore or export. `anchor_us` is the time that it nominally captures.
-    fn recovered_data(&self, artefact: &Artefact, filter: &Filter<'_>) -> String {
+    fn backup_or_restore(&self, artefact: &Artefact, filter: &Filter<'_>) -> String {
         let mut description = format!("{} {} of {}", artefact.kind, artefact.id, artefact.table);
         if let Some(call) = artefact.call {
             let _ = write!(description, " by call {call}");
@@ -130,12 +130,12 @@ impl Columns {
             "{time:>18}  {:6}  {:>12}  {}",
             "-",
             "",
-            one_line(description)
+            replace_control_chars(description)
         )
     }
 
     fn line(&self, time: &str, client: &str, took: &str, call: &str, answer: &str) -> String {
-        let (call, answer) = (one_line(call), one_line(answer));
+        let (call, answer) = (replace_control_chars(call), replace_control_chars(answer));
         let (call, answer) = if self.wide {
             (call, answer)
         } else {
@@ -153,8 +153,8 @@ fn shortened(text: String) -> String {
     text.chars().take(COLUMN_CHARS - 1).chain(['…']).collect()
 }
 
-/// Control characters from names must not reach the terminal.
-fn one_line(text: &str) -> String {
+/// Replaces control characters, which names in a history may contain, so that they do not reach the terminal.
+fn replace_control_chars(text: &str) -> String {
     text.chars()
         .map(|character| {
             if character.is_control() {

@@ -41,7 +41,7 @@ pub fn text(
     write_limited(
         &mut text,
         "unknown",
-        unknowns.map(|(rule, about, why)| format!("{} of {about}: {why}", rule.name())),
+        unknowns.map(|(rule, subject, reason)| format!("{} of {subject}: {reason}", rule.name())),
     );
     let remarks = verdict.remarks.iter();
     write_limited(
@@ -88,6 +88,7 @@ pub fn page(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
     crate::report::page::document(&format!("Lookback: {}", conclusion.word()), "", &body)
 }
 
+/// Writes at most [`PRINTED_MAX`] entries, each labelled with `name`, and then the number of omitted ones.
 fn write_limited(text: &mut String, name: &str, entries: impl ExactSizeIterator<Item = String>) {
     let more = entries.len().saturating_sub(PRINTED_MAX);
     for entry in entries.take(PRINTED_MAX) {
@@ -105,6 +106,7 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
         let witness = &violation.witness;
         json!({
             "rule": violation.rule.name(),
+            // How well the violated guarantee is established, and the ids of the requirements that state it.
             "grade": violation.grade,
             "clauses": violation.clauses,
             "summary": witness.summary,
@@ -144,6 +146,7 @@ fn fact_json(fact: &Fact) -> Value {
         Source::Artefact(id) => (None, Some(id)),
         Source::Table | Source::Other => (None, None),
     };
+    // When the call was sent and answered.
     let (from_us, to_us) = fact.shown_us;
     json!({
         "words": fact.words,
@@ -170,12 +173,12 @@ mod tests {
     /// The result for the golden history, modified so that the restored data holds a value that was never written.
     fn violating_history() -> CheckedHistory {
         let golden = include_str!("../../../../model/checker/tests/history/golden.jsonl");
-        let wrong = golden.replace(
+        let corrupted = golden.replace(
             r#""n":{"N":"1"}}],"indexes""#,
             r#""n":{"N":"9"}}],"indexes""#,
         );
-        assert_ne!(golden, wrong);
-        let history = read(wrong.as_bytes()).unwrap();
+        assert_ne!(golden, corrupted);
+        let history = read(corrupted.as_bytes()).unwrap();
         let contract = Contract::dynamodb();
         CheckedHistory {
             header: history.header.clone(),
