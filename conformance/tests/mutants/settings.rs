@@ -95,9 +95,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("CreateBackup disables the table's stream.")
             .on("CreateBackup")
             .edits_response(|model, call, _| {
-                let off = json!({ "StreamEnabled": false });
-                let off = json!({ "TableName": call.table(), "StreamSpecification": off });
-                model.call("UpdateTable", off);
+                let disabled = json!({ "StreamEnabled": false });
+                let request = json!({ "TableName": call.table(), "StreamSpecification": disabled });
+                model.call("UpdateTable", request);
             }),
     ]
 }
@@ -107,7 +107,7 @@ pub fn time_to_live_response(call: &Call) -> Reply {
     Reply::ok(json!({ "TimeToLiveSpecification": call.body["TimeToLiveSpecification"] }))
 }
 
-/// Always reports the first value that this member had under the table's name.
+/// Overwrites `member` in the table description in `body` with the first value ever reported for a table of that name.
 pub fn keep_first_value(model: &mut Model, body: &mut Value, member: &str) {
     for table in ["/Table", "/TableDescription"] {
         let pointer = format!("{table}/{member}");

@@ -86,9 +86,9 @@ pub fn mutants() -> Vec<Mutant> {
         .does("A second restore of a backup includes writes made to the first restored table.")
         .on(RESTORE)
         .handles(|model, call| {
-            let first = model.restored_from(call.backup());
-            match first.and_then(|first| fresh_backup(model, &first)) {
-                Some(fresh) => restore_from(model, &call, &fresh),
+            let first_restored_table = model.restored_from(call.backup());
+            match first_restored_table.and_then(|table| fresh_backup(model, &table)) {
+                Some(fresh_arn) => restore_from(model, &call, &fresh_arn),
                 None => model.forward(&call),
             }
         }),
@@ -106,7 +106,7 @@ fn restore_source_details(model: &mut Model, table: &str) -> Value {
     model.backup(arn)["SourceTableDetails"].take()
 }
 
-/// Deletes the backups of a call's table before the call.
+/// Deletes the backups of the table that `call` names, then forwards the call.
 fn delete_backups_first(model: &mut Model, call: Call) -> Reply {
     for backup in model.backups(call.table()) {
         model.call("DeleteBackup", json!({ "BackupArn": backup["BackupArn"] }));

@@ -1,4 +1,5 @@
-//! Mutants (deliberately faulty models) for SYSTEM backups. Requirements: SYSTEM-BACKUP.
+//! Mutants (deliberately faulty models) for SYSTEM backups, which DynamoDB takes when a table with point-in-time
+//! recovery is deleted. Requirements: SYSTEM-BACKUP.
 
 use crate::lifecycle::describe_as_deleted;
 use crate::prelude::*;
@@ -63,6 +64,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("UpdateContinuousBackups DeleteTable DescribeContinuousBackups")
             .edits_response(|model, call, body| {
                 let name = call.table();
+                // The remembered state is "on" once recovery is enabled, and "again" once that table is deleted.
                 match (call.operation(), model.recall(name).as_str()) {
                     ("UpdateContinuousBackups", _) if call.switches_recovery(true) => {
                         model.remember(name, "on");

@@ -11,19 +11,19 @@ use lookback_conformance::case::Case;
 use crate::judge;
 use crate::mutant::{Layer, Mutant};
 
-/// The maximum number of cases listed in a row.
+/// The maximum number of case ids listed in one row of the printed table.
 const LISTED_CASES_MAX: usize = 4;
 
 /// Which cases run against each mutant.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum CaseScope {
-    /// Those that cite the requirement (clause) that the mutant violates. Takes seconds.
+    /// The cases that cite the requirement (clause) that the mutant violates. Takes seconds.
     Citing,
     /// All cases. Takes many minutes on all cores.
     Every,
 }
 
-/// The cases that fail on a mutant: those that cite its clause, and the others.
+/// The ids of the cases that fail on a mutant: (cases that cite the requirement it violates, other cases).
 type Failures = (Vec<String>, Vec<String>);
 
 /// Prints a Markdown table of mutants, clauses and the cases that fail, then the cases that never fail.

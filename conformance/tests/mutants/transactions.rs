@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for transactions and expiry (ITEM, TTL), and for messages
-//! that count validation errors (VALIDATION).
+//! Mutants (deliberately faulty models) for transactions, item expiry, and messages that count
+//! validation errors. Requirements: ITEM, TTL, VALIDATION.
 
 use crate::content::is_expired;
 use crate::prelude::*;

@@ -4,14 +4,14 @@ use regex::Regex;
 
 use crate::prelude::*;
 
-/// The id in the model's backup ARNs, split into the groups from which a mutant builds a UUID.
+/// Matches the id in the model's backup ARNs. The mutant `backup-ids-are-uuids` rearranges the groups into a UUID.
 const MODEL_BACKUP_ID_REGEX: &str = r"/backup/([0-9]{8})([0-9]{4})([0-9]{2})-([0-9a-f]{8})";
-/// The UUID that the mutant builds, split into the same groups.
+/// Matches that UUID, with the same groups, so that the mutant can convert it back.
 const UUID_BACKUP_ID_REGEX: &str =
     r"/backup/([0-9]{8})-([0-9]{4})-4([0-9]{2})0-8000-0000([0-9a-f]{8})";
-/// An ARN up to its account.
+/// Matches an ARN through its account id, and captures what precedes the account id.
 const ARN_ACCOUNT_REGEX: &str = r"(arn:aws:dynamodb:[a-z0-9-]*:)[0-9]*:";
-/// An ARN up to its region.
+/// Matches an ARN through its region, and captures what precedes the region.
 const ARN_REGION_REGEX: &str = r"(arn:aws:dynamodb:)[a-z0-9-]*:";
 
 pub fn mutants() -> Vec<Mutant> {
@@ -117,8 +117,8 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Existence is checked before the request is validated.")
             .on_error("ValidationException")
             .handles(|model, call| {
-                let mut is_missing = |operation, member: &str, name| {
-                    let response = model.call(operation, json!({ member: call.text(name) }));
+                let mut is_missing = |operation, member: &str, call_member| {
+                    let response = model.call(operation, json!({ member: call.text(call_member) }));
                     response.code().ends_with("NotFoundException")
                 };
                 if call.is("CreateBackup") && is_missing("DescribeTable", "TableName", "TableName")

@@ -201,10 +201,10 @@ fn convert_times(mut reply: Reply, convert: fn(f64) -> Value) -> Reply {
     reply
 }
 
-/// Sets the value of a header.
-fn set_header(answer: &mut RawAnswer, name: &str, reported: &str) {
+/// Overwrites the value of a header, if it is present.
+fn set_header(answer: &mut RawAnswer, name: &str, new_value: &str) {
     for (_, text) in answer.headers.iter_mut().filter(|(it, _)| it == name) {
-        *text = reported.to_owned();
+        *text = new_value.to_owned();
     }
 }
 

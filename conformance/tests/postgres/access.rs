@@ -74,7 +74,8 @@ fn passwords_and_tls_follow_libpq_and_no_password_appears_in_the_output() {
     ] {
         server.run_expecting(&mut soak(options), status, message);
     }
-    let prints_password = profile(
+    // This restore command logs in with the source URL, prints that URL and then fails.
+    let url_printing_profile = profile(
         1,
         r#"psql "$LB_URL" -Atc "SELECT 'logged in'"; echo "$LB_URL"; false"#,
     );
@@ -94,7 +95,11 @@ fn passwords_and_tls_follow_libpq_and_no_password_appears_in_the_output() {
     ] {
         assert!(
             !server
-                .run_expecting(&mut server.soak(&prints_password, &url), status, message)
+                .run_expecting(
+                    &mut server.soak(&url_printing_profile, &url),
+                    status,
+                    message
+                )
                 .contains("sesame"),
             "{url}"
         );

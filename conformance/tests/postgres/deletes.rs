@@ -30,7 +30,9 @@ async fn a_delete_of_an_absent_row_waits_for_an_insert_of_its_key() {
             .batch_execute("BEGIN; INSERT INTO lookback_a VALUES ('k', 1, 'w')")
             .await
             .unwrap();
-        let mut deleting = std::pin::pin!(call(0, &delete, &deleter, &store.names, &recorder));
+        // `call` executes the delete as client 0, and returns true if its outcome is certain.
+        let mut pending_delete =
+            std::pin::pin!(call(0, &delete, &deleter, &store.names, &recorder));
         let wait_until_blocked = async {
             while inserter
                 .query("SELECT 1 FROM pg_locks WHERE NOT granted", &[])
@@ -40,10 +42,10 @@ async fn a_delete_of_an_absent_row_waits_for_an_insert_of_its_key() {
             {}
         };
         tokio::select! {
-            _ = &mut deleting => panic!("{delete:?} did not wait"),
+            _ = &mut pending_delete => panic!("{delete:?} did not wait"),
             () = wait_until_blocked => inserter.batch_execute("COMMIT").await.unwrap(),
         }
-        assert!(deleting.await);
+        assert!(pending_delete.await);
         assert_eq!(rows(&deleter, "lookback_a").await.unwrap(), []);
     }
 }

@@ -48,13 +48,15 @@ END
         2,
         "nothing was restored",
     );
+    // The archive holds only WAL of timeline 1, the source's: no copy has written to it.
     assert_eq!(server.sh("ls archive | sed '/^00000001/d'"), "");
 
-    let harmful = "$LB_ISOLATE -c archive_mode=on -c archive_cleanup_command=ls -c max_logical_replication_workers=1";
-    let harmful = documented_profile(true)
-        .replace("$LB_ISOLATE", harmful)
+    // These options undo the isolation. The run must name each hazard, and stop after the first copy.
+    let harmful_options = "$LB_ISOLATE -c archive_mode=on -c archive_cleanup_command=ls -c max_logical_replication_workers=1";
+    let harmful_profile = documented_profile(true)
+        .replace("$LB_ISOLATE", harmful_options)
         .replace("cp -R", "echo copy >> copies; cp -R");
-    let output = run(&harmful, 2, "recovery_target_timeline = 'current'");
+    let output = run(&harmful_profile, 2, "recovery_target_timeline = 'current'");
     for hazard in ["archives its WAL", "deletes from", "subscriptions"] {
         assert!(output.contains(hazard), "{hazard}");
     }

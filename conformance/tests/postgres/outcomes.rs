@@ -11,7 +11,7 @@ use crate::server::{RESTORE_AS_SOURCE, Server, profile, wait_until};
 
 #[test]
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
-fn status_terminal_json_and_html_share_one_outcome() {
+fn exit_status_terminal_output_and_reports_agree_on_the_verdict() {
     let server = Server::start();
     let soak = |profile: &str| server.soak(profile, &server.url());
     for (restore, status, message) in [
@@ -31,10 +31,10 @@ fn status_terminal_json_and_html_share_one_outcome() {
         "drop of",
     );
     // Each `[[artefact]]` section of a profile describes one kind of backup, restore or export.
-    let slow = profile(1, &format!("sleep 1; {RESTORE_AS_SOURCE}"))
+    let slow_profile = profile(1, &format!("sleep 1; {RESTORE_AS_SOURCE}"))
         + "[[artefact]]\nkind = 'export'\nrestore = 'false'";
     server.run_expecting(
-        soak(&slow).args(["--max-wait", "0.9"]),
+        soak(&slow_profile).args(["--max-wait", "0.9"]),
         3,
         "raise --max-wait",
     );
@@ -51,6 +51,8 @@ fn status_terminal_json_and_html_share_one_outcome() {
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
 fn the_first_interrupt_gives_an_unknown_verdict_and_the_second_exits() {
     let server = Server::start();
+    // The restore registers a clean-up command and hangs. The `drop` command, which removes the restored copy, blocks
+    // while the file `hold` exists. Each step creates a marker file.
     let restore = r#"echo 'touch cleaned' >> "$LB_CLEANUP"; touch restoring; sleep 500"#;
     let profile =
         profile(1, restore) + "drop = 'touch dropping; while [ -f hold ]; do sleep 0.05; done'";

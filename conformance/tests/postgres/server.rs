@@ -1,4 +1,4 @@
-//! A server in a temporary folder, and runs of the program on it.
+//! A temporary PostgreSQL server, and helpers that run `lookback soak --sql` (a load test with restores) against it.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, chown};
@@ -23,6 +23,7 @@ pub fn profile(times: u32, restore: &str) -> String {
     )
 }
 
+/// Polls until `condition` holds. Panics after about two minutes.
 pub fn wait_until(mut condition: impl FnMut() -> bool) {
     for _ in 0..6_000 {
         if condition() {
@@ -30,12 +31,13 @@ pub fn wait_until(mut condition: impl FnMut() -> bool) {
         }
         std::thread::sleep(Duration::from_millis(20));
     }
-    panic!("it never happened");
+    panic!("timed out waiting for a condition");
 }
 
 impl Server {
     pub fn start() -> Self {
         let server = Self(tempfile::tempdir().unwrap());
+        // PostgreSQL refuses to run as root.
         if server.0.path().metadata().unwrap().uid() == 0 {
             let id = server.sh("id -u postgres").parse().unwrap();
             chown(server.0.path(), Some(id), None).unwrap();
@@ -71,7 +73,7 @@ impl Server {
         command
     }
 
-    /// Runs a script as the server's owner.
+    /// Runs a shell script as the owner of the server's folder, asserts success and returns its trimmed output.
     pub fn sh(&self, script: &str) -> String {
         let owner_uid = self.0.path().metadata().unwrap().uid();
         let output = self
@@ -105,7 +107,8 @@ impl Server {
         command
     }
 
-    /// Checks that the status, the terminal, JSON and HTML agree. Returns all of the run's output.
+    /// Asserts the exit status, and that the terminal output and the JSON and HTML reports show the matching verdict.
+    /// Returns all of the run's output.
     #[track_caller]
     pub fn assert_outcome(&self, output: &Output, status: i32) -> String {
         let terminal = [&output.stdout, &output.stderr]

@@ -11,7 +11,7 @@ impl Guarded {
         Self(Some(command.spawn().unwrap()))
     }
 
-    /// The process.
+    /// The running child process.
     pub fn child(&mut self) -> &mut Child {
         self.0.as_mut().unwrap()
     }

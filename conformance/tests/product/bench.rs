@@ -17,8 +17,8 @@ fn two_servers_are_compared() {
     let file = |name: &str| folder.path().join(name).display().to_string();
     let (json, html, page) = (file("bench.json"), file("bench.html"), file("page.md"));
     let start_command = format!("'{LOOKBACK}' serve --port {{port}}");
-    let services = ["--start-cmd", &start_command, "--start-cmd", &start_command];
-    let short_run = [
+    let service_args = ["--start-cmd", &start_command, "--start-cmd", &start_command];
+    let short_run_args = [
         "--only",
         "PutItem",
         "--only",
@@ -30,8 +30,8 @@ fn two_servers_are_compared() {
     ];
     let out = bench(
         &[
-            &services[..],
-            &short_run,
+            &service_args[..],
+            &short_run_args,
             &["--json", &json, "--html", &html],
         ]
         .concat(),
@@ -52,6 +52,7 @@ fn two_servers_are_compared() {
         );
         assert!(row.cells[1].ratio.is_some() && row.cells[1].finding.is_some());
     }
+    // A curve holds the duration of one operation at several table sizes.
     assert_eq!(report.curves[0].work, "CreateBackup");
     assert!(
         report.curves[0].points[0]

@@ -136,13 +136,13 @@ async fn export_and_import_round_trip_at_an_s3_endpoint() {
 
 /// EXPORT-FORMAT-001: a leading slash in an export's prefix is kept, and the files under it can be imported.
 #[tokio::test]
-async fn keys_with_slashes_anywhere_are_kept_at_an_endpoint() {
+async fn leading_and_doubled_slashes_in_keys_are_preserved_at_an_s3_endpoint() {
     let remote = Fixture::new(Location::Memory, ClockKind::Manual).await;
     remote.buckets().create("files").await.unwrap();
     for prefix in ["/foo", "/f/", "//foo", "a//b c"] {
         let local = Fixture::with_s3_at(&remote).await;
         let manifest = match prefix.contains("//") {
-            // Such keys cannot be listed, and the import says so.
+            // Keys with `//` cannot be listed, so an import would fail. Only export.
             true => export_to_bucket(&local, prefix).await,
             false => round_trip(&local, prefix).await,
         };
@@ -192,6 +192,7 @@ async fn objects_and_their_etags_outlive_the_server() {
     let fixture = Fixture::in_folder(&folder).await;
     let after = fixture.buckets().list("files", "").await.unwrap();
     assert_eq!(after, before);
+    // The export writes its nine objects as multipart uploads of one part, whose ETags end in `-1`.
     let multipart_objects = after.iter().filter(|object| object.etag.ends_with("-1"));
     assert_eq!(multipart_objects.count(), 9, "{after:?}");
     // Changing the file changes its ETag.

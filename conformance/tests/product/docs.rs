@@ -8,7 +8,7 @@ use lookback_conformance::cli::args::Cli;
 /// Shell tokens that end a command.
 const COMMAND_TERMINATORS: [&str; 5] = ["&&", "||", "|", ">", ";"];
 
-/// The hint for regenerating the tables.
+/// How to regenerate the benchmark tables in the documentation.
 const REGENERATE_HINT: &str =
     "run `lookback bench --report docs/benchmarks.json --into docs/benchmarks.md --into README.md`";
 

@@ -1,5 +1,6 @@
 //! Runs random request sequences (programs) on the model, and on a model with a bug, which must be found, shrunk and
-//! reported. A *cause* groups similar differences; `unjudged` yields those that no known classification matches.
+//! reported. Responses that differ in the same way are grouped into a *cause*. `KnownCauses` lists the accepted
+//! differences of a service; `unjudged()` yields the causes that are not on that list.
 
 use std::sync::Arc;
 
@@ -42,6 +43,7 @@ impl Backend for ForwardOnly {
     }
 }
 
+/// The reference model, without exports and imports.
 fn service() -> Service {
     Service::new(Settings::default()).with_buckets(Buckets::Absent)
 }
@@ -66,6 +68,7 @@ fn pair(target: TargetFactory, known: &KnownCauses) -> Pair {
     }
 }
 
+/// A plan with a fixed seed for `steps` calls. With `keeps_going`, the run continues after the first new difference.
 fn plan(steps: u64, keeps_going: bool) -> Plan {
     Plan {
         seed: 7,
@@ -73,6 +76,7 @@ fn plan(steps: u64, keeps_going: bool) -> Plan {
         jobs: 4,
         keeps_going,
         programs: Programs {
+            // Generate waits between calls.
             gaps: true,
             ..Programs::default()
         },
@@ -121,10 +125,13 @@ async fn a_bug_is_found_shrunk_and_saved_as_a_case() {
     let text = case_file::text(&shrunk, "forward", "lookback explore");
     let case = load::parse("traces/x", "x.json", &text)
         .unwrap_or_else(|error| panic!("{error:?}\n{text}"));
-    assert!(case.unspecified.is_some(), "an observation fails no target");
+    assert!(
+        case.unspecified.is_some(),
+        "a case that only records the responses must not fail any service"
+    );
     let text = asserting_case(&pair, &shrunk, "lookback explore")
         .await
-        .expect("a clause backs the order of a Query");
+        .expect("a documented requirement covers the order of Query results");
     assert!(
         text.contains("$item") && !text.contains("unspecified"),
         "{text}"
@@ -176,7 +183,7 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
         command: "lookback explore",
     };
     let mut report = Report::new(run_info, campaign);
-    // `seen` counts the differences that each classification matched, by its index.
+    // `seen()` maps the index of each classification to the number of differences that it matched.
     let occurrences = report.seen()[&0];
     assert!(occurrences > 0 && occurrences >= report.differences);
     let summary = "Everything is read forward (a document says the model is right)";
@@ -257,7 +264,7 @@ async fn explore_with_fixed_reads(status: u16, body: Value) -> Report {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reads_that_return_nothing_fail_despite_any_emulators_known_differences() {
+async fn no_list_of_known_differences_excuses_a_service_whose_reads_return_nothing() {
     for (status, body) in [
         (200, json!({})),
         (400, json!({ "__type": "x#ResourceNotFoundException" })),

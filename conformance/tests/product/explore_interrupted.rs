@@ -37,15 +37,18 @@ async fn the_first_signal_ends_the_run_and_writes_the_report() {
         .stderr(Stdio::piped());
     let mut process = Guarded::spawn(&mut command);
     // The signal handler is installed before the first table is created.
-    let list = Request::of("ListTables", &json!({}));
+    let list_tables = Request::of("ListTables", &json!({}));
     loop {
-        let answer = started.endpoint.call(&list).await.unwrap();
+        let answer = started.endpoint.call(&list_tables).await.unwrap();
         let tables: Value = serde_json::from_slice(&answer.body).unwrap();
         if !tables["TableNames"].as_array().unwrap().is_empty() {
             break;
         }
         let exit_status = process.child().try_wait().unwrap();
-        assert_eq!(exit_status, None, "it ended by itself");
+        assert_eq!(
+            exit_status, None,
+            "the process exited before it was interrupted"
+        );
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     process.interrupt();

@@ -1,5 +1,5 @@
 //! Runs random backup, restore, export and import sequences (recovery programs) on correct and on
-//! broken services.
+//! broken services. Exit statuses: 0 is a pass, 1 a failure, and 3 an inconclusive run.
 
 use std::sync::Arc;
 
@@ -59,6 +59,7 @@ impl Backend for DefectiveModel {
     }
 }
 
+/// Creates reference models that have this defect and support exports and imports.
 fn service(defect: Defect) -> TargetFactory {
     Arc::new(move || {
         Arc::new(Model::with(Box::new(DefectiveModel(
@@ -104,12 +105,12 @@ async fn every_legal_model_behaviour_passes_even_when_throttled() {
         Choices::typical(),
         Choices::adversarial(7),
     ] {
-        let model = lookback_reference::Settings {
+        let model_settings = lookback_reference::Settings {
             choices,
             throttling: lookback_reference::Throttling::Documented,
         };
         let run = explore(
-            Arc::new(move || Arc::new(Model::new(model.clone()))),
+            Arc::new(move || Arc::new(Model::new(model_settings.clone()))),
             settings(800),
         )
         .await;
@@ -158,6 +159,7 @@ async fn recorded_expectations_excuse_known_failures_but_not_new_ones() {
     let baseline = explore(service(IGNORES_RESTORE_TIME), settings(400)).await;
     assert_eq!(baseline.exit_status(), 1);
     let mut with_expectations = settings(400);
+    // Accept the baseline's failures, and fail on any other difference in the data.
     with_expectations.gate = Expectations::default().updated(&baseline).gate(Tier::Data);
     assert_eq!(
         explore(service(IGNORES_RESTORE_TIME), with_expectations.clone())
@@ -216,6 +218,7 @@ fn expectations_without_a_seed_are_rejected() {
     );
 }
 
+/// Does not implement RestoreTableFromBackup.
 const CANNOT_RESTORE: Defect = |_, operation, _| {
     (operation == "RestoreTableFromBackup")
         .then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
@@ -295,10 +298,14 @@ async fn shards_add_up_to_the_whole_run() {
 #[tokio::test]
 async fn the_sdk_finds_a_member_of_the_wrong_type() {
     let check = SdkCheck::default();
-    let text_as_date: Defect = |_, operation, _| {
+    let returns_date_as_text: Defect = |_, operation, _| {
         (operation == "DeleteBackup").then(|| (200, json!({ "BackupDescription": { "BackupDetails": { "BackupCreationDateTime": "2026-01-01" } } })))
     };
-    let mut run = explore(check.wrap(service(text_as_date)).unwrap(), settings(0)).await;
+    let mut run = explore(
+        check.wrap(service(returns_date_as_text)).unwrap(),
+        settings(0),
+    )
+    .await;
     check.report(&mut run.recovery, &Default::default());
     let causes = Vec::from_iter(run.recovery.findings.iter().map(|it| &it.cause));
     assert_eq!(

@@ -1,7 +1,7 @@
 //! Tests against a point-in-time recovery session recorded on real DynamoDB, whose observations (records) are numbered
-//! S1 to S20. Each record is cited by test cases, which the model passes with the recorded durations. Behaviour known
-//! only from these records is not required of other services: if one behaves differently, the verdict is `Unspecified`,
-//! not a failure.
+//! S1 to S20. Test cases cite each record, and the reference model passes them when its operations take as long as was
+//! recorded. Behaviour known only from these records is not required of other services: if a service behaves
+//! differently, the verdict is `Unspecified`, not a failure.
 
 use std::collections::BTreeMap;
 
@@ -19,25 +19,25 @@ const SINGLE_OBSERVATION_CASES: [&str; 3] = [
     "pitr-restore/recorded-nanoseconds-of-a-refused-time",
 ];
 
-/// Whether this is one of S1 to S20.
-fn is_scenario_record(record: &str) -> bool {
+/// Whether `record` is the id of an observation from the recorded session: S1 to S20.
+fn is_session_record(record: &str) -> bool {
     let number = record
         .strip_prefix('S')
         .and_then(|number| number.parse().ok());
     number.is_some_and(|number: u8| (1..=20).contains(&number))
 }
 
-fn scenario_cases(corpus: &Corpus) -> Vec<&Case> {
+fn cases_citing_session(corpus: &Corpus) -> Vec<&Case> {
     let cases = corpus.cases.iter();
     cases
-        .filter(|case| case.records.iter().any(|record| is_scenario_record(record)))
+        .filter(|case| case.records.iter().any(|record| is_session_record(record)))
         .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_record_has_a_case_that_passes_with_the_recorded_durations() {
     let corpus = corpus();
-    let cases = scenario_cases(&corpus);
+    let cases = cases_citing_session(&corpus);
     let mut passes: BTreeMap<String, usize> = (1..=20).map(|n| (format!("S{n}"), 0)).collect();
     for (case, run) in cases.iter().zip(run(Choices::typical(), &cases).await) {
         assert_eq!(case.id, run.id);
@@ -46,7 +46,7 @@ async fn every_record_has_a_case_that_passes_with_the_recorded_durations() {
         for record in case
             .records
             .iter()
-            .filter(|record| is_scenario_record(record))
+            .filter(|record| is_session_record(record))
         {
             *passes.get_mut(record).unwrap() += usize::from(passed);
         }
@@ -55,7 +55,7 @@ async fn every_record_has_a_case_that_passes_with_the_recorded_durations() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn behaviour_known_from_one_record_fails_no_target() {
+async fn behaviour_observed_only_once_is_not_required_of_a_service() {
     let corpus = corpus();
     let cases = corpus.cases.iter();
     let cases: Vec<&Case> = cases

@@ -6,14 +6,15 @@ use std::process::Command;
 
 use crate::program::{lookback, run_to_end};
 
-const CHECK: &str = "check --in-process --case restore/answer-says-creating";
+/// The arguments of a quick run of one test case.
+const CHECK_ARGS: &str = "check --in-process --case restore/answer-says-creating";
 
 #[test]
 fn a_full_disk_leaves_the_old_content() {
     let page =
         "<!-- table:begin -->\n<!-- table:end -->\n<!-- bench:begin -->\n<!-- bench:end -->\n";
     for command in [
-        &format!("{CHECK} --json"),
+        &format!("{CHECK_ARGS} --json"),
         "table --into",
         "bench --report ../docs/benchmarks.json --into",
         "soak --seconds 0.1 --history",
@@ -41,7 +42,7 @@ fn a_full_disk_leaves_the_old_content() {
 }
 
 #[test]
-fn links_and_permissions_are_kept() {
+fn replacing_a_file_preserves_its_symlink_and_permissions() {
     let folder = tempfile::tempdir().unwrap();
     let (link, file) = (folder.path().join("link"), folder.path().join("file"));
     symlink("file", &link).unwrap();
@@ -54,6 +55,9 @@ fn links_and_permissions_are_kept() {
 
 #[test]
 fn a_report_can_go_to_a_pipe() {
-    let args: Vec<&str> = CHECK.split(' ').chain(["--junit", "/dev/stdout"]).collect();
+    let args: Vec<&str> = CHECK_ARGS
+        .split(' ')
+        .chain(["--junit", "/dev/stdout"])
+        .collect();
     assert!(lookback(&args).out.contains("<testsuites"));
 }

@@ -22,8 +22,10 @@ use tokio::net::{TcpListener, TcpStream};
 use crate::orders::Orders;
 use crate::program::lookback;
 
-const REPEATED_TOKEN: &str = "ListObjectsV2 returns the cursor of an earlier page again on page 2";
+const REPEATED_TOKEN_MESSAGE: &str =
+    "ListObjectsV2 returns the cursor of an earlier page again on page 2";
 
+/// Serves `router` on a free loopback port, and returns its URL.
 async fn serve(router: Router) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -31,7 +33,7 @@ async fn serve(router: Router) -> String {
     url
 }
 
-/// An S3 whose bucket `files` has the same continuation token on every page.
+/// Starts a fake S3 whose listing of the bucket `files` has the same continuation token on every page. Returns its URL.
 async fn looping_s3() -> String {
     let page =
         "<ListBucketResult><NextContinuationToken>a</NextContinuationToken></ListBucketResult>";
@@ -44,7 +46,11 @@ async fn verify_export_stops_at_a_repeated_continuation_token() {
     for location in ["s3://files/nightly", "s3://files//nightly"] {
         let output = lookback(&["verify-export", location, "--s3-endpoint", &url]);
         assert_eq!(output.status, Some(2));
-        assert!(output.err.contains(REPEATED_TOKEN), "{}", output.err);
+        assert!(
+            output.err.contains(REPEATED_TOKEN_MESSAGE),
+            "{}",
+            output.err
+        );
     }
 }
 
@@ -67,7 +73,7 @@ async fn an_import_fails_at_a_repeated_continuation_token() {
     assert!(
         import["FailureMessage"]
             .to_string()
-            .contains(REPEATED_TOKEN),
+            .contains(REPEATED_TOKEN_MESSAGE),
         "{import}"
     );
 }
@@ -93,6 +99,7 @@ fn an_oversized_manifest_is_not_read() {
 fn an_overlong_line_of_a_data_file_is_rejected() {
     let mut one_mib = GzEncoder::new(Vec::new(), flate2::Compression::fast());
     one_mib.write_all(&vec![b' '; 1 << 20]).unwrap();
+    // Concatenated gzip members form one stream: a single line of 17 MiB.
     let file = one_mib.finish().unwrap().repeat(17);
     let error = RecordReader::new(&*file, Format::DynamoDbJson)
         .next()
@@ -124,13 +131,14 @@ async fn the_fault_proxy_drops_an_oversized_response() {
 async fn the_fault_proxy_drops_an_oversized_request() {
     let received = Arc::new(AtomicUsize::new(0));
     let counter = received.clone();
-    let count = move |body: String| async move {
+    let count_bytes = move |body: String| async move {
         counter.fetch_add(body.len(), Ordering::SeqCst);
     };
     let router = Router::new()
-        .route("/", post(count))
+        .route("/", post(count_bytes))
         .layer(DefaultBodyLimit::disable());
     let proxy = Proxy::start(&serve(router).await, 0).await.unwrap();
+    // The proxy accepts request bodies of up to 32 MiB.
     for (bytes, is_forwarded) in [((32 << 20) + 1, false), (7, true)] {
         let response = HttpClient::default()
             .send(&proxy.url(), Some(" ".repeat(bytes)))

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::program::lookback;
 
+/// Loads the test cases and requirements from the repository's `corpus` folder.
 pub fn corpus() -> Corpus {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     Corpus::load(&Source::Folder(folder)).unwrap()
@@ -67,8 +68,9 @@ async fn wire_protocol_and_restore_cases_pass_over_http() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_single_http_500_fails_neither_strongly_nor_weakly_evidenced_cases() {
+async fn a_single_http_500_does_not_fail_a_case() {
     let corpus = corpus();
+    // One case whose expected behaviour rests on strong evidence, and one with only weak evidence.
     for (id, is_weak) in [
         ("backup-create/answers-with-backup-details-alone", false),
         ("backup-create/rapid-creates-all-succeed", true),

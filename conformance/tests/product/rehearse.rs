@@ -1,5 +1,9 @@
 //! `lookback rehearse`, which runs a recovery script under injected faults: on the example in `clients/runbook`, and on
 //! commands with inconclusive results. Needs `python3`.
+//!
+//! A scenario file holds a seed, the `faults` to inject, and `choices`: unusual but legal behaviours of the server. With
+//! `backup_cut`, a backup reads each item up to a minute away from the request; with `restorable_lag`, the lag of the
+//! latest restorable time varies.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -20,6 +24,7 @@ static PYTHON: LazyLock<String> = LazyLock::new(|| {
         .out
 });
 
+/// A `lookback rehearse OPTIONS --` command that runs in `folder`. The caller appends the command to rehearse.
 fn rehearse(folder: &TempDir, options: &str) -> Command {
     let mut command = program();
     command
@@ -44,7 +49,7 @@ fn rehearse_example(folder: &TempDir, options: &str, mistake: Option<&str>) -> C
     )
 }
 
-/// Rehearses Python code that has a client `db`.
+/// A command that rehearses the Python `code`, in which `db` is a DynamoDB client.
 fn rehearse_python(folder: &TempDir, options: &str, code: &str) -> Command {
     let code = format!(
         "import sys, time\nfrom transport import *\ndb = Client('dynamodb', use_boto3=False)\n{code}"
@@ -71,6 +76,8 @@ fn saved_scenario(folder: &TempDir) -> Value {
 
 #[test]
 fn each_injected_script_bug_is_shrunk_to_one_cause_and_replayed() {
+    // Each `mistake` is a bug in the example script: it ignores UnprocessedItems, fails when a retried restore finds its
+    // own table, backs up right after writing, assumes a five-minute restore lag, or takes its own lock for a foreign one.
     for (mistake, cause) in [
         (
             "ignore-unprocessed",
@@ -258,6 +265,7 @@ fn a_hanging_command_is_stopped_with_its_children() {
 #[test]
 fn an_interrupt_keeps_the_failure_that_is_being_shrunk() {
     let folder = tempdir().unwrap();
+    // Run 0, without faults, passes. Runs 1 and 2 fail, and run 3 hangs while that failure is being shrunk.
     let code = "db.call('ListTables'); run = len(os.listdir()); open(str(run), 'w'); run < 3 or time.sleep(100); sys.exit(run > 0)";
     let mut process =
         Guarded::spawn(rehearse_python(&folder, "--save found.json", code).stdout(Stdio::piped()));

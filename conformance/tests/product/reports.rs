@@ -14,17 +14,17 @@ struct CaseFolder(tempfile::TempDir);
 impl CaseFolder {
     fn new() -> Self {
         let folder = Self(tempfile::tempdir().unwrap());
-        // A corpus of one clause is read much faster than the catalogue.
+        // A corpus with a single requirement (clause) loads much faster than the built-in one.
         let clause = json!({ "id": "A-001", "statement": "s", "strength": "documented", "observe": { "how": "instant" } });
         folder.write(
             "corpus/clauses/A.json",
             &json!({ "group": "A", "clauses": [clause] }).to_string(),
         );
         let case = |body: Value| json!({ "title": "t", "clauses": ["A-001"], "steps": [{ "call": "ListTables", "expect": { "body": body } }] });
-        let mut open = case(json!({}));
-        open["unspecified"] = json!("no source says");
+        let mut unspecified_case = case(json!({}));
+        unspecified_case["unspecified"] = json!("no source says");
         folder.write("corpus/cases/a/good.json", &case(json!({})).to_string());
-        folder.write("corpus/cases/a/open.json", &open.to_string());
+        folder.write("corpus/cases/a/open.json", &unspecified_case.to_string());
         folder.write("one.json", &case(json!({ "Owner": 1 })).to_string());
         folder.write("two.json", &case(json!({ "Owner": 2 })).to_string());
         folder
@@ -133,6 +133,7 @@ fn triage_accepts_grouped_failures_and_the_printed_command_reproduces_one() {
         Some(0)
     );
     let report: Value = serde_json::from_str(&folder.read("r.out")).unwrap();
+    // `repeat` is the command line that reproduces the case.
     let (_, options) = report["cases"][0]["repeat"]
         .as_str()
         .unwrap()

@@ -39,7 +39,7 @@ fn arguments_and_exit_status_are_forwarded() {
 }
 
 #[test]
-fn a_missing_program_gets_installation_advice() {
+fn a_missing_simulate_binary_is_reported_with_installation_advice() {
     let output = run(&isolated_copy("no-sibling"), &["simulate", "--seeds", "2"]);
     assert_eq!(output.status, Some(2));
     assert!(output.err.contains("--path sim/command"), "{}", output.err);

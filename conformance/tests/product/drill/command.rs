@@ -10,7 +10,7 @@ use crate::orders::Orders;
 use crate::program::lookback;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn exit_statuses_and_messages() {
+async fn each_drill_outcome_has_its_exit_status_and_message() {
     let started = reference::start(Settings::default(), Identities::default())
         .await
         .unwrap();

@@ -13,8 +13,9 @@ use serde_json::{Value, json};
 
 use super::service::{HookAction, TestService, write_request};
 
-/// How long point-in-time recovery has been enabled. A drill checks a restore against incremental exports: with the
-/// first age they cover the time after the restore point, with the second the time before it.
+/// Two values for how long point-in-time recovery has been enabled. A drill checks a restore against incremental
+/// exports, which span at least 900 s. After 100 s those exports must extend past the restore point; after 3,600 s they
+/// can cover the time before it.
 const RECOVERY_WINDOW_AGES_S: [f64; 2] = [100.0, 3_600.0];
 
 /// Adds `by_s` seconds to a timestamp member of a request, if it is present.
@@ -25,7 +26,7 @@ fn shift_time(body: &mut Value, member: &str, by_s: f64) {
 }
 
 /// Runs a drill on a service that restores `error_s` seconds away from the requested time. An update, a deletion and an
-/// insertion happen halfway between the two times.
+/// insertion happen halfway between the two times. `age_s` is how long point-in-time recovery has been enabled.
 async fn drill_with_restore_time_error(error_s: f64, age_s: f64) -> Report {
     let service = TestService::new(Choices::exact(), age_s).await;
     let before = service.restore_point_now().await;
@@ -67,8 +68,8 @@ async fn a_restore_passes_only_within_the_time_tolerance() {
             (0.9, Status::Passed, (0, 3)),
         ] {
             let report = drill_with_restore_time_error(error_s, age_s).await;
-            // An export period that starts within the tolerance shows only the last write of each key, so an earlier
-            // write within the tolerance cannot be ruled out.
+            // With under 900 s of history, the incremental export starts within the tolerance. It shows only the last
+            // write of each key, so it cannot rule out that a too-late value was also written within the tolerance.
             let expected = if error_s > 1.0 && age_s < 900.0 {
                 (Status::Unproved, (0, 0))
             } else {
@@ -136,6 +137,7 @@ async fn drill_under_writes(seed: u64) -> [Report; 2] {
     let reports = [first, service.drill(service.options(instant)).await];
     for report in &reports {
         assert!(
+            // Statuses are ordered by severity: this accepts a pass or an inconclusive result.
             report.verdict() <= Status::Unproved,
             "seed {seed}:\n{}",
             report.text()
@@ -176,6 +178,8 @@ async fn worst_legal_behaviour_fails_no_drill_in_a_hundred_seeds() {
 #[tokio::test]
 async fn differences_from_the_live_table_are_drift_and_values_are_hidden_by_default() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
+    // Without a bucket for exports, the copy is compared with the live table. A difference ("drift") may then be a later
+    // write, so it is inconclusive unless `tolerated` allows that many.
     let against_live_table = Options {
         bucket: None,
         ..service.options(Origin::Latest)
@@ -225,6 +229,7 @@ async fn differences_from_the_live_table_are_drift_and_values_are_hidden_by_defa
 #[tokio::test]
 async fn a_restore_slower_than_the_limit_fails() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
+    // With typical behaviour, a restore takes about 200 s and the latest restorable time is 300 s in the past.
     for (limit_s, verdict) in [(199, Status::Failed), (215, Status::Passed)] {
         let report = service
             .drill(Options {
@@ -275,6 +280,7 @@ async fn a_lost_index_fails_and_an_unreadable_setting_is_not_compared() {
         matches!(state("deletion protection"), SettingState::Differs { commands, .. } if commands[0].ends_with("--deletion-protection-enabled"))
     );
     assert_eq!(*state("tags"), SettingState::Same);
+    // The injected error message `<b>no</b>` must be escaped.
     assert!(report.html().contains("&lt;b&gt;no"));
 }
 
@@ -403,7 +409,8 @@ async fn differences_are_not_tolerated_if_no_item_agrees() {
 }
 
 #[tokio::test]
-async fn an_index_that_query_cannot_read_fails_unless_it_catches_up() {
+async fn an_index_that_returns_no_items_fails_the_drill_unless_it_catches_up() {
+    // The hook makes the first `empty_queries` index queries return nothing.
     for (empty_queries, verdict) in [(1, Status::Passed), (u32::MAX, Status::Failed)] {
         let service = TestService::new(Choices::exact(), 3_600.0).await;
         let mut queries = 0;

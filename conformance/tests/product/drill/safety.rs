@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 
 use super::service::{HookAction, TestService, write_request};
 
-/// One call from each phase of a drill.
+/// One API operation from each phase of a drill.
 const PHASE_OPERATIONS: [&str; 4] = [
     "RestoreTableToPointInTime",
     "ExportTableToPointInTime",
@@ -25,12 +25,16 @@ const PHASE_OPERATIONS: [&str; 4] = [
     "Scan",
 ];
 
-/// Runs the clean-up and returns its output. It regards a drill as killed if the heartbeat tag on its copy stays
-/// unchanged for `watch`.
-async fn sweep(service: &Arc<TestService>, watch: Duration, is_dry_run: bool) -> String {
+/// Runs the clean-up and returns its output. The clean-up regards a drill as killed if the heartbeat tag on the
+/// drill's copy stays unchanged for `heartbeat_timeout`.
+async fn sweep(
+    service: &Arc<TestService>,
+    heartbeat_timeout: Duration,
+    is_dry_run: bool,
+) -> String {
     let (mut report, lines) = (CleanupReport::default(), RefCell::new(String::new()));
     let sweep = Sweep {
-        watch,
+        watch: heartbeat_timeout,
         is_dry_run,
         ..Sweep::default()
     };
@@ -47,27 +51,28 @@ async fn sweep(service: &Arc<TestService>, watch: Duration, is_dry_run: bool) ->
     lines.into_inner()
 }
 
-/// Applies `hook_action` to every request after the first call of `operation`. Returns a notification of that call.
+/// Applies `hook_action` to every request after the first call of `operation`. The returned `Notify` is
+/// signalled when `operation` is called.
 fn intercept_after(
     service: &TestService,
     operation: &'static str,
     hook_action: fn(&str) -> HookAction,
 ) -> Arc<Notify> {
-    let (reached, mut was_called) = (Arc::new(Notify::new()), false);
-    let signal = reached.clone();
-    service.set_hook(move |called, _| {
+    let (operation_called, mut was_called) = (Arc::new(Notify::new()), false);
+    let signal = operation_called.clone();
+    service.set_hook(move |called_operation, _| {
         let hook_action = if was_called {
-            hook_action(called)
+            hook_action(called_operation)
         } else {
             HookAction::Forward
         };
-        if called == operation {
+        if called_operation == operation {
             was_called = true;
             signal.notify_one();
         }
         hook_action
     });
-    reached
+    operation_called
 }
 
 /// The IAM actions of one statement of the policy in docs/drill.md.
@@ -151,9 +156,9 @@ async fn a_drill_changes_only_its_copy_and_uses_exactly_the_documented_iam_actio
 async fn an_interrupt_in_any_phase_leaves_nothing() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
     for operation in PHASE_OPERATIONS {
-        let reached = intercept_after(&service, operation, |_| HookAction::Forward);
+        let operation_called = intercept_after(&service, operation, |_| HookAction::Forward);
         let drill = service.plan_drill(service.options(Origin::Latest)).await;
-        let mut report = drill.run(reached.notified()).await;
+        let mut report = drill.run(operation_called.notified()).await;
         drill.clean_up(&mut report).await;
         assert_eq!(report.verdict(), Status::Error);
         assert!(
@@ -165,9 +170,10 @@ async fn an_interrupt_in_any_phase_leaves_nothing() {
 
 /// This also covers a killed process, which looks the same to the service: no further call takes effect.
 #[tokio::test]
-async fn a_sweep_finds_what_expired_credentials_leave_in_any_phase() {
+async fn a_sweep_deletes_the_leftovers_of_a_drill_whose_credentials_expired_in_any_phase() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
     for operation in PHASE_OPERATIONS {
+        // Once `operation` has been called, the drill can no longer delete its copy.
         intercept_after(&service, operation, |_| {
             HookAction::Reject("ExpiredTokenException")
         });
@@ -178,6 +184,7 @@ async fn a_sweep_finds_what_expired_credentials_leave_in_any_phase() {
             report.text()
         );
         service.set_hook(|_, _| HookAction::Forward);
+        // First a dry run, then the real clean-up.
         assert!(
             sweep(&service, Duration::ZERO, true)
                 .await
@@ -196,8 +203,8 @@ async fn a_sweep_finds_what_expired_credentials_leave_in_any_phase() {
 #[tokio::test]
 async fn a_sweep_spares_a_running_drill() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
-    let reached = intercept_after(&service, "Scan", |called| {
-        if called == "Scan" {
+    let operation_called = intercept_after(&service, "Scan", |called_operation| {
+        if called_operation == "Scan" {
             HookAction::Reject("ThrottlingException")
         } else {
             HookAction::Forward
@@ -205,7 +212,7 @@ async fn a_sweep_spares_a_running_drill() {
     });
     let drill = service.plan_drill(service.options(Origin::Latest)).await;
     let sweeping = async {
-        reached.notified().await;
+        operation_called.notified().await;
         let lines = sweep(&service, Duration::from_mins(5), false).await;
         service.set_hook(|_, _| HookAction::Forward);
         lines

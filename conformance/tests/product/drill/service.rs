@@ -65,6 +65,7 @@ impl TestService {
         })
         .with_store(store);
         model.buckets().unwrap().create("drills").await.unwrap();
+        // An unrelated object under the export prefix, which a drill must not delete.
         model
             .buckets()
             .unwrap()
@@ -220,9 +221,9 @@ impl Target for TestService {
                     .call(&request)
                     .await
                     .and(Err(Unreachable::Timeout(1))),
-                HookAction::ForwardAfter(first) => self
+                HookAction::ForwardAfter(concurrent_request) => self
                     .model
-                    .call(&first)
+                    .call(&concurrent_request)
                     .await
                     .and(self.model.call(&request).await),
             }

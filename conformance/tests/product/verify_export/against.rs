@@ -23,15 +23,15 @@ struct Day {
 
 /// Exports `tables`, the states at hours 0, 12 and 24. The last full export holds `evening`, which may differ from the
 /// last state.
-fn day(tables: [&Table; 3], evening: &Table, view: &str) -> Day {
+fn export_day(tables: [&Table; 3], evening: &Table, view: &str) -> Day {
     let bucket = tempdir().unwrap();
     let bucket_path = bucket.path();
-    let [a, b, c] = tables;
+    let [hour_0, hour_12, hour_24] = tables;
     Day {
-        morning: full_export(bucket_path, 1, Format::DynamoDbJson, 0, a),
+        morning: full_export(bucket_path, 1, Format::DynamoDbJson, 0, hour_0),
         halves: vec![
-            incremental_export(bucket_path, 2, view, (0, 12), (a, b)),
-            incremental_export(bucket_path, 3, view, (12, 24), (b, c)),
+            incremental_export(bucket_path, 2, view, (0, 12), (hour_0, hour_12)),
+            incremental_export(bucket_path, 3, view, (12, 24), (hour_12, hour_24)),
         ],
         evening: full_export(bucket_path, 4, Format::Ion, 24, evening),
         _bucket: bucket,
@@ -75,7 +75,7 @@ fn a_full_export_plus_incrementals_equals_the_later_full_export() {
     evening.remove(&8);
     let noon = table(100);
     for view in [BOTH_IMAGES, "NEW_IMAGE"] {
-        let day = day([&table(200), &noon, &evening], &evening, view);
+        let day = export_day([&table(200), &noon, &evening], &evening, view);
         // The order of the options does not matter: exports are sorted by period.
         for incrementals in [
             [&day.halves[0], &day.halves[1]],
@@ -101,7 +101,7 @@ fn differences_are_reported_by_key_and_attribute() {
     evening.remove(&1);
     evening.insert(2, 999);
     evening.insert(500, 5);
-    let day = day([&table(50), &table(60), &after], &evening, BOTH_IMAGES);
+    let day = export_day([&table(50), &table(60), &after], &evening, BOTH_IMAGES);
     let incrementals = [&day.halves[0], &day.halves[1]];
     let report = run_verify(&comparison_options(
         &day.morning,
@@ -118,12 +118,12 @@ fn differences_are_reported_by_key_and_attribute() {
     ];
     assert_eq!(differences(&report), expected);
     let comparison = report.comparison.unwrap();
-    let differs = comparison.differences.iter();
-    let differs: Vec<_> = differs
+    let item_differences = comparison.differences.iter();
+    let attribute_differences: Vec<_> = item_differences
         .flat_map(|difference| &difference.attributes)
         .collect();
-    assert_eq!(differs[0].expected, Some(json!({"N": "20"})));
-    assert_eq!(differs[0].found, Some(json!({"N": "999"})));
+    assert_eq!(attribute_differences[0].expected, Some(json!({"N": "20"})));
+    assert_eq!(attribute_differences[0].found, Some(json!({"N": "999"})));
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn json_and_ion_exports_of_one_instant_are_equal() {
 }
 
 #[test]
-fn incremental_exports_compose() {
+fn two_consecutive_incremental_exports_equal_one_over_both_periods() {
     let (a, b, c) = (table(10), table(200), table(100));
     for view in [BOTH_IMAGES, "NEW_IMAGE"] {
         let bucket = tempdir().unwrap();
@@ -200,19 +200,20 @@ fn incremental_exports_compose() {
 fn periods_may_overlap() {
     let bucket = tempdir().unwrap();
     let bucket_path = bucket.path();
+    // The table at hours 0 to 4: key 1 holds the hour, and key 2 never changes.
     let [a, b, c, d, e] = [0, 1, 2, 3, 4].map(|hour| Table::from([(1, hour), (2, 0)]));
     let first = full_export(bucket_path, 1, Format::DynamoDbJson, 2, &c);
     let before = incremental_export(bucket_path, 2, BOTH_IMAGES, (0, 1), (&a, &b));
     let overlapping = incremental_export(bucket_path, 3, BOTH_IMAGES, (1, 3), (&b, &d));
     let last_period = incremental_export(bucket_path, 4, BOTH_IMAGES, (2, 4), (&c, &e));
-    // Compares with a final export of the items `later`. `(true, false)` is a pass, `(false, true)` a failure.
-    let sound_and_damaged = |number, later: &[(u32, u32)]| {
+    // Compares with a full export at hour 4 that holds `final_items`. `(true, false)` is a pass, `(false, true)` a failure.
+    let sound_and_damaged = |export_number, final_items: &[(u32, u32)]| {
         let last = full_export(
             bucket_path,
-            number,
+            export_number,
             Format::DynamoDbJson,
             4,
-            &later.iter().copied().collect(),
+            &final_items.iter().copied().collect(),
         );
         let report = run_verify(&comparison_options(
             &first,
@@ -238,7 +239,7 @@ fn periods_may_overlap() {
 
 #[test]
 fn a_gap_between_periods_is_an_error() {
-    let day = day([&table(1), &table(2), &table(3)], &table(3), BOTH_IMAGES);
+    let day = export_day([&table(1), &table(2), &table(3)], &table(3), BOTH_IMAGES);
     for (incrementals, gap) in [
         (
             vec![&day.halves[1]],
@@ -265,16 +266,16 @@ fn a_gap_between_periods_is_an_error() {
 
 #[test]
 fn exports_that_cannot_be_compared_are_reported() {
-    let day = day([&table(1), &table(2), &table(3)], &table(3), BOTH_IMAGES);
+    let day = export_day([&table(1), &table(2), &table(3)], &table(3), BOTH_IMAGES);
     let error_message = |first: &Path, incrementals: &[&PathBuf], last: &Path| {
         run_verify(&comparison_options(first, incrementals, last))
             .unwrap_err()
             .0
     };
-    let full_last = error_message(&day.morning, &[], &day.halves[0]);
+    let incremental_last = error_message(&day.morning, &[], &day.halves[0]);
     assert!(
-        full_last.contains("give the later full export as --against"),
-        "{full_last}"
+        incremental_last.contains("give the later full export as --against"),
+        "{incremental_last}"
     );
     let incremental_first = error_message(&day.halves[0], &[], &day.evening);
     assert!(

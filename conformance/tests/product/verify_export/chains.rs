@@ -11,6 +11,7 @@ use tempfile::tempdir;
 use super::exports::{Table, full_export, incremental_export, objects, options, run_verify, table};
 use crate::program::lookback;
 
+/// The table at the end of `day`. Each day adds one item and changes the value of key 3.
 fn table_on_day(day: u32) -> Table {
     table(20 + day)
         .into_iter()
@@ -23,6 +24,7 @@ fn export_day_changes(bucket: &Path, day: u32, before: &Table) -> std::path::Pat
     let hours = (24 * i64::from(day - 1), 24 * i64::from(day));
     incremental_export(
         bucket,
+        // Ids descend as the days ascend, so the order of the chain cannot come from them.
         100 - day,
         "NEW_AND_OLD_IMAGES",
         hours,
@@ -54,6 +56,7 @@ fn an_open_chain_is_checked_for_gaps_and_old_images() {
             .contains("no export covers 2027-02-07T05:00:00.000Z to 2027-02-08")
     );
 
+    // Fill the gap with an export whose old image of key 3 is wrong.
     export_day_changes(
         bucket.path(),
         5,
@@ -63,9 +66,10 @@ fn an_open_chain_is_checked_for_gaps_and_old_images() {
 }
 
 #[test]
-fn shards_divide_the_differences_and_a_damaged_export_gives_no_repair() {
+fn shards_partition_the_repair_requests_and_a_damaged_export_yields_none() {
     let bucket = tempdir().unwrap();
     let first = full_export(bucket.path(), 1, Format::Ion, 0, &table(100));
+    // Keys 0..20 are missing and 95..100 are changed (25 puts); keys 100..110 are extra (10 deletes).
     let last = full_export(
         bucket.path(),
         2,
@@ -74,6 +78,7 @@ fn shards_divide_the_differences_and_a_damaged_export_gives_no_repair() {
         &(20..110).map(|key| (key, key * 10 + key / 95)).collect(),
     );
     let file = bucket.path().join("repair.jsonl");
+    // Returns the write requests that turn `last` back into `first`, or `None` if no repair file is written.
     let repair = |shard: &str| {
         let [first, last, path] = [&first, &last, &file].map(|path| path.to_str().unwrap());
         let output = lookback(&[

@@ -16,7 +16,7 @@ fn verify(args: &[&str]) -> (i32, String, String) {
     (output.status.unwrap(), output.out, output.err)
 }
 
-fn text(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
@@ -24,7 +24,7 @@ fn text(path: &Path) -> &str {
 fn a_valid_export_exits_with_0() {
     let bucket = tempdir().unwrap();
     let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
-    let (status, out, err) = verify(&[text(&export), "--key", "pk"]);
+    let (status, out, err) = verify(&[path_str(&export), "--key", "pk"]);
     assert_eq!((status, err.as_str()), (0, ""));
     assert!(
         out.contains("full export at 2027-02-04T05:00:00.000Z, DYNAMODB_JSON"),
@@ -35,17 +35,17 @@ fn a_valid_export_exits_with_0() {
 }
 
 #[test]
-fn a_damaged_export_exits_with_1_and_is_located() {
+fn a_damaged_export_exits_with_1_and_the_output_names_the_file() {
     let bucket = tempdir().unwrap();
     let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
     let data = &objects(&export.join("data"))[0];
     let mut bytes = fs::read(data).unwrap();
     bytes.truncate(bytes.len() - 5);
     fs::write(data, bytes).unwrap();
-    let (status, out, _) = verify(&[text(&export)]);
+    let (status, out, _) = verify(&[path_str(&export)]);
     assert_eq!(status, 1);
     assert!(out.contains("compression"), "{out}");
-    assert!(out.contains(text(data)), "{out}");
+    assert!(out.contains(path_str(data)), "{out}");
     assert!(
         out.contains("NOT SOUND: 2 findings (checksum 1, compression 1)"),
         "{out}"
@@ -62,11 +62,11 @@ fn differences_are_reported_and_exit_with_1() {
     let day = incremental_export(bucket_path, 2, "NEW_IMAGE", (0, 24), (&a, &b));
     let last = full_export(bucket_path, 3, Format::DynamoDbJson, 24, &c);
     let args = [
-        text(&first),
+        path_str(&first),
         "--incremental",
-        text(&day),
+        path_str(&day),
         "--against",
-        text(&last),
+        path_str(&last),
     ];
     let (status, out, _) = verify(&args);
     assert_eq!(status, 1);
@@ -83,7 +83,7 @@ fn differences_are_reported_and_exit_with_1() {
 fn json_option_prints_the_report_as_json() {
     let bucket = tempdir().unwrap();
     let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
-    let (status, out, _) = verify(&[text(&export), "--json"]);
+    let (status, out, _) = verify(&[path_str(&export), "--json"]);
     let report: Value = serde_json::from_str(&out).unwrap();
     assert_eq!(status, 0);
     assert_eq!(report["sound"], true);

@@ -55,11 +55,11 @@ fn a_flattened_download_passes_unless_a_data_file_is_missing() {
     );
     for bucket in buckets {
         let flat = tempdir().unwrap();
-        let has_ending =
-            |path: &Path, ending: &str| path.extension().is_some_and(|it| it == ending);
+        let has_extension =
+            |path: &Path, extension: &str| path.extension().is_some_and(|it| it == extension);
         for path in objects(bucket.path())
             .iter()
-            .filter(|path| !has_ending(path, "md5"))
+            .filter(|path| !has_extension(path, "md5"))
         {
             fs::copy(path, flat.path().join(path.file_name().unwrap())).unwrap();
         }
@@ -67,7 +67,7 @@ fn a_flattened_download_passes_unless_a_data_file_is_missing() {
         assert_verify_output(flat.path(), 0, "manifest-files.md5 is missing");
         let data = objects(flat.path())
             .into_iter()
-            .find(|path| has_ending(path, "gz"));
+            .find(|path| has_extension(path, "gz"));
         fs::remove_file(data.unwrap()).unwrap();
         assert_verify_output(flat.path(), 1, "manifest-files.json lists it");
     }
@@ -75,7 +75,7 @@ fn a_flattened_download_passes_unless_a_data_file_is_missing() {
 
 #[test]
 fn decompressed_data_files_are_inconclusive_unless_damaged() {
-    for (format, ending) in [
+    for (format, extension) in [
         (Format::Ion, ""),
         (Format::DynamoDbJson, ""),
         (Format::DynamoDbJson, "gz"),
@@ -85,7 +85,7 @@ fn decompressed_data_files_are_inconclusive_unless_damaged() {
         for path in objects(&data) {
             let text = std::io::read_to_string(GzDecoder::new(fs::File::open(&path).unwrap()));
             fs::remove_file(&path).unwrap();
-            fs::write(path.with_extension(ending), text.unwrap()).unwrap();
+            fs::write(path.with_extension(extension), text.unwrap()).unwrap();
         }
         assert_verify_output(bucket.path(), 2, "were decompressed");
         let largest = objects(&data)

@@ -23,7 +23,8 @@ fn export(items: u32) -> (TempDir, PathBuf) {
     (bucket, export)
 }
 
-/// Replaces the lines of a data file, and updates the manifests to match.
+/// Replaces the lines of a data file, updates the manifests' checksums, and lists `listed_item_count` items for the
+/// file. Returns its path.
 fn rewrite_data_file(
     export: &Path,
     file_index: usize,
@@ -69,7 +70,7 @@ fn item_line(key: &str, value: &str) -> String {
     format!("{{\"Item\":{{\"pk\":{{\"S\":\"{key}\"}},\"value\":{{\"N\":\"{value}\"}}}}}}\n")
 }
 
-fn name(path: &Path) -> String {
+fn file_name(path: &Path) -> String {
     path.file_name().unwrap().to_str().unwrap().to_owned()
 }
 
@@ -79,7 +80,7 @@ fn a_bad_line_is_reported_with_its_position() {
     let lines = item_line("a", "1") + &item_line("b", "x") + &item_line("c", "1") + "{}\n";
     let path = rewrite_data_file(&export, 2, &lines, 4);
     let report = run_verify(&options(&export)).unwrap();
-    let name = name(&path);
+    let name = file_name(&path);
     let expected = [("record", name.clone(), Some(2)), ("record", name, Some(4))];
     assert_eq!(finding_locations(&report), expected);
     assert_eq!(
@@ -93,8 +94,8 @@ fn a_bad_line_is_reported_with_its_position() {
 fn duplicate_keys_are_found_within_and_across_files() {
     let (_bucket, export) = export(0);
     let with_duplicate = item_line("a", "1") + &item_line("b", "1") + &item_line("a", "2");
-    let first = name(&rewrite_data_file(&export, 0, &with_duplicate, 3));
-    let second = name(&rewrite_data_file(&export, 1, &item_line("b", "1"), 1));
+    let first = file_name(&rewrite_data_file(&export, 0, &with_duplicate, 3));
+    let second = file_name(&rewrite_data_file(&export, 1, &item_line("b", "1"), 1));
     let report = run_verify(&options(&export)).unwrap();
     let expected = [
         ("duplicate", first.clone(), Some(3)),
@@ -111,7 +112,7 @@ fn duplicate_keys_are_found_within_and_across_files() {
 
 #[test]
 fn items_projected_without_their_key_are_compared_as_a_multiset() {
-    let projected = |count: usize| {
+    let export_without_keys = |count: usize| {
         let (bucket, export) = export(0);
         rewrite_data_file(
             &export,
@@ -121,10 +122,11 @@ fn items_projected_without_their_key_are_compared_as_a_multiset() {
         );
         (bucket, export)
     };
-    let (_bucket, export) = projected(2);
+    let (_bucket, export) = export_without_keys(2);
     let mut options = options(&export);
     let report = run_verify(&options).unwrap();
     assert!(!report.sound && !report.is_damaged(), "{report:?}");
+    // Without a key, the duplicate only gets the note "items that equal an earlier one: 1."
     options.key = None;
     let report = run_verify(&options).unwrap();
     assert!(
@@ -132,7 +134,7 @@ fn items_projected_without_their_key_are_compared_as_a_multiset() {
         "{report:?}"
     );
     for count in 1..=3 {
-        let (_bucket, other) = projected(count);
+        let (_bucket, other) = export_without_keys(count);
         options.against = Some(other.display().to_string());
         let report = run_verify(&options).unwrap();
         assert_eq!(
@@ -153,7 +155,7 @@ fn a_key_that_only_some_items_lack_is_damage() {
     );
     assert_eq!(
         finding_locations(&run_verify(&options(&export)).unwrap()),
-        [("record", name(&path), Some(1))]
+        [("record", file_name(&path), Some(1))]
     );
 }
 
@@ -165,6 +167,7 @@ fn images_of_an_incremental_export_may_all_lack_the_key() {
         let record = serde_json::json!({"Metadata": metadata, "Keys": {"pk": {"S": key}}, "NewImage": {attribute: {"S": key}}});
         format!("{record}\n")
     };
+    // The image of "a" never has the key attribute. If that of "b" has it, the export is inconsistent.
     for (attribute, sound) in [("v", true), ("pk", false)] {
         let bucket = tempdir().unwrap();
         let export = incremental_export_in_format(
@@ -197,7 +200,10 @@ fn count_mismatches_are_reported() {
     let (_bucket, export) = export(0);
     let path = rewrite_data_file(&export, 0, &item_line("a", "1"), 2);
     let report = run_verify(&options(&export)).unwrap();
-    assert_eq!(finding_locations(&report), [("count", name(&path), None)]);
+    assert_eq!(
+        finding_locations(&report),
+        [("count", file_name(&path), None)]
+    );
     assert!(
         report.findings[0]
             .what
@@ -226,7 +232,7 @@ fn missing_and_unlisted_data_files_are_reported() {
     actual.sort();
     let mut expected = [
         ("layout", "stranger.json.gz".to_owned(), None),
-        ("layout", name(&data[0]), None),
+        ("layout", file_name(&data[0]), None),
     ];
     expected.sort();
     assert_eq!(actual, expected);
@@ -292,7 +298,7 @@ fn assert_damage_is_reported(
     } else {
         full_export(bucket.path(), 1, format, 24, &table(40))
     };
-    let damaged = name(&damage(&objects(bucket.path())));
+    let damaged = file_name(&damage(&objects(bucket.path())));
     let report = run_verify(&options(&export)).unwrap();
     assert!(!report.sound);
     let stem = |name: &str| name.split('.').next().unwrap().to_owned();
@@ -322,8 +328,8 @@ proptest! {
                 // `_started` is empty, so it can only be made longer.
                 0 => bytes.push(0),
                 length if extends => bytes.extend(vec![0; 1 + length_choice.index(length)]),
-                // A manifest may lose its final newline.
- length => bytes.truncate(length_choice.index(length - usize::from(bytes.ends_with(b"\n")))),
+                // Remove more than a final newline, whose loss from a manifest is harmless.
+                length => bytes.truncate(length_choice.index(length - usize::from(bytes.ends_with(b"\n")))),
             }
             fs::write(damaged, bytes).unwrap();
             damaged.clone()

@@ -18,7 +18,7 @@ use lookback_protocol::value::Item;
 use lookback_protocol::wire::item_from_wire;
 use serde_json::{Value, json};
 
-/// 2027-02-03T05:00:00Z, in seconds.
+/// Hour 0 of the fixtures, 2027-02-03T05:00:00Z, in seconds since the Unix epoch.
 pub const FIRST_EXPORT_S: i64 = 1_801_630_800;
 pub const HOUR_S: i64 = 3_600;
 
@@ -127,7 +127,7 @@ pub fn incremental_export(
     )
 }
 
-/// The incremental export between two states of a table.
+/// Like [`incremental_export`], in the given format.
 pub fn incremental_export_in_format(
     format: Format,
     bucket: &Path,
@@ -199,7 +199,7 @@ pub fn finding_locations(report: &Report) -> Vec<(&'static str, String, Option<u
     locations.collect()
 }
 
-/// Every object of an export in a folder, by its path.
+/// The sorted paths of all files below `folder`.
 pub fn objects(folder: &Path) -> Vec<PathBuf> {
     let mut paths = Vec::new();
     for entry in fs::read_dir(folder).unwrap() {

@@ -36,7 +36,7 @@ impl Fixture {
         for path in objects(folder.path()) {
             let key = path.strip_prefix(folder.path()).unwrap();
             let bytes = std::fs::read(&path).unwrap();
-            s3.put(bucket, &format!("{prefix}{}", text(key)), bytes)
+            s3.put(bucket, &format!("{prefix}{}", path_str(key)), bytes)
                 .await
                 .unwrap();
         }
@@ -60,7 +60,7 @@ impl Fixture {
     }
 }
 
-fn text(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
@@ -143,9 +143,10 @@ fn an_endpoint_that_is_no_url_is_reported() {
     }
 }
 
-/// The fixture uses PutObject, whereas the manifest lists the ETags of multipart uploads.
+/// The fixture uploads with PutObject, whereas the manifest lists the ETags of multipart uploads, so all four data files
+/// mismatch.
 #[tokio::test(flavor = "multi_thread")]
-async fn etags_are_compared_with_s3_in_the_original_bucket() {
+async fn etag_mismatches_are_reported_in_the_bucket_that_the_manifest_names() {
     let fixture = Fixture::with_export("demo-bucket").await;
     let location = format!("s3://demo-bucket/{EXPORT_PREFIX}");
     let report = fixture.run_verify(&location).await.unwrap();
@@ -164,13 +165,13 @@ async fn an_object_that_is_gone_is_reported() {
         .s3
         .list("copies", &format!("{EXPORT_PREFIX}/data/"))
         .await;
-    let gone = listed.unwrap()[0].key.clone();
-    fixture.s3.delete("copies", &gone).await.unwrap();
+    let deleted_key = listed.unwrap()[0].key.clone();
+    fixture.s3.delete("copies", &deleted_key).await.unwrap();
     let report = fixture
         .run_verify(&format!("s3://copies/{EXPORT_PREFIX}"))
         .await
         .unwrap();
-    let name = gone.rsplit('/').next().unwrap().to_owned();
+    let name = deleted_key.rsplit('/').next().unwrap().to_owned();
     assert_eq!(finding_locations(&report), [("layout", name, None)]);
 }
 

@@ -69,7 +69,7 @@ fn an_export_is_found_from_a_parent_folder_or_its_summary() {
 }
 
 #[test]
-fn the_folder_of_a_full_export_alone_is_enough() {
+fn a_full_export_passes_after_its_folder_is_moved_and_renamed() {
     let bucket = tempdir().unwrap();
     let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(5));
     let copy = bucket.path().join("copied here");

@@ -34,6 +34,7 @@ async fn a_table_is_compared_and_repaired() {
     let folder = tempfile::tempdir().unwrap();
     let repair_file = folder.path().join("repair.jsonl");
     // `against_args` is the value of `--against` and any further arguments, separated by `|`.
+    // Asserts the exit status, and that the output contains `expected`.
     let verify = |first: &str, against_args: &str, status, expected: &str| {
         let mut args = vec![
             "verify-export",
@@ -100,7 +101,7 @@ async fn a_table_is_compared_and_repaired() {
             )
             .await;
         verify(known_good, "dynamodb://orders", 0, "table, 3 items");
-        // The parts still show the table before the repair, and must not be mixed with newer ones.
+        // The saved parts still show the table before the repair, and must not be mixed with newer ones.
         verify(
             known_good,
             &table_with_parts,
