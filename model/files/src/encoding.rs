@@ -14,7 +14,7 @@ pub enum EncodingError {
     Byte {
         /// The line, counted from 1.
         line: usize,
-        /// The byte.
+        /// The first invalid byte.
         byte: u8,
     },
 }
@@ -23,11 +23,11 @@ pub enum EncodingError {
 ///
 /// # Errors
 /// The file is UTF-16 or UTF-32.
-pub fn text_begin(first: &[u8]) -> Result<usize, EncodingError> {
-    match first {
-        // All supported formats start with an ASCII character, which includes a zero byte in these encodings.
+pub fn text_begin(first_bytes: &[u8]) -> Result<usize, EncodingError> {
+    match first_bytes {
+        // All supported formats start with an ASCII character, which includes a zero byte in UTF-16 and UTF-32.
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, ..] | [_, 0, ..] => Err(EncodingError::Wide),
-        _ if first.starts_with(UTF8_BOM) => Ok(UTF8_BOM.len()),
+        _ if first_bytes.starts_with(UTF8_BOM) => Ok(UTF8_BOM.len()),
         _ => Ok(0),
     }
 }
@@ -62,17 +62,17 @@ mod tests {
 
     #[test]
     fn other_encodings_are_diagnosed() {
-        let wide =
+        let utf16 =
             |unit: fn(u16) -> [u8; 2]| "{}".encode_utf16().flat_map(unit).collect::<Vec<_>>();
-        let little = wide(u16::to_le_bytes);
-        let big = wide(u16::to_be_bytes);
-        let marked = [b"\xff\xfe", &*little].concat();
-        for bytes in [little, big, marked] {
+        let little_endian = utf16(u16::to_le_bytes);
+        let big_endian = utf16(u16::to_be_bytes);
+        let with_bom = [b"\xff\xfe", &*little_endian].concat();
+        for bytes in [little_endian, big_endian, with_bom] {
             assert_eq!(text(bytes), Err(EncodingError::Wide));
         }
-        let latin = b"{\n\"title\": \"\xe9t\xe9\"}".to_vec();
+        let latin1 = b"{\n\"title\": \"\xe9t\xe9\"}".to_vec();
         assert_eq!(
-            text(latin),
+            text(latin1),
             Err(EncodingError::Byte {
                 line: 2,
                 byte: 0xe9

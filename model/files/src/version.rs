@@ -7,8 +7,8 @@ use serde::de::{DeserializeOwned, DeserializeSeed, Error as _, IgnoredAny, MapAc
 use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 use serde_json::{Map, Value, json};
 
-/// The member that holds the version.
-const MEMBER: &str = "version";
+/// The JSON member that holds the version.
+const VERSION_MEMBER: &str = "version";
 
 /// Parses a file with a format version from 1 to `newest`. `T` does not need a `version` field.
 ///
@@ -25,7 +25,7 @@ pub fn read<T: DeserializeOwned>(text: &str, newest: u32) -> Result<T, serde_jso
     Ok(value)
 }
 
-/// Adds `version` to the JSON Schema of a type that has no such field.
+/// Adds `version` to the JSON Schema of a type that has no such field. `newest` is the highest version allowed.
 pub fn describe(schema: &mut Map<String, Value>, newest: u32) {
     if let Some(Value::Object(members)) = schema.get_mut("properties") {
         let version = json!({
@@ -35,7 +35,7 @@ pub fn describe(schema: &mut Map<String, Value>, newest: u32) {
             "maximum": newest,
             "default": 1,
         });
-        members.insert(MEMBER.to_owned(), version);
+        members.insert(VERSION_MEMBER.to_owned(), version);
     }
 }
 
@@ -52,8 +52,8 @@ fn default_version() -> Value {
 fn check_version(version: Value, newest: u32) -> Result<(), serde_json::Error> {
     let error = match version.as_u64() {
         Some(known) if (1..=u64::from(newest)).contains(&known) => return Ok(()),
-        Some(later) if later > 0 => format!(
-            "this file has version {later} of its format, and this release reads up to version {newest}; take a newer \
+        Some(newer) if newer > 0 => format!(
+            "this file has version {newer} of its format, and this release reads up to version {newest}; take a newer \
              release of Lookback"
         ),
         _ if newest == 1 => format!("`version` can only be 1, not {version}"),
@@ -62,7 +62,7 @@ fn check_version(version: Value, newest: u32) -> Result<(), serde_json::Error> {
     Err(serde_json::Error::custom(error))
 }
 
-/// Hides `version` from a struct that has no such field.
+/// A deserializer that hides the member `version` from a struct that has no such field.
 struct VersionedFile<D>(D);
 
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for VersionedFile<D> {
@@ -78,7 +78,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for VersionedFile<D> {
         members: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
-        if members.contains(&MEMBER) {
+        if members.contains(&VERSION_MEMBER) {
             self.0.deserialize_struct(name, members, visitor)
         } else {
             self.0
@@ -92,6 +92,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for VersionedFile<D> {
     }
 }
 
+/// Wraps a visitor or its map access, and skips the member `version`.
 struct SkipVersion<T>(T);
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for SkipVersion<V> {
@@ -114,7 +115,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for SkipVersion<A> {
         seed: K,
     ) -> Result<Option<K::Value>, A::Error> {
         while let Some(member) = self.0.next_key::<String>()? {
-            if member != MEMBER {
+            if member != VERSION_MEMBER {
                 return seed.deserialize(StrDeserializer::new(&member)).map(Some);
             }
             self.0.next_value::<IgnoredAny>()?;

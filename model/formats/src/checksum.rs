@@ -38,7 +38,7 @@ impl Md5 {
     }
 }
 
-/// The ETag that S3 gives an object that was uploaded in one part of a multipart upload, without quotes:
+/// The ETag that S3 gives an object that was stored by a multipart upload with a single part, without quotes:
 /// `hex(md5(md5(bytes)))-1` (EXPORT-FORMAT-010).
 pub fn part_etag(md5: Md5) -> String {
     format!("{}-1", Md5::of(md5.0).to_hex())

@@ -11,7 +11,7 @@ use crate::format::{Format, write_records};
 
 /// The gzip header's code for an unknown operating system, which DynamoDB writes.
 const UNKNOWN_OS: u8 = 255;
-/// The line length limit. It allows two images of 400 KB with every character escaped.
+/// The line length limit. It allows an item's old and new image of 400 KB each, with every character escaped.
 const LINE_MIB_MAX: u64 = 16;
 
 /// Writes a data file and returns its record count.

@@ -2,7 +2,7 @@
 
 use std::io;
 
-/// An export file or description is malformed.
+/// An export file, or the API's description of an export or import, is malformed.
 #[derive(Debug, thiserror::Error)]
 pub enum FormatError {
     /// An invalid line in a data file or a manifest.

@@ -19,10 +19,10 @@ pub const DATA_FILES: usize = 4;
 
 /// The alphabet of data file names (EXPORT-FORMAT-005).
 const BASE32: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
-/// The length of 128 bits in base32.
-const NAME_LETTERS: usize = 26;
+/// The length of a data file's name without its extension: 128 bits in base32.
+const FILE_NAME_LENGTH: usize = 26;
 
-/// A destination for objects.
+/// A destination for an export's objects, such as an S3 bucket.
 pub trait Sink {
     /// Stores the bytes that `write` produces. After a failure, no object may be visible under `key`.
     ///
@@ -40,9 +40,9 @@ pub trait Sink {
 pub struct ExportPlan {
     layout: ExportLayout,
     format: Format,
-    key: KeySchema,
+    key_schema: KeySchema,
     summary: Summary,
-    /// The keys of the data files.
+    /// The S3 keys of the data files.
     data_files: Vec<String>,
 }
 
@@ -51,7 +51,10 @@ impl ExportPlan {
     ///
     /// # Errors
     /// [`FormatError::Whole`]: the description lacks members of a completed export.
-    pub fn new(description: &ExportDescription, key: &KeySchema) -> Result<Self, FormatError> {
+    pub fn new(
+        description: &ExportDescription,
+        key_schema: &KeySchema,
+    ) -> Result<Self, FormatError> {
         let missing = |member: &str| FormatError::Whole(format!("the export has no {member}"));
         let arn = description.export_arn.as_deref();
         let arn = arn.ok_or_else(|| missing("ExportArn"))?;
@@ -69,18 +72,18 @@ impl ExportPlan {
         Ok(Self {
             summary: Summary::of(description, &layout)?,
             data_files: (0..DATA_FILES).map(data_file).collect(),
-            key: key.clone(),
+            key_schema: key_schema.clone(),
             layout,
             format,
         })
     }
 
-    /// The key of the empty object that is written first (EXPORT-FORMAT-004).
+    /// The S3 key of `_started`, the empty object that is written first (EXPORT-FORMAT-004).
     pub fn started(&self) -> String {
         self.layout.started()
     }
 
-    /// The keys of the data files.
+    /// The S3 keys of the data files.
     pub fn data_files(&self) -> &[String] {
         &self.data_files
     }
@@ -88,21 +91,21 @@ impl ExportPlan {
     /// Splits the records into one index range per data file. The ranges have similar sizes, and records with the same
     /// partition key stay together (EXPORT-FORMAT-027).
     pub fn parts(&self, records: &(impl ExportRecords + ?Sized)) -> Vec<Range<usize>> {
-        let (count, files) = (records.count(), self.data_files.len());
+        let (count, file_count) = (records.count(), self.data_files.len());
         let mut start = 0;
         let mut next_range = |number: usize| {
-            let mut end = (number + 1) * count / files.max(1);
+            let mut end = (number + 1) * count / file_count.max(1);
             if end < count && end > start {
                 let mut partition_keys = records
                     .within(end - 1..count)
                     .map(|record| self.partition_key(&record));
-                let last = partition_keys.next().flatten();
-                end += partition_keys.take_while(|key| *key == last).count();
+                let last_key = partition_keys.next().flatten();
+                end += partition_keys.take_while(|key| *key == last_key).count();
             }
             let end = end.max(start);
             std::mem::replace(&mut start, end)..end
         };
-        (0..files).map(&mut next_range).collect()
+        (0..file_count).map(&mut next_range).collect()
     }
 
     /// A record's partition key, or `None` if a projection removed it.
@@ -111,7 +114,7 @@ impl ExportPlan {
             ExportRecord::Item(item) => item,
             ExportRecord::Change(change) => &change.keys,
         };
-        attributes.get(&self.key.hash.name).cloned()
+        attributes.get(&self.key_schema.hash.name).cloned()
     }
 
     /// Writes a compressed data file and returns its record count.
@@ -126,7 +129,7 @@ impl ExportPlan {
         write_data_file(self.format, records, out)
     }
 
-    /// The manifest entry of data file `number`. `md5` is the digest of the compressed bytes.
+    /// The manifest entry of the data file with the zero-based index `number`. `md5` is the digest of the compressed bytes.
     ///
     /// # Errors
     /// [`FormatError::Whole`]: there is no such file.
@@ -216,5 +219,5 @@ fn data_file_name(arn: &str, number: usize) -> String {
         let index = (shifted & 31) as usize;
         BASE32.get(index).map_or('a', |letter| char::from(*letter))
     };
-    (0..NAME_LETTERS).map(letter).collect()
+    (0..FILE_NAME_LENGTH).map(letter).collect()
 }

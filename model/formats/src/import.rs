@@ -1,7 +1,8 @@
 //! Parses import sources: DynamoDB JSON, Ion or CSV, optionally compressed (IMPORT-017..035).
 //!
-//! [`ImportSource::of`] takes the format from an import's description, and [`ImportSource::read`] parses one object. A syntax
-//! error ends the object; an invalid attribute value skips only its item. Items are not checked against the table's schema here.
+//! [`ImportSource::of`] takes the format from an import's description, and [`ImportSource::read`] parses one S3 object. A
+//! syntax error stops the parsing of that object; an invalid attribute value skips only its item. Items are not checked
+//! against the table's schema here.
 
 mod compression;
 mod csv_items;
@@ -26,7 +27,7 @@ use crate::error::FormatError;
 use crate::ion;
 use values::Syntax;
 
-/// Messages quote names and values, which a damaged object can make megabytes long.
+/// The length limit of error messages. They quote names and values, which a damaged object can make megabytes long.
 const MESSAGE_BYTES_MAX: usize = 1024;
 
 /// How the objects of an import are read.
@@ -43,7 +44,7 @@ enum SourceFormat {
     Csv(CsvSource),
 }
 
-/// An unvalidated item, or a syntax error that ends the object.
+/// An unvalidated item, or a syntax error that stops the parsing of the S3 object.
 type ParsedItem = Result<WireItem, ServiceError>;
 
 impl ImportSource {
@@ -78,19 +79,19 @@ impl ImportSource {
                 inner: input,
                 bytes: Arc::clone(&bytes),
             });
-            let mut first = Vec::new();
-            input.by_ref().take(4).read_to_end(&mut first)?;
+            let mut first_bytes = Vec::new();
+            input.by_ref().take(4).read_to_end(&mut first_bytes)?;
             // Detect UTF-16 here, because the parsers would report it as a confusing syntax error.
-            let bom_bytes = text_begin(&first).map_err(io::Error::other)?;
+            let bom_bytes = text_begin(&first_bytes).map_err(io::Error::other)?;
             if let SourceFormat::Csv(_) = self.format {
                 // Spreadsheet programs write a byte-order mark.
-                first.drain(..bom_bytes);
+                first_bytes.drain(..bom_bytes);
             }
-            Ok(Cursor::new(first).chain(input))
+            Ok(Cursor::new(first_bytes).chain(input))
         });
         let parsed_items: Box<dyn Iterator<Item = ParsedItem> + Send + 'r> =
             match (text, &self.format) {
-                (Err(error), _) => Box::new(std::iter::once(Err(unreadable(&error)))),
+                (Err(error), _) => Box::new(std::iter::once(Err(unreadable_object_error(&error)))),
                 (Ok(input), SourceFormat::DynamoDbJson) => Box::new(values::parsed_items(
                     input,
                     Syntax::Json,
@@ -113,6 +114,7 @@ impl ImportSource {
 pub struct SourceItems<'r> {
     parsed_items: Box<dyn Iterator<Item = ParsedItem> + Send + 'r>,
     bytes: Arc<AtomicU64>,
+    /// Whether a syntax or read error has stopped the parsing.
     ended: bool,
 }
 
@@ -159,7 +161,7 @@ fn truncate_message(mut error: ServiceError) -> ServiceError {
 }
 
 /// The error for an object that cannot be read or decompressed.
-fn unreadable(error: &io::Error) -> ServiceError {
+fn unreadable_object_error(error: &io::Error) -> ServiceError {
     ServiceError::validation(format!("The object cannot be read: {error}"))
 }
 

@@ -12,23 +12,23 @@ use crate::error::FormatError;
 
 /// Appends a record as a line.
 pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
-    let mut member = |name: &str, item: &Item| {
-        line.extend_from_slice(name.as_bytes());
+    let mut write_prefixed_item = |prefix: &str, item: &Item| {
+        line.extend_from_slice(prefix.as_bytes());
         write_item(item, line);
     };
     match record {
-        ExportRecord::Item(item) => member("{\"Item\":", item),
+        ExportRecord::Item(item) => write_prefixed_item("{\"Item\":", item),
         ExportRecord::Change(change) => {
             let metadata = format!(
                 "{{\"Metadata\":{{\"WriteTimestampMicros\":{{\"N\":\"{}\"}}}},\"Keys\":",
                 change.write_timestamp_us
             );
-            member(&metadata, &change.keys);
+            write_prefixed_item(&metadata, &change.keys);
             if let Some(old) = &change.old_image {
-                member(",\"OldImage\":", old);
+                write_prefixed_item(",\"OldImage\":", old);
             }
             if let Some(new) = &change.new_image {
-                member(",\"NewImage\":", new);
+                write_prefixed_item(",\"NewImage\":", new);
             }
         }
     }
@@ -46,7 +46,7 @@ struct Line {
     new_image: Option<WireItem>,
 }
 
-/// Reads a line.
+/// Parses one line of an export's data file.
 pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
     let line: Line = serde_json::from_slice(line).map_err(|error| error.to_string())?;
     let item = |wire: WireItem| item_from_wire(wire).map_err(|error| error.to_string());
@@ -76,7 +76,7 @@ pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
     }
 }
 
-/// The error message for a line that has neither record shape.
+/// The error message for a line that is neither an item nor a change.
 pub(crate) fn unknown_record_shape() -> &'static str {
     "expected either only Item, or Metadata and Keys with images"
 }

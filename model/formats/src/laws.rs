@@ -6,16 +6,16 @@
 //! | full(T0) with incremental [T0, T1) applied = full(T1) | [`check_replay`] |
 //! | restore(T), scanned = full export at T | [`restored`] |
 //! | incremental [a, b) composed with [b, c) = incremental [a, c), ignoring records with equal images | [`composed`] |
-//! | the same with NEW_IMAGE: the same effect on a table | [`composed_effect`] |
+//! | with NEW_IMAGE, applying [a, b) and then [b, c) to a table = applying [a, c) | [`composed_effect`] |
 //! | the JSON and the Ion export of one instant hold the same items | [`formats_agree`] |
 //! | export, then import = the same items; the counts add up | [`imported`] |
 //! | a backup with no writes within 60 s of it = a restore to any time in that interval | [`quiet_backup`] |
 //!
-//! The first two invariants assume exact snapshots. For a service that does not guarantee them, the caller must avoid
-//! writes within 60 s, plus the clock uncertainty, of each snapshot time.
+//! The first two invariants assume exact snapshots. For a service that does not guarantee exact snapshots, the caller
+//! must avoid writes within 60 s, plus the clock uncertainty, of each snapshot time.
 //!
-//! `K` and `V` can be anything that identifies keys and items: attributes, their text or their digests. Every
-//! invariant is checked per key, so a large table can be checked in parts.
+//! `K` and `V` can be anything that represents a key and an item: their attributes, their text or their digests.
+//! Every invariant is checked per key, so a large table can be checked in parts.
 
 mod compose;
 mod gather;
@@ -37,10 +37,10 @@ use crate::manifest::View;
 /// The items of a table by their keys.
 pub type Table<K, V> = BTreeMap<K, V>;
 
-/// The images in one record of an incremental export.
+/// The old and the new version (image) of an item in one record of an incremental export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImageChange<V> {
-    /// The item just before the period. `None` if it did not exist, and always with [`View::NewImage`].
+    /// The item just before the export's period. `None` if it did not exist, and always with [`View::NewImage`].
     pub old: Option<V>,
     /// The item at the end of the period. `None` if it was deleted.
     pub new: Option<V>,

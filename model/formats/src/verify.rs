@@ -2,8 +2,8 @@
 //!
 //! - [`summary_faults`] checks the manifest summary.
 //! - [`entry_faults`] checks an entry of `manifest-files.json`.
-//! - [`RecordRules`] checks each line of a data file. It returns a [`Digest`] of the key and of each image, so that duplicates
-//!   and differences can be found in exports that do not fit in memory.
+//! - [`RecordRules`] checks each line of a data file. It returns a [`Digest`] of the key and of each version of the
+//!   item, so that duplicates and differences can be found in exports that do not fit in memory.
 
 mod digest;
 mod files;

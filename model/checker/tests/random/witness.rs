@@ -11,10 +11,11 @@ use lookback_checker::register::{Changes as _, Effect, OPEN as UNBOUNDED_US, Op,
 use lookback_checker::trace::{ItemChanges, OpSource, Trace, TracedItem, TracedOp};
 use lookback_checker::verdict::{Fact, Role, Rule, Source, Violation};
 
-/// Enough to decide every item in these histories.
+/// The step limit of the linearizability search. It is enough to decide every item in these histories.
 const STEPS_MAX: u64 = 20_000_000;
 
-/// The number of single-item violations, and the facts of those whose summary names no cause.
+/// The number of single-item violations, and the event descriptions of those whose summary gives only the generic
+/// explanation that the events fit into no order.
 #[derive(Clone, Debug, Default)]
 pub struct WitnessStats {
     pub single_item_violations: usize,
@@ -97,6 +98,7 @@ fn matching_ops(trace: &Trace, item: &TracedItem, facts: &[Fact]) -> Option<Vec<
     Some(matches)
 }
 
+/// Whether `fact` describes the operation `traced`. `allowed_us` is the interval in which the event may take effect.
 fn matches_fact(trace: &Trace, traced: &TracedOp, fact: &Fact, allowed_us: (i64, i64)) -> bool {
     match (traced.source, fact.source) {
         (OpSource::Call(call), Source::Call(id)) => {
@@ -112,7 +114,8 @@ fn matches_fact(trace: &Trace, traced: &TracedOp, fact: &Fact, allowed_us: (i64,
     }
 }
 
-/// Whether the kept operations are linearizable, optionally without one of them.
+/// Whether the operations in `kept` are linearizable, optionally without `kept[omitted]`. Each comes with its index
+/// among the item's operations. The item's other writes may take effect at any time, or never.
 fn check_linearizable(
     trace: &Trace,
     item: &TracedItem,
@@ -123,7 +126,7 @@ fn check_linearizable(
     let kept = kept.iter().enumerate();
     let kept: Vec<(usize, Op)> = kept
         .filter(|(index, _)| Some(*index) != omitted)
-        .map(|(_, kept)| *kept)
+        .map(|(_, indexed_op)| *indexed_op)
         .collect();
     let mut ops: Vec<Op> = kept.iter().map(|(_, op)| *op).collect();
     for (op_index, traced) in trace.ops_of(item).iter().enumerate() {
@@ -132,7 +135,7 @@ fn check_linearizable(
             Effect::Writes(_) => true,
             Effect::Changes(change) => !changes.is_read(change),
         };
-        if is_write && kept.iter().all(|(kept, _)| *kept != op_index) {
+        if is_write && kept.iter().all(|(kept_index, _)| *kept_index != op_index) {
             ops.push(Op {
                 lo_us: i64::MIN,
                 hi_us: UNBOUNDED_US,

@@ -9,11 +9,11 @@ use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
 
 use super::CountingReader;
 
-/// An object may always expand to this size.
+/// An object may decompress to this size, however small it is.
 const ALWAYS_ALLOWED_BYTES: u64 = 256 * 1024 * 1024;
 
-/// Beyond that size, an object may expand by this factor. Tables are held in memory, and a few kilobytes of Zstandard can
-/// describe gigabytes of legal items.
+/// The highest ratio of decompressed to compressed size beyond [`ALWAYS_ALLOWED_BYTES`]. Tables are held in memory, and a
+/// few kilobytes of Zstandard can describe gigabytes of legal items.
 const EXPANSION_FACTOR_MAX: u64 = 200;
 
 /// How the objects of an import are compressed.
@@ -54,7 +54,7 @@ impl Compression {
             Self::None => Box::new(object),
             _ if empty => Box::new(io::empty()),
             Self::Gzip => Box::new(MultiGzDecoder::new(object)),
-            Self::Zstd => Box::new(ZstdFrames::Between(object)),
+            Self::Zstd => Box::new(ZstdFrames::BetweenFrames(object)),
         };
         Ok(Box::new(ExpansionLimit {
             decoder,
@@ -105,9 +105,9 @@ fn skip_frame(object: &mut impl Read) -> io::Result<()> {
 /// Decodes concatenated Zstandard frames.
 enum ZstdFrames<R: Read> {
     /// Before the first frame, or between two frames.
-    Between(R),
+    BetweenFrames(R),
     /// Inside a frame.
-    Within(Box<StreamingDecoder<R, FrameDecoder>>),
+    InFrame(Box<StreamingDecoder<R, FrameDecoder>>),
     Failed,
 }
 
@@ -116,35 +116,37 @@ impl<R: BufRead> Read for ZstdFrames<R> {
         loop {
             match std::mem::replace(self, Self::Failed) {
                 Self::Failed => return Err(io::Error::other("the object is damaged")),
-                Self::Between(mut object) => {
+                Self::BetweenFrames(mut object) => {
                     match object.fill_buf()?.first() {
                         None => {
-                            *self = Self::Between(object);
+                            *self = Self::BetweenFrames(object);
                             return Ok(0);
                         }
                         // A skippable frame. pzstd writes one before each data frame.
                         Some(0x50..=0x5f) => {
                             skip_frame(&mut object)?;
-                            *self = Self::Between(object);
+                            *self = Self::BetweenFrames(object);
                             continue;
                         }
                         Some(_) => {}
                     }
                     let frame = StreamingDecoder::new(object).map_err(io::Error::other)?;
-                    *self = Self::Within(Box::new(frame));
+                    *self = Self::InFrame(Box::new(frame));
                 }
-                Self::Within(mut frame) => {
+                Self::InFrame(mut frame) => {
                     let read = frame.read(buffer)?;
                     if read > 0 || buffer.is_empty() {
-                        *self = Self::Within(frame);
+                        *self = Self::InFrame(frame);
                         return Ok(read);
                     }
                     // The decoder computes the checksum but does not compare it.
-                    let stored = frame.decoder.get_checksum_from_data();
-                    if stored.is_some() && stored != frame.decoder.get_calculated_checksum() {
+                    let stored_checksum = frame.decoder.get_checksum_from_data();
+                    if stored_checksum.is_some()
+                        && stored_checksum != frame.decoder.get_calculated_checksum()
+                    {
                         return Err(io::Error::other("a frame does not match its checksum"));
                     }
-                    *self = Self::Between(frame.into_inner());
+                    *self = Self::BetweenFrames(frame.into_inner());
                 }
             }
         }
@@ -156,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_large_and_extreme_expansion_is_stopped() {
+    fn decompression_fails_only_if_both_size_and_ratio_exceed_their_limits() {
         for (compressed_bytes, output_bytes, accepted) in [
             (1, ALWAYS_ALLOWED_BYTES, true),
             (53_000, ALWAYS_ALLOWED_BYTES + 1, false),

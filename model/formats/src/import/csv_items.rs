@@ -33,7 +33,7 @@ impl CsvSource {
         let delimiter = csv.and_then(|csv| csv.delimiter.as_deref());
         let parameters = import.table_creation_parameters.as_ref();
         let definitions = parameters.map(|parameters| parameters.attribute_definitions.as_slice());
-        let kind = |name: &str| KeyType::from_name(name);
+        let parse_key_type = |name: &str| KeyType::from_name(name);
         Self {
             delimiter: delimiter
                 .and_then(|delimiter| delimiter.bytes().next())
@@ -45,15 +45,15 @@ impl CsvSource {
                 .filter_map(|definition| {
                     Some((
                         definition.attribute_name.clone(),
-                        kind(&definition.attribute_type)?,
+                        parse_key_type(&definition.attribute_type)?,
                     ))
                 })
                 .collect(),
         }
     }
 
-    /// Parses the rows of one object. A row with the wrong number of columns ends the object, because its cells cannot be
-    /// matched to names (undocumented, IMPORT-035).
+    /// Parses the rows of one object. A row with the wrong number of columns stops the parsing, because its cells cannot
+    /// be matched to names (undocumented, IMPORT-035).
     pub(super) fn parsed_items<R: Read>(
         &self,
         input: R,
@@ -106,7 +106,7 @@ fn parse_row(
         )));
     }
     let mut item = WireItem::new();
-    // An empty cell is an absent attribute (IMPORT-054). The console writes those as `""`.
+    // An empty cell is an absent attribute (IMPORT-054). The AWS console writes absent attributes as `""`.
     for (name, text) in header.iter().zip(row).filter(|(_, text)| !text.is_empty()) {
         let value = match key_types.get(name) {
             None | Some(KeyType::S) => WireValue::S(text.to_owned()),

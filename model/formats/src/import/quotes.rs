@@ -13,7 +13,7 @@ pub(super) struct StrictCsv<R> {
     state: CellState,
     line: u64,
     /// The line on which the current row begins.
-    row_line: u64,
+    row_start_line: u64,
     row_bytes: usize,
     defect: Option<Defect>,
 }
@@ -48,7 +48,7 @@ impl<R> StrictCsv<R> {
             delimiter,
             state: CellState::Start,
             line: 1,
-            row_line: 1,
+            row_start_line: 1,
             row_bytes: 0,
             defect: None,
         }
@@ -64,7 +64,7 @@ impl<R> StrictCsv<R> {
                 CellState::Quoted
             }
             (_, b'\n' | b'\r') => {
-                (self.row_line, self.row_bytes) = (self.line, 0);
+                (self.row_start_line, self.row_bytes) = (self.line, 0);
                 CellState::Start
             }
             _ if byte == self.delimiter => CellState::Start,
@@ -96,7 +96,7 @@ impl<R: Read> Read for StrictCsv<R> {
             // The rows before a defect are delivered first.
             Some(defect) if valid_bytes == 0 => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
-                format!("line {}: {defect}", self.row_line),
+                format!("line {}: {defect}", self.row_start_line),
             )),
             _ => Ok(valid_bytes),
         }

@@ -1,14 +1,14 @@
-//! Splits JSON or Ion text into top-level values, wherever its line breaks are (IMPORT-055, AWS record 5.5 in
-//! `corpus/records`).
+//! Splits JSON or Ion text into top-level values, wherever its line breaks are (IMPORT-055, observed on AWS: record
+//! 5.5 in `corpus/records`).
 //!
-//! Only brackets, quotes and comments are recognised here. That is enough to bound a value before a parser allocates it.
+//! Only brackets, quotes and comments are recognised here. That is enough to limit a value's size before it is parsed.
 
 use std::io::BufRead;
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::WireItem;
 
-use super::{ParsedItem, unreadable};
+use super::{ParsedItem, unreadable_object_error};
 
 /// The longest text of one value. The longest legal item, a list of numbers with 130 decimal places, takes about 20 MB.
 const VALUE_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -37,7 +37,7 @@ pub(super) fn parsed_items(
         let raw_text = match scanner.read(&mut input) {
             Ok(raw_text) if raw_text.is_empty() => return None,
             Ok(raw_text) => raw_text,
-            Err(error) => return Some(vec![Err(unreadable(&error))]),
+            Err(error) => return Some(vec![Err(unreadable_object_error(&error))]),
         };
         let text = raw_text.trim_ascii_start();
         let whitespace = raw_text.iter().take(raw_text.len() - text.len());
@@ -57,9 +57,10 @@ pub(super) fn parsed_items(
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     /// Outside any string, blob or comment.
-    Code,
+    Structure,
     /// Inside a string or symbol that this quote character delimits.
     Quoted(u8),
+    /// After a backslash in such a string or symbol.
     QuotedEscape(u8),
     /// After `{`, which may begin a blob.
     Brace,
@@ -67,13 +68,16 @@ enum State {
     /// After `'`, and after `''`: a symbol, or the beginning of a long string.
     Apostrophe,
     TwoApostrophes,
-    /// In a long string, after this many of its three closing quotes.
-    Long(u8),
-    LongEscape,
+    /// In an Ion long string (`'''...'''`), after this many of its three closing quotes.
+    LongString(u8),
+    LongStringEscape,
+    /// After `/`, which may begin a comment.
     Slash,
     LineComment,
     BlockComment,
+    /// After `*` in a block comment.
     BlockCommentStar,
+    /// After the value's closing bracket.
     End,
 }
 
@@ -91,7 +95,7 @@ impl Scanner {
     fn new(syntax: Syntax) -> Self {
         Self {
             syntax,
-            state: State::Code,
+            state: State::Structure,
             depth: 0,
             brackets: 0,
             commas: 0,
@@ -99,7 +103,7 @@ impl Scanner {
         }
     }
 
-    /// Reads to the end of the value, to the end of the input, or just beyond the limit.
+    /// Reads to the end of the value, to the end of the input, or just beyond [`VALUE_BYTES_MAX`].
     fn read(&mut self, input: &mut impl BufRead) -> std::io::Result<Vec<u8>> {
         let mut text = Vec::new();
         while self.state != State::End && text.len() <= VALUE_BYTES_MAX {
@@ -119,6 +123,7 @@ impl Scanner {
         Ok(text)
     }
 
+    /// Rejects a value that exceeds a limit or begins with a byte-order mark.
     fn check(&self, text: &[u8]) -> Result<(), String> {
         let advice = "an item has at most 400 KB; check for a missing bracket or quote";
         if text.len() > VALUE_BYTES_MAX {
@@ -145,26 +150,28 @@ impl Scanner {
         use State::*;
         match (self.state, byte) {
             (Quoted(quote), b'\\') => QuotedEscape(quote),
-            (Quoted(quote), _) if byte == quote => Code,
+            (Quoted(quote), _) if byte == quote => Structure,
             (Quoted(quote) | QuotedEscape(quote), _) => Quoted(quote),
             (Apostrophe, b'\'') => TwoApostrophes,
             (Apostrophe, b'\\') => QuotedEscape(b'\''),
             (Apostrophe, _) => Quoted(b'\''),
-            (Long(2), b'\'') => Code,
-            (Long(quotes), b'\'') => Long(quotes + 1),
-            (Long(_), b'\\') => LongEscape,
-            (TwoApostrophes, b'\'') | (Long(_) | LongEscape, _) => Long(0),
+            (LongString(2), b'\'') => Structure,
+            (LongString(quotes), b'\'') => LongString(quotes + 1),
+            (LongString(_), b'\\') => LongStringEscape,
+            (TwoApostrophes, b'\'') | (LongString(_) | LongStringEscape, _) => LongString(0),
             // The outer braces of a blob count as brackets; two slashes inside it are base64.
-            (Blob, b'}') | (LineComment, b'\n' | b'\r') | (BlockCommentStar, b'/') => Code,
+            (Blob, b'}') | (LineComment, b'\n' | b'\r') | (BlockCommentStar, b'/') => Structure,
             (Brace, b'{') | (Blob, _) => Blob,
             (Slash, b'/') | (LineComment, _) => LineComment,
             (BlockComment | BlockCommentStar, b'*') => BlockCommentStar,
             (Slash, b'*') | (BlockComment | BlockCommentStar, _) => BlockComment,
-            (Code | Brace | Slash | TwoApostrophes | End, _) => self.next_state_in_code(byte),
+            (Structure | Brace | Slash | TwoApostrophes | End, _) => {
+                self.next_state_in_structure(byte)
+            }
         }
     }
 
-    fn next_state_in_code(&mut self, byte: u8) -> State {
+    fn next_state_in_structure(&mut self, byte: u8) -> State {
         match byte {
             b'{' | b'[' => {
                 self.depth += 1;
@@ -180,7 +187,7 @@ impl Scanner {
             (Syntax::Ion, b'{') => State::Brace,
             (Syntax::Ion, b'\'') => State::Apostrophe,
             (Syntax::Ion, b'/') => State::Slash,
-            _ => State::Code,
+            _ => State::Structure,
         }
     }
 }

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 
 /// A cursor in Ion text.
 pub(super) struct Lexer<'l> {
-    line: &'l str,
+    input: &'l str,
     offset: usize,
 }
 
@@ -17,28 +17,29 @@ pub(super) struct Numeral {
 }
 
 impl<'l> Lexer<'l> {
-    pub(super) fn new(line: &'l [u8]) -> Result<Self, String> {
-        let line = std::str::from_utf8(line).map_err(|error| format!("invalid UTF-8: {error}"))?;
-        Ok(Self { line, offset: 0 })
+    pub(super) fn new(input: &'l [u8]) -> Result<Self, String> {
+        let input =
+            std::str::from_utf8(input).map_err(|error| format!("invalid UTF-8: {error}"))?;
+        Ok(Self { input, offset: 0 })
     }
 
     /// Appends the current position to an error message.
     pub(super) fn error(&self, message: impl std::fmt::Display) -> String {
-        let before = self.line.get(..self.offset).unwrap_or_default();
+        let before = self.input.get(..self.offset).unwrap_or_default();
         match before.rsplit_once('\n') {
             None => format!("{message} at column {}", self.offset + 1),
-            Some((_, last)) => {
+            Some((_, last_line)) => {
                 let line = before.split('\n').count();
                 format!(
                     "{message} at line {line} column {} of the item",
-                    last.len() + 1
+                    last_line.len() + 1
                 )
             }
         }
     }
 
     fn rest(&self) -> &'l str {
-        self.line.get(self.offset..).unwrap_or_default()
+        self.input.get(self.offset..).unwrap_or_default()
     }
 
     /// Skips whitespace and comments.
@@ -106,8 +107,8 @@ impl<'l> Lexer<'l> {
         let word = self.identifier();
         // `$10` refers to a symbol table, which these files do not have.
         let number = word.strip_prefix('$').unwrap_or_default();
-        let is_number = !number.is_empty() && number.bytes().all(|c| c.is_ascii_digit());
-        if is_number || matches!(word, "null" | "true" | "false" | "nan") {
+        let is_symbol_id = !number.is_empty() && number.bytes().all(|c| c.is_ascii_digit());
+        if is_symbol_id || matches!(word, "null" | "true" | "false" | "nan") {
             return Err(self.error(format_args!("{word} is not a valid field name")));
         }
         if !word.is_empty() {
@@ -168,7 +169,7 @@ impl<'l> Lexer<'l> {
     /// Decodes the escape after a backslash.
     fn escaped(&mut self) -> Result<char, String> {
         Ok(match self.next() {
-            Some(same @ ('"' | '\'' | '\\' | '/' | '?')) => same,
+            Some(literal @ ('"' | '\'' | '\\' | '/' | '?')) => literal,
             Some('n') => '\n',
             Some('r') => '\r',
             Some('t') => '\t',

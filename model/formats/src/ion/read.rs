@@ -15,13 +15,13 @@ use crate::json::{unknown_record_shape, write_timestamp_us};
 /// The nesting limit: that of an item plus the record's wrappers.
 const LEVELS_MAX: usize = NESTING_LEVELS_MAX + 3;
 
-/// Reads a line.
+/// Parses one line of an export's data file.
 pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
-    let mut line = members(read(line, Integers::Accepted)?.ok_or("the line has no value")?)?;
+    let mut line = struct_members(read(line, Integers::Accepted)?.ok_or("the line has no value")?)?;
     let has_one_member = line.len() == 1;
     if let Some(record) = line.remove("Record").filter(|_| has_one_member) {
-        let mut record = members(record)?;
-        let mut member = |name: &str| record.remove(name).map(item).transpose();
+        let mut record = struct_members(record)?;
+        let mut member = |name: &str| record.remove(name).map(validated_item).transpose();
         let (Some(metadata), Some(keys)) = (member("Metadata")?, member("Keys")?) else {
             return Err(unknown_record_shape().to_owned());
         };
@@ -32,20 +32,21 @@ pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
             new_image: member("NewImage")?.map(Arc::new),
         }));
     }
-    let found = line.remove("Item").filter(|_| has_one_member);
-    let found = found.ok_or_else(|| unknown_record_shape().to_owned())?;
-    Ok(ExportRecord::Item(Arc::new(item(found)?)))
+    let wire_item = line.remove("Item").filter(|_| has_one_member);
+    let wire_item = wire_item.ok_or_else(|| unknown_record_shape().to_owned())?;
+    Ok(ExportRecord::Item(Arc::new(validated_item(wire_item)?)))
 }
 
-/// Reads the items of an import, which are not validated yet (IMPORT-031). The AWS example encloses them in a list.
+/// Reads the items of an import, which are not validated yet (IMPORT-031). They may be enclosed in a list, as in the
+/// example in AWS's documentation.
 pub(crate) fn read_items(text: &[u8]) -> Result<Vec<WireItem>, String> {
     let values = match read(text, Integers::Rejected)? {
         Some(WireValue::L(values)) => values,
         value => value.into_iter().collect(),
     };
     let item = |value| {
-        members(
-            members(value)?
+        struct_members(
+            struct_members(value)?
                 .remove("Item")
                 .ok_or("it has no member Item")?,
         )
@@ -53,15 +54,18 @@ pub(crate) fn read_items(text: &[u8]) -> Result<Vec<WireItem>, String> {
     values.into_iter().map(item).collect()
 }
 
-fn members(value: WireValue) -> Result<WireItem, String> {
+fn struct_members(value: WireValue) -> Result<WireItem, String> {
     match value {
         WireValue::M(members) => Ok(members),
-        other => Err(format!("a struct is expected, not a {}", kind(&other))),
+        other => Err(format!(
+            "a struct is expected, not a {}",
+            ion_type_name(&other)
+        )),
     }
 }
 
-fn item(value: WireValue) -> Result<Item, String> {
-    item_from_wire(members(value)?).map_err(|error| error.to_string())
+fn validated_item(value: WireValue) -> Result<Item, String> {
+    item_from_wire(struct_members(value)?).map_err(|error| error.to_string())
 }
 
 /// Whether Ion integers are accepted. DynamoDB represents numbers as Ion decimals.
@@ -93,7 +97,7 @@ struct Reader<'l> {
 }
 
 impl Reader<'_> {
-    /// Reads a value and any trailing whitespace.
+    /// Reads a value and any trailing whitespace. `level` is its nesting depth, starting at 1.
     fn value(&mut self, level: usize) -> Result<WireValue, String> {
         if level > LEVELS_MAX {
             return Err("Nesting Levels have exceeded supported limits".to_owned());
@@ -130,7 +134,7 @@ impl Reader<'_> {
         };
         self.lexer.skip_whitespace();
         match (annotation, value) {
-            (Some(annotation), WireValue::L(values)) => set(&annotation, values),
+            (Some(annotation), WireValue::L(values)) => list_to_set(&annotation, values),
             (_, value) => Ok(value),
         }
     }
@@ -169,6 +173,7 @@ impl Reader<'_> {
         Ok(WireValue::N(number.text))
     }
 
+    /// Reads the rest of a struct after its opening brace.
     fn structure(&mut self, level: usize) -> Result<WireValue, String> {
         let mut members = WireItem::new();
         while !self.lexer.is_at("}") {
@@ -201,8 +206,8 @@ impl Reader<'_> {
 }
 
 /// Converts an annotated list to a set.
-fn set(annotation: &str, values: Vec<WireValue>) -> Result<WireValue, String> {
-    let error = |value: &WireValue| format!("a set cannot hold this {}", kind(value));
+fn list_to_set(annotation: &str, values: Vec<WireValue>) -> Result<WireValue, String> {
+    let error = |value: &WireValue| format!("a set cannot hold this {}", ion_type_name(value));
     let text = |value| match value {
         WireValue::S(text) => Ok(text),
         other => Err(error(&other)),
@@ -225,7 +230,7 @@ fn set(annotation: &str, values: Vec<WireValue>) -> Result<WireValue, String> {
 }
 
 /// The Ion name of a value's type.
-fn kind(value: &WireValue) -> &'static str {
+fn ion_type_name(value: &WireValue) -> &'static str {
     match value {
         WireValue::S(_) => "string",
         WireValue::N(_) => "decimal",

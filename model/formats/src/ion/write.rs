@@ -19,21 +19,21 @@ pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     match record {
         ExportRecord::Item(item) => {
             line.extend_from_slice(b"Item:");
-            structure(item, line);
+            write_struct(item, line);
         }
         ExportRecord::Change(change) => {
             line.extend_from_slice(b"Record:{Keys:");
-            structure(&change.keys, line);
+            write_struct(&change.keys, line);
             line.extend_from_slice(b",Metadata:{WriteTimestampMicros:");
-            decimal(&Number::from(change.write_timestamp_us), line);
+            write_decimal(&Number::from(change.write_timestamp_us), line);
             line.push(b'}');
             if let Some(old) = &change.old_image {
                 line.extend_from_slice(b",OldImage:");
-                structure(old, line);
+                write_struct(old, line);
             }
             if let Some(new) = &change.new_image {
                 line.extend_from_slice(b",NewImage:");
-                structure(new, line);
+                write_struct(new, line);
             }
             line.push(b'}');
         }
@@ -41,13 +41,13 @@ pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     line.extend_from_slice(b"}\n");
 }
 
-fn structure(attributes: &Item, out: &mut Vec<u8>) {
+fn write_struct(attributes: &Item, out: &mut Vec<u8>) {
     out.push(b'{');
-    for (number, (name, value)) in attributes.iter().enumerate() {
-        if number > 0 {
+    for (index, (name, value)) in attributes.iter().enumerate() {
+        if index > 0 {
             out.push(b',');
         }
-        field_name(name, out);
+        write_field_name(name, out);
         out.push(b':');
         write_value(value, out);
     }
@@ -56,17 +56,27 @@ fn structure(attributes: &Item, out: &mut Vec<u8>) {
 
 fn write_value(value: &AttributeValue, out: &mut Vec<u8>) {
     match value {
-        AttributeValue::S(text) => string(text, out),
-        AttributeValue::N(number) => decimal(number, out),
-        AttributeValue::B(bytes) => blob(bytes, out),
+        AttributeValue::S(text) => write_string(text, out),
+        AttributeValue::N(number) => write_decimal(number, out),
+        AttributeValue::B(bytes) => write_blob(bytes, out),
         AttributeValue::Bool(true) => out.extend_from_slice(b"true"),
         AttributeValue::Bool(false) => out.extend_from_slice(b"false"),
         AttributeValue::Null => out.extend_from_slice(b"null"),
-        AttributeValue::M(attributes) => structure(attributes, out),
-        AttributeValue::L(values) => list(None, values, write_value, out),
-        AttributeValue::Ss(set) => list(Some(STRING_SET), set, |text, out| string(text, out), out),
-        AttributeValue::Ns(set) => list(Some(NUMBER_SET), set, decimal, out),
-        AttributeValue::Bs(set) => list(Some(BINARY_SET), set, |bytes, out| blob(bytes, out), out),
+        AttributeValue::M(attributes) => write_struct(attributes, out),
+        AttributeValue::L(values) => write_list(None, values, write_value, out),
+        AttributeValue::Ss(set) => write_list(
+            Some(STRING_SET),
+            set,
+            |text, out| write_string(text, out),
+            out,
+        ),
+        AttributeValue::Ns(set) => write_list(Some(NUMBER_SET), set, write_decimal, out),
+        AttributeValue::Bs(set) => write_list(
+            Some(BINARY_SET),
+            set,
+            |bytes, out| write_blob(bytes, out),
+            out,
+        ),
     }
 }
 
@@ -81,8 +91,8 @@ fn list<'v, T: 'v>(
         out.extend_from_slice(b"::");
     }
     out.push(b'[');
-    for (number, value) in values.into_iter().enumerate() {
-        if number > 0 {
+    for (index, value) in values.into_iter().enumerate() {
+        if index > 0 {
             out.push(b',');
         }
         write(value, out);
@@ -90,14 +100,15 @@ fn list<'v, T: 'v>(
     out.push(b']');
 }
 
-/// `103.`, `6d2`, `1.25`, `25d-9`: whole numbers end in a point, trailing zeros move to the exponent.
-fn decimal(number: &Number, out: &mut Vec<u8>) {
+/// Writes an Ion decimal such as `103.`, `6d2`, `1.25` or `25d-9`. Whole numbers end in a point, unless they have
+/// trailing zeros, which move to the exponent.
+fn write_decimal(number: &Number, out: &mut Vec<u8>) {
     let (negative, coefficient, exponent) = number.parts();
     let digits = coefficient.to_string();
     if negative {
         out.push(b'-');
     }
-    let fraction = usize::from(exponent.unsigned_abs());
+    let fraction_digits = usize::from(exponent.unsigned_abs());
     let magnitude = i32::from(exponent) + i32::try_from(digits.len()).unwrap_or(i32::MAX) - 1;
     if exponent == 0 {
         out.extend_from_slice(digits.as_bytes());
@@ -106,27 +117,27 @@ fn decimal(number: &Number, out: &mut Vec<u8>) {
         out.extend_from_slice(format!("{digits}d{exponent}").as_bytes());
     } else if let Some((whole, rest)) = digits
         .len()
-        .checked_sub(fraction)
+        .checked_sub(fraction_digits)
         .filter(|whole| *whole > 0)
         .and_then(|whole| digits.split_at_checked(whole))
     {
         out.extend_from_slice(format!("{whole}.{rest}").as_bytes());
     } else {
-        out.extend_from_slice(format!("0.{digits:0>fraction$}").as_bytes());
+        out.extend_from_slice(format!("0.{digits:0>fraction_digits$}").as_bytes());
     }
 }
 
-fn blob(bytes: &[u8], out: &mut Vec<u8>) {
+fn write_blob(bytes: &[u8], out: &mut Vec<u8>) {
     // Writing to memory does not fail.
     let _ = write!(out, "{{{{{}}}}}", Base64Display::new(bytes, &STANDARD));
 }
 
-fn string(text: &str, out: &mut Vec<u8>) {
-    quoted(text, '"', out);
+fn write_string(text: &str, out: &mut Vec<u8>) {
+    write_quoted(text, '"', out);
 }
 
 /// Writes a field name, quoted unless it is an identifier.
-fn field_name(name: &str, out: &mut Vec<u8>) {
+fn write_field_name(name: &str, out: &mut Vec<u8>) {
     let mut bytes = name.bytes();
     let has_valid_start = bytes
         .next()
@@ -136,11 +147,11 @@ fn field_name(name: &str, out: &mut Vec<u8>) {
     if is_identifier && !matches!(name, "null" | "true" | "false" | "nan") {
         out.extend_from_slice(name.as_bytes());
     } else {
-        quoted(name, '\'', out);
+        write_quoted(name, '\'', out);
     }
 }
 
-fn quoted(text: &str, quote: char, out: &mut Vec<u8>) {
+fn write_quoted(text: &str, quote: char, out: &mut Vec<u8>) {
     let mut escaped = String::with_capacity(text.len() + 2);
     escaped.push(quote);
     for character in text.chars() {
@@ -169,13 +180,13 @@ mod tests {
 
     fn as_ion_decimal(text: &str) -> String {
         let mut out = Vec::new();
-        decimal(&Number::parse(text).unwrap(), &mut out);
+        write_decimal(&Number::parse(text).unwrap(), &mut out);
         String::from_utf8(out).unwrap()
     }
 
     #[test]
     fn numbers_are_written_as_in_real_aws_exports() {
-        for (number, spelled) in [
+        for (number, expected) in [
             ("600", "6d2"),
             ("2000", "2d3"),
             ("103", "103."),
@@ -188,7 +199,7 @@ mod tests {
             ("1E125", "1d125"),
             ("1E-130", "1d-130"),
         ] {
-            assert_eq!(as_ion_decimal(number), spelled);
+            assert_eq!(as_ion_decimal(number), expected);
         }
     }
 }

@@ -18,20 +18,20 @@ pub fn composed_key<'c, V: Clone + PartialEq + 'c>(
     whole: Option<&'c ImageChange<V>>,
 ) -> Vec<Mismatch<V>> {
     let mut mismatches = Vec::new();
-    let mut check_old_image = |change: usize, expected: Option<&V>, recorded: Option<&V>| {
+    let mut check_old_image = |export_index: usize, expected: Option<&V>, recorded: Option<&V>| {
         if expected != recorded {
             mismatches.push(Mismatch::OldImage {
-                change,
+                change: export_index,
                 expected: expected.cloned(),
                 told: recorded.cloned(),
             });
         }
     };
     let mut first_and_last: Option<(&ImageChange<V>, &ImageChange<V>)> = None;
-    for (number, change) in parts.into_iter().enumerate() {
+    for (export_index, change) in parts.into_iter().enumerate() {
         let Some(change) = change else { continue };
         if let (View::NewAndOldImages, Some((_, last))) = (view, first_and_last) {
-            check_old_image(number, last.new.as_ref(), change.old.as_ref());
+            check_old_image(export_index, last.new.as_ref(), change.old.as_ref());
         }
         first_and_last = Some((first_and_last.map_or(change, |(first, _)| first), change));
     }
@@ -63,12 +63,12 @@ pub fn composed<K: Ord + Clone, V: Clone + PartialEq>(
     second: &Changes<K, V>,
     whole: &Changes<K, V>,
 ) -> Vec<Difference<K, V>> {
-    let all = [first, second, whole];
-    let keys: BTreeSet<&K> = all
+    let exports = [first, second, whole];
+    let keys: BTreeSet<&K> = exports
         .iter()
         .flat_map(|export| export.records.keys())
         .collect();
-    let all_have_old_images = all
+    let all_have_old_images = exports
         .iter()
         .all(|export| export.view == View::NewAndOldImages);
     let view = if all_have_old_images {
@@ -95,6 +95,6 @@ pub fn composed_effect<K: Ord + Clone, V: Clone + PartialEq>(
         .records
         .iter()
         .map(|(key, change)| (key.clone(), change.new.clone()));
-    let at_end = Table::from_iter(apply_changes(table.clone(), changes));
-    check_replay(table, &[first.clone(), second.clone()], &at_end)
+    let expected_table = Table::from_iter(apply_changes(table.clone(), changes));
+    check_replay(table, &[first.clone(), second.clone()], &expected_table)
 }

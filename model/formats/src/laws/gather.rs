@@ -16,9 +16,9 @@ use crate::manifest::View;
 /// The names of the attributes of a primary key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyNames {
-    /// The hash attribute. If it is not known which of two attributes is the hash key, the first of them.
+    /// The hash (partition) key attribute. If it is unknown which of two attributes is the hash key, the first of them.
     pub hash: String,
-    /// The range attribute, where there is one.
+    /// The range (sort) key attribute, if the table has one.
     pub range: Option<String>,
 }
 
@@ -40,7 +40,7 @@ impl KeyNames {
     /// The key attributes of an item.
     ///
     /// # Errors
-    /// The name of the attribute that the item lacks.
+    /// The name of a key attribute that is missing from the item.
     pub fn of_item(&self, item: &Item) -> Result<Item, String> {
         let attribute = |name: &str| {
             let value = item.get(name).ok_or_else(|| name.to_owned())?;
@@ -59,7 +59,7 @@ impl From<&KeySchema> for KeyNames {
     }
 }
 
-/// `id`, or `id,sort`.
+/// Parses one attribute name or two separated by a comma, such as `id` or `id,sort`.
 impl FromStr for KeyNames {
     type Err = String;
 
@@ -98,17 +98,18 @@ pub struct KeyedRecords<T> {
     pub found: T,
     /// Keys that occur more than once. The first record is kept.
     pub duplicates: Vec<String>,
-    /// The number of skipped records: those without a key, and those of the wrong export type.
+    /// The number of skipped records: those without a key, and those of the wrong type (a change in a full export,
+    /// or an item in an incremental one).
     pub strangers: u64,
 }
 
 /// The items of a full export by their keys.
 pub fn table_of(
     records: impl IntoIterator<Item = ExportRecord>,
-    key: &KeyNames,
+    key_names: &KeyNames,
 ) -> KeyedRecords<Table<String, Arc<Item>>> {
     index_by_key(records, |record| match record {
-        ExportRecord::Item(item) => Some((key.of_item(&item).ok()?, item)),
+        ExportRecord::Item(item) => Some((key_names.of_item(&item).ok()?, item)),
         ExportRecord::Change(_) => None,
     })
 }

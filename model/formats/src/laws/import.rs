@@ -34,10 +34,10 @@ pub enum ImportMismatch<K, V> {
 /// Compares a table imported from a full export with that export, and checks the reported counts.
 pub fn imported<K: Ord + Clone, V: Clone + PartialEq>(
     exported: &Table<K, V>,
-    scanned: &Table<K, V>,
+    imported_table: &Table<K, V>,
     counts: ImportCounts,
 ) -> Vec<ImportMismatch<K, V>> {
-    let items = same_items(exported, scanned);
+    let items = same_items(exported, imported_table);
     let mut mismatches: Vec<_> = items.into_iter().map(ImportMismatch::Item).collect();
     let imported_or_failed = counts.imported.saturating_add(counts.errors);
     for (count_names, expected, found) in [

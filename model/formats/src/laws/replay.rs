@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::{Changes, Difference, ImageChange, Mismatch, Table, same_key, with_key};
 use crate::manifest::View;
 
-/// Checks one key. `changes` has its record, if any, from each incremental export in order.
+/// Checks that applying `changes` to the item `earlier` gives `later`, for one key. `changes` has the view type of each
+/// incremental export in order, and the export's record for that key, if any.
 /// Old images must match the preceding state (EXPORT-INCR-013, -014).
 pub fn check_replay_for_key<'c, V: Clone + PartialEq + 'c>(
     earlier: Option<&'c V>,
@@ -14,11 +15,11 @@ pub fn check_replay_for_key<'c, V: Clone + PartialEq + 'c>(
 ) -> Vec<Mismatch<V>> {
     let mut mismatches = Vec::new();
     let mut state = earlier;
-    for (number, (view, change)) in changes.into_iter().enumerate() {
+    for (export_index, (view, change)) in changes.into_iter().enumerate() {
         let Some(change) = change else { continue };
         if view == View::NewAndOldImages && change.old.as_ref() != state {
             mismatches.push(Mismatch::OldImage {
-                change: number,
+                change: export_index,
                 expected: state.cloned(),
                 told: change.old.clone(),
             });
@@ -35,8 +36,12 @@ pub fn check_replay<K: Ord + Clone, V: Clone + PartialEq>(
     changes: &[Changes<K, V>],
     later: &Table<K, V>,
 ) -> Vec<Difference<K, V>> {
-    let changed = changes.iter().flat_map(|export| export.records.keys());
-    let keys: BTreeSet<&K> = earlier.keys().chain(later.keys()).chain(changed).collect();
+    let changed_keys = changes.iter().flat_map(|export| export.records.keys());
+    let keys: BTreeSet<&K> = earlier
+        .keys()
+        .chain(later.keys())
+        .chain(changed_keys)
+        .collect();
     let differences = |key: &K| {
         let records = changes
             .iter()

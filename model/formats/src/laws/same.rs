@@ -39,9 +39,9 @@ pub fn same_items<K: Ord + Clone, V: Clone + PartialEq>(
 /// Checks that a table restored to a point in time equals the full export of that time. Returns the differences.
 pub fn restored<K: Ord + Clone, V: Clone + PartialEq>(
     exported: &Table<K, V>,
-    scanned: &Table<K, V>,
+    restored_table: &Table<K, V>,
 ) -> Vec<Difference<K, V>> {
-    same_items(exported, scanned)
+    same_items(exported, restored_table)
 }
 
 /// Checks that the JSON and the Ion export of one instant hold the same items. Returns the differences.

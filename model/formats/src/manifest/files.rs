@@ -8,7 +8,7 @@ use crate::error::FormatError;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FileEntry {
-    /// Items, or records of an incremental export.
+    /// The number of records in the file: items, or changes in an incremental export.
     pub item_count: u64,
     /// The MD5 of the object as it is stored, in base64.
     pub md5_checksum: String,
@@ -22,21 +22,21 @@ pub struct FileEntry {
 impl FileEntry {
     /// Serialises the manifest. Every line ends with a line feed.
     pub fn write_all(entries: &[Self]) -> Vec<u8> {
-        let mut list = Vec::new();
+        let mut manifest = Vec::new();
         for entry in entries {
             // Serialising strings and numbers to memory cannot fail.
-            let _ = serde_json::to_writer(&mut list, entry);
-            list.push(b'\n');
+            let _ = serde_json::to_writer(&mut manifest, entry);
+            manifest.push(b'\n');
         }
-        list
+        manifest
     }
 
     /// Parses the manifest.
     ///
     /// # Errors
     /// [`FormatError::Line`]: a line is invalid or lacks its line feed.
-    pub fn read_all(list: &[u8]) -> Result<Vec<Self>, FormatError> {
-        let lines = list.split_inclusive(|byte| *byte == b'\n');
+    pub fn read_all(manifest: &[u8]) -> Result<Vec<Self>, FormatError> {
+        let lines = manifest.split_inclusive(|byte| *byte == b'\n');
         let entry = |(number, line): (usize, &[u8])| {
             let line_error = |reason: String| FormatError::Line {
                 line: number as u64 + 1,

@@ -57,7 +57,7 @@ impl ExportKind {
         matches!(self, Self::Incremental { .. })
     }
 
-    /// The time of the latest state in the export.
+    /// The time up to which the export reflects the table: ExportTime, or ExportToTime for an incremental export.
     pub fn ends(&self) -> ManifestTime {
         match self {
             Self::Full { at } => *at,

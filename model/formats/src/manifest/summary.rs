@@ -27,30 +27,30 @@ pub struct Summary {
     /// The instant of a full export.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub export_time: Option<ManifestTime>,
-    /// Where the period of an incremental export begins, inclusive.
+    /// The start of an incremental export's period, inclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub export_from_time: Option<ManifestTime>,
-    /// Where it ends, exclusive.
+    /// The end of an incremental export's period, exclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub export_to_time: Option<ManifestTime>,
     /// S3Bucket.
     pub s3_bucket: String,
-    /// S3Prefix, null when it was not sent (EXPORT-FORMAT-014).
+    /// S3Prefix, null if the export request omitted it (EXPORT-FORMAT-014).
     pub s3_prefix: Option<String>,
     /// `AES256` or `KMS`.
     pub s3_sse_algorithm: String,
-    /// S3SseKmsKeyId, null when it was not sent.
+    /// S3SseKmsKeyId, null if the export request omitted it.
     pub s3_sse_kms_key_id: Option<String>,
     /// The key of manifest-files.json, from the root of the bucket (EXPORT-FORMAT-025).
     #[serde(rename = "manifestFilesS3Key")]
     pub manifest_files_s3_key: String,
     /// BilledSizeBytes.
     pub billed_size_bytes: u64,
-    /// The sum over the data files (EXPORT-FORMAT-017).
+    /// The total number of records in the data files (EXPORT-FORMAT-017).
     pub item_count: u64,
     /// `DYNAMODB_JSON` or `ION`.
     pub output_format: String,
-    /// The view of an incremental export.
+    /// The ExportViewType of an incremental export: `NEW_AND_OLD_IMAGES` or `NEW_IMAGE`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output_view: Option<String>,
     /// `INCREMENTAL_EXPORT`; full exports have none, or `FULL_EXPORT` (EXPORT-FORMAT-015).
@@ -85,20 +85,20 @@ impl Summary {
             s3_sse_algorithm: required("S3SseAlgorithm", description.s3_sse_algorithm.as_ref())?,
             s3_sse_kms_key_id: description.s3_sse_kms_key_id.clone(),
             manifest_files_s3_key: layout.manifest_files(),
-            billed_size_bytes: count("BilledSizeBytes", description.billed_size_bytes)?,
-            item_count: count("ItemCount", description.item_count)?,
+            billed_size_bytes: required_count("BilledSizeBytes", description.billed_size_bytes)?,
+            item_count: required_count("ItemCount", description.item_count)?,
             output_format: required("ExportFormat", description.export_format.as_ref())?,
             output_view: period.and_then(|period| period.export_view_type.clone()),
             export_type: period.map(|_| "INCREMENTAL_EXPORT".to_owned()),
         })
     }
 
-    /// The object's bytes: one line without line feed (EXPORT-FORMAT-012).
+    /// Serialises the summary as one line of JSON without a line feed (EXPORT-FORMAT-012).
     pub fn write(&self) -> Vec<u8> {
         serde_json::to_vec(self).unwrap_or_default()
     }
 
-    /// Reads the object's bytes.
+    /// Parses the content of manifest-summary.json.
     ///
     /// # Errors
     /// [`FormatError::Whole`]: the JSON is invalid, or a member is missing or has the wrong type.
@@ -112,7 +112,7 @@ fn required<T: Clone>(member: &str, value: Option<&T>) -> Result<T, FormatError>
     value.cloned().ok_or_else(missing)
 }
 
-fn count(member: &str, value: Option<i64>) -> Result<u64, FormatError> {
+fn required_count(member: &str, value: Option<i64>) -> Result<u64, FormatError> {
     let value = required(member, value.as_ref())?;
     u64::try_from(value).map_err(|_| FormatError::Whole(format!("{member} is below zero: {value}")))
 }

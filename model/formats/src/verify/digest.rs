@@ -17,12 +17,12 @@ pub struct Digest(pub u128);
 impl Digest {
     /// The digest of an item, or of some of its attributes.
     pub fn of(item: &Attributes) -> Self {
-        Self(attributes(item))
+        Self(hash_attributes(item))
     }
 
     /// The digest of one attribute, for use with [`Digest::of_attributes`].
     pub fn of_attribute(name: &str, value: &AttributeValue) -> Self {
-        Self(attribute(name, value))
+        Self(hash_attribute(name, value))
     }
 
     /// The digest of an item with these attributes, in any order.
@@ -49,18 +49,19 @@ enum Kind {
     False,
     Null,
     Attribute,
+    /// Combines the digest of a list's earlier elements with that of the next.
     Pair,
 }
 
 /// Hashes bytes with the seed of their type.
-fn bytes(kind: Kind, bytes: &[u8]) -> u128 {
+fn hash_bytes(kind: Kind, bytes: &[u8]) -> u128 {
     XxHash3_128::oneshot_with_seed(kind as u64, bytes)
 }
 
 /// Combines two digests in order.
 fn combine_ordered(kind: Kind, first: u128, second: u128) -> u128 {
     let both = [first.to_le_bytes(), second.to_le_bytes()];
-    bytes(kind, both.as_flattened())
+    hash_bytes(kind, both.as_flattened())
 }
 
 /// Combines digests regardless of their order.
@@ -74,56 +75,58 @@ fn combine_unordered(kind: Kind, members: impl Iterator<Item = u128>) -> u128 {
 }
 
 /// The digest of a map or an item.
-fn attributes(item: &Attributes) -> u128 {
+fn hash_attributes(item: &Attributes) -> u128 {
     combine_unordered(
         Kind::Map,
-        item.iter().map(|(name, value)| attribute(name, value)),
+        item.iter().map(|(name, value)| hash_attribute(name, value)),
     )
 }
 
-fn attribute(name: &str, inner: &AttributeValue) -> u128 {
-    named(name, value(inner))
+fn hash_attribute(name: &str, value: &AttributeValue) -> u128 {
+    hash_with_name(name, hash_value(value))
 }
 
 /// Combines an attribute's name with the digest of its value.
-fn named(name: &str, value: u128) -> u128 {
+fn hash_with_name(name: &str, value: u128) -> u128 {
     combine_ordered(
         Kind::Attribute,
-        bytes(Kind::Attribute, name.as_bytes()),
+        hash_bytes(Kind::Attribute, name.as_bytes()),
         value,
     )
 }
 
-fn number(number: &Number) -> u128 {
+fn hash_number(number: &Number) -> u128 {
     let (negative, coefficient, exponent) = number.parts();
     let exponent_and_sign = (u128::from(exponent.cast_unsigned()) << 1) | u128::from(negative);
     combine_ordered(Kind::Number, coefficient, exponent_and_sign)
 }
 
 /// The digest of an attribute value.
-fn value(inner: &AttributeValue) -> u128 {
-    match inner {
-        AttributeValue::S(text) => bytes(Kind::String, text.as_bytes()),
-        AttributeValue::N(inner) => number(inner),
-        AttributeValue::B(inner) => bytes(Kind::Binary, inner),
+fn hash_value(value: &AttributeValue) -> u128 {
+    match value {
+        AttributeValue::S(text) => hash_bytes(Kind::String, text.as_bytes()),
+        AttributeValue::N(number) => hash_number(number),
+        AttributeValue::B(bytes) => hash_bytes(Kind::Binary, bytes),
         AttributeValue::Ss(set) => {
-            let members = set.iter().map(|text| bytes(Kind::String, text.as_bytes()));
+            let members = set
+                .iter()
+                .map(|text| hash_bytes(Kind::String, text.as_bytes()));
             combine_unordered(Kind::StringSet, members)
         }
-        AttributeValue::Ns(set) => combine_unordered(Kind::NumberSet, set.iter().map(number)),
+        AttributeValue::Ns(set) => combine_unordered(Kind::NumberSet, set.iter().map(hash_number)),
         AttributeValue::Bs(set) => {
-            let members = set.iter().map(|inner| bytes(Kind::Binary, inner));
+            let members = set.iter().map(|bytes| hash_bytes(Kind::Binary, bytes));
             combine_unordered(Kind::BinarySet, members)
         }
-        AttributeValue::M(inner) => attributes(inner),
+        AttributeValue::M(map) => hash_attributes(map),
         AttributeValue::L(list) => {
-            let start = bytes(Kind::List, &[]);
-            let next = |sum, inner| combine_ordered(Kind::Pair, sum, value(inner));
-            list.iter().fold(start, next)
+            let start = hash_bytes(Kind::List, &[]);
+            let append = |digest, element| combine_ordered(Kind::Pair, digest, hash_value(element));
+            list.iter().fold(start, append)
         }
-        AttributeValue::Bool(true) => bytes(Kind::True, &[]),
-        AttributeValue::Bool(false) => bytes(Kind::False, &[]),
-        AttributeValue::Null => bytes(Kind::Null, &[]),
+        AttributeValue::Bool(true) => hash_bytes(Kind::True, &[]),
+        AttributeValue::Bool(false) => hash_bytes(Kind::False, &[]),
+        AttributeValue::Null => hash_bytes(Kind::Null, &[]),
     }
 }
 

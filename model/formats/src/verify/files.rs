@@ -19,24 +19,24 @@ pub enum ETag {
 
 impl ETag {
     /// Classifies an ETag by its syntax.
-    pub fn of(text: &str) -> Self {
-        let (hex, parts) = match text.split_once('-') {
-            Some((hex, parts)) => (hex, parts.parse::<u32>().ok()),
-            None => (text, Some(1)),
+    pub fn of(etag: &str) -> Self {
+        let (hex, part_count) = match etag.split_once('-') {
+            Some((hex, part_count)) => (hex, part_count.parse::<u32>().ok()),
+            None => (etag, Some(1)),
         };
         let is_hex = hex.len() == 32 && hex.bytes().all(|byte| byte.is_ascii_hexdigit());
-        match parts {
+        match part_count {
             Some(1) if is_hex => Self::OfBytes,
-            Some(parts) if is_hex && parts > 1 => Self::OfParts,
+            Some(part_count) if is_hex && part_count > 1 => Self::OfParts,
             _ => Self::Strange,
         }
     }
 
     /// Whether the ETag matches an object with this MD5. Returns `None` if it cannot be computed from the content.
-    pub fn fits(text: &str, md5: Md5) -> Option<bool> {
-        match Self::of(text) {
-            Self::OfBytes if text.contains('-') => Some(text.eq_ignore_ascii_case(&part_etag(md5))),
-            Self::OfBytes => Some(text.eq_ignore_ascii_case(&md5.to_hex())),
+    pub fn fits(etag: &str, md5: Md5) -> Option<bool> {
+        match Self::of(etag) {
+            Self::OfBytes if etag.contains('-') => Some(etag.eq_ignore_ascii_case(&part_etag(md5))),
+            Self::OfBytes => Some(etag.eq_ignore_ascii_case(&md5.to_hex())),
             Self::OfParts | Self::Strange => None,
         }
     }

@@ -41,23 +41,24 @@ impl From<ExportKind> for Shape {
 /// The types of the key attributes of a record, in the order of [`KeyNames`].
 pub type KeyKinds = [Option<KeyType>; 2];
 
-/// The rules for each line of a data file.
+/// The settings with which each line of a data file is validated.
 #[derive(Clone, Debug)]
 pub struct RecordRules {
     /// The file format.
     pub format: Format,
     /// The expected record type.
     pub shape: Shape,
-    /// The table's key, which a full export does not record. Without it, only identical items are detected as duplicates.
+    /// The names of the table's key attributes, which a full export does not record. Without them, only identical items
+    /// are detected as duplicates.
     pub key: Option<KeyNames>,
-    /// Whether to compute digests of the images, which is the most expensive step.
+    /// Whether to compute digests of whole items and of old and new images, which is the most expensive step.
     pub images: bool,
 }
 
 /// The digests of a valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordDigests {
-    /// The key.
+    /// The digest of the key attributes, or of the whole item if their names are unknown.
     pub key: Digest,
     /// The types of the key attributes.
     pub kinds: KeyKinds,
@@ -68,7 +69,7 @@ pub struct RecordDigests {
 }
 
 impl RecordRules {
-    /// Validates a line, given without its line feed.
+    /// Validates a line, given without its line feed, and returns its digests.
     ///
     /// # Errors
     /// A message that explains why the line is invalid.
@@ -138,7 +139,7 @@ impl RecordRules {
         check_size(item)?;
         let new = self.images.then(|| Digest::of(item));
         let (key, kinds) = match &self.key {
-            Some(names) => key_of(names, item)?,
+            Some(names) => key_digest_and_types(names, item)?,
             None => (new.unwrap_or_else(|| Digest::of(item)), [None, None]),
         };
         Ok(RecordDigests {
@@ -164,8 +165,8 @@ impl RecordRules {
         if change.keys.len() != names.iter().count() {
             return Err(wrong_keys_message(&change.keys));
         }
-        let (key, kinds) =
-            key_of(&names, &change.keys).map_err(|reason| format!("Keys: {reason}"))?;
+        let (key, kinds) = key_digest_and_types(&names, &change.keys)
+            .map_err(|reason| format!("Keys: {reason}"))?;
         for (member, image) in [
             ("OldImage", &change.old_image),
             ("NewImage", &change.new_image),
@@ -219,7 +220,7 @@ fn check_size(item: &Item) -> Result<(), String> {
     Ok(())
 }
 
-fn key_of(names: &KeyNames, item: &Item) -> Result<(Digest, KeyKinds), String> {
+fn key_digest_and_types(names: &KeyNames, item: &Item) -> Result<(Digest, KeyKinds), String> {
     let attribute = |name: &str| -> Result<(Digest, KeyType), String> {
         let value = item
             .get(name)

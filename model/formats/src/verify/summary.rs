@@ -61,8 +61,8 @@ pub fn summary_faults(summary: &Summary) -> Vec<String> {
             summary.end_time, summary.start_time
         )
     });
-    let started_us = summary.start_time.0.saturating_add(START_UNCERTAINTY_US);
-    expect(kind.ends().0 <= started_us, &|| {
+    let latest_start_us = summary.start_time.0.saturating_add(START_UNCERTAINTY_US);
+    expect(kind.ends().0 <= latest_start_us, &|| {
         format!(
             "startTime {} is before the exported time {}",
             summary.start_time,

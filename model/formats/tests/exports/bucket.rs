@@ -12,7 +12,7 @@ use lookback_protocol::wire::export::ExportDescription;
 use lookback_protocol::wire::{WireItem, item_from_wire};
 use serde_json::{Value, json};
 
-/// Objects in the order in which they were put.
+/// An in-memory bucket: the key and content of each object, in write order.
 #[derive(Default)]
 pub struct Bucket(pub Vec<(String, Vec<u8>)>);
 
@@ -62,10 +62,10 @@ pub fn record(attributes: Value) -> ExportRecord {
     ExportRecord::Item(item(attributes))
 }
 
-/// An incremental-export record for the key `pk`, written at `us` microseconds since the Unix epoch.
-pub fn change(us: i64, pk: &str, old: Option<Value>, new: Option<Value>) -> ExportRecord {
+/// An incremental-export record for the key `pk`, written at `at_us` microseconds since the Unix epoch.
+pub fn change(at_us: i64, pk: &str, old: Option<Value>, new: Option<Value>) -> ExportRecord {
     ExportRecord::Change(Change {
-        write_timestamp_us: us,
+        write_timestamp_us: at_us,
         keys: (*item(json!({"pk": {"S": pk}}))).clone(),
         old_image: old.map(item),
         new_image: new.map(item),
@@ -84,7 +84,7 @@ pub fn key() -> KeySchema {
 }
 
 fn description(overrides: Value) -> ExportDescription {
-    let mut all = json!({
+    let mut members = json!({
         "TableArn": "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders",
         "TableId": "0f0e0d0c-0b0a-4908-8706-050403020100",
         "ExportStatus": "COMPLETED",
@@ -94,31 +94,31 @@ fn description(overrides: Value) -> ExportDescription {
         "ExportFormat": "DYNAMODB_JSON",
     });
     for (name, value) in overrides.as_object().unwrap() {
-        all[name] = value.clone();
+        members[name] = value.clone();
     }
-    serde_json::from_value(all).unwrap()
+    serde_json::from_value(members).unwrap()
 }
 
 /// The example full export from the format's documentation, taken at 2027-02-03T04:05:06.789Z.
-pub fn full_export_description(items: i64) -> ExportDescription {
+pub fn full_export_description(item_count: i64) -> ExportDescription {
     description(json!({
         "ExportArn": "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders/export/01801627506789-0a1b2c3d",
         "StartTime": 1_801_627_506.789,
         "EndTime": 1_801_627_868.289,
         "ExportTime": 1_801_627_506.789,
         "BilledSizeBytes": 0,
-        "ItemCount": items,
+        "ItemCount": item_count,
     }))
 }
 
 /// The documentation's incremental export, from 2027-02-03T05:00:00Z to 05:15:00Z.
-pub fn incremental_export_description(items: i64) -> ExportDescription {
+pub fn incremental_export_description(item_count: i64) -> ExportDescription {
     description(json!({
         "ExportArn": "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders/export/01801632000000-4e5f6071",
         "StartTime": 1_801_632_000,
         "EndTime": 1_801_632_303.25,
         "BilledSizeBytes": 10_000_000,
-        "ItemCount": items,
+        "ItemCount": item_count,
         "ExportType": "INCREMENTAL_EXPORT",
         "IncrementalExportSpecification": {
             "ExportFromTime": 1_801_630_800,
@@ -144,7 +144,7 @@ pub fn orders() -> Vec<ExportRecord> {
 /// The three example changes from the documentation.
 pub fn order_changes() -> Vec<ExportRecord> {
     let order = |qty: &str| json!({"pk": {"S": "o-1"}, "qty": {"N": qty}, "paid": {"BOOL": true}});
-    let gone = json!({
+    let deleted = json!({
         "pk": {"S": "o-2"},
         "blob": {"B": "AP8="},
         "tags": {"SS": ["x", "y"]},
@@ -159,7 +159,7 @@ pub fn order_changes() -> Vec<ExportRecord> {
             Some(order("3")),
             Some(order("4")),
         ),
-        change(1_801_631_409_000_123, "o-2", Some(gone), None),
+        change(1_801_631_409_000_123, "o-2", Some(deleted), None),
     ]
 }
 

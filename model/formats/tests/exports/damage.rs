@@ -13,7 +13,7 @@ fn zipped(text: &str) -> Vec<u8> {
     gzip.finish().unwrap()
 }
 
-/// The first error of a data file, and how many records came before it.
+/// The number of records before the first error of a data file, and that error's message.
 fn first_error(bytes: &[u8], format: Format) -> (usize, String) {
     let mut records = 0;
     for record in RecordReader::new(bytes, format) {
@@ -25,7 +25,7 @@ fn first_error(bytes: &[u8], format: Format) -> (usize, String) {
     panic!("no error after {records} records");
 }
 
-const GOOD: &str = "{\"Item\":{\"pk\":{\"S\":\"a\"}}}\n";
+const VALID_LINE: &str = "{\"Item\":{\"pk\":{\"S\":\"a\"}}}\n";
 
 #[test]
 fn a_bad_json_line_is_reported_with_its_number() {
@@ -42,9 +42,9 @@ fn a_bad_json_line_is_reported_with_its_number() {
             "no numeric WriteTimestampMicros",
         ),
     ] {
-        let file = zipped(&format!("{GOOD}{bad}\n{GOOD}"));
-        let (before, error) = first_error(&file, Format::DynamoDbJson);
-        assert_eq!(before, 1);
+        let file = zipped(&format!("{VALID_LINE}{bad}\n{VALID_LINE}"));
+        let (valid_records, error) = first_error(&file, Format::DynamoDbJson);
+        assert_eq!(valid_records, 1);
         assert!(error.starts_with("line 2: "), "{error}");
         assert!(error.contains(expected_text), "{error}");
     }
@@ -64,22 +64,22 @@ fn a_bad_ion_line_is_reported_with_its_number() {
         "$ion_1_0 {Item:{},Record:{}}",
     ] {
         let file = zipped(&format!("$ion_1_0 {{Item:{{pk:\"a\"}}}}\n{bad}\n"));
-        let (before, error) = first_error(&file, Format::Ion);
-        assert_eq!(before, 1, "{bad}");
+        let (valid_records, error) = first_error(&file, Format::Ion);
+        assert_eq!(valid_records, 1, "{bad}");
         assert!(error.starts_with("line 2: "), "{error}");
     }
 }
 
 #[test]
 fn a_missing_final_line_feed_is_an_error() {
-    let file = zipped(GOOD.trim_end());
+    let file = zipped(VALID_LINE.trim_end());
     let (_, error) = first_error(&file, Format::DynamoDbJson);
     assert_eq!(error, "line 1: the last line has no line feed at its end");
 }
 
 #[test]
 fn a_truncated_data_file_is_a_read_error() {
-    let file = zipped(&GOOD.repeat(100));
+    let file = zipped(&VALID_LINE.repeat(100));
     for length in [0, 5, file.len() / 2, file.len() - 1] {
         let (_, error) = first_error(&file[..length], Format::DynamoDbJson);
         assert!(error.starts_with("cannot be read: "), "{error}");
@@ -88,7 +88,7 @@ fn a_truncated_data_file_is_a_read_error() {
 
 #[test]
 fn reading_stops_after_the_first_error() {
-    let file = zipped(&format!("{GOOD}x\n{GOOD}"));
+    let file = zipped(&format!("{VALID_LINE}x\n{VALID_LINE}"));
     let results: Vec<_> = RecordReader::new(&*file, Format::DynamoDbJson).collect();
     assert_eq!(results.len(), 2);
 }

@@ -5,12 +5,13 @@ use serde_json::{Value, json};
 
 use crate::bucket::record;
 
+/// Parses a record whose item has the single attribute `a` with this Ion value.
 fn read(value: &str) -> Result<lookback_protocol::export::ExportRecord, String> {
     Format::Ion.read_record(format!("$ion_1_0 {{Item:{{a:{value}}}}}").as_bytes())
 }
 
 #[test]
-fn every_spelling_of_a_value_is_read() {
+fn alternative_ion_syntax_for_values_is_parsed() {
     let cases: [(&str, Value); 16] = [
         (
             r#""\x41\u00e9\U0001f600\ud83d\ude00""#,
@@ -83,7 +84,7 @@ fn invalid_values_are_reported_without_panicking() {
 }
 
 #[test]
-fn a_line_of_brackets_does_not_exhaust_the_stack() {
+fn deep_nesting_does_not_overflow_the_stack() {
     for bracket in ["[", "{a:", "a::"] {
         let error = read(&bracket.repeat(100_000)).unwrap_err();
         assert!(!error.is_empty());

@@ -3,7 +3,7 @@
 use ion_rs::{Element, IonType, Struct, Value};
 use lookback_protocol::wire::{WireItem, WireValue};
 
-/// The item of a line.
+/// Parses the item in one line of an Ion data file.
 pub fn item(line: &[u8]) -> WireItem {
     let line = Element::read_one(line).unwrap();
     let item = line.as_struct().and_then(|line| line.get("Item"));
@@ -20,7 +20,7 @@ fn members(members: &Struct) -> WireItem {
 fn value(element: &Element) -> WireValue {
     match element.value() {
         Value::Null(IonType::Null) => WireValue::Null(true),
-        Value::Bool(truth) => WireValue::Bool(*truth),
+        Value::Bool(boolean) => WireValue::Bool(*boolean),
         Value::Decimal(_) => WireValue::N(number(element)),
         Value::String(text) => WireValue::S(text.text().to_owned()),
         Value::Blob(bytes) => WireValue::B(bytes.as_ref().to_vec()),

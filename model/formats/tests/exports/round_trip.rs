@@ -15,14 +15,14 @@ use crate::bucket::{export_to_bucket, full_export_description, in_ion, unzipped}
 use crate::ion_oracle;
 
 fn number() -> impl Strategy<Value = Number> {
-    let spelled = (any::<bool>(), "[0-9]{1,38}", -120_i32..80).prop_filter_map(
+    let decimal = (any::<bool>(), "[0-9]{1,38}", -120_i32..80).prop_filter_map(
         "in range",
         |(negative, digits, exponent)| {
             let sign = if negative { "-" } else { "" };
             Number::parse(&format!("{sign}{digits}e{exponent}")).ok()
         },
     );
-    prop_oneof![any::<i64>().prop_map(Number::from), spelled]
+    prop_oneof![any::<i64>().prop_map(Number::from), decimal]
 }
 
 /// A non-empty attribute name. The parsers reject empty ones.
@@ -106,19 +106,19 @@ proptest! {
             .map(|item| ExportRecord::Item(Arc::new(item)))
             .collect();
         let count = i64::try_from(records.len()).unwrap();
-        let read = |description, format| {
+        let export_and_read = |description, format| {
             let bucket = export_to_bucket(&description, &records);
-            let mut read = Vec::new();
+            let mut records_by_file = Vec::new();
             for (_, bytes) in bucket.data_files() {
                 let reader = RecordReader::new(BufReader::new(&**bytes), format);
                 let file_records: Vec<ExportRecord> = reader.map(Result::unwrap).collect();
                 assert_eq!(file_records.len(), unzipped(bytes).matches('\n').count());
-                read.push(file_records);
+                records_by_file.push(file_records);
             }
-            read
+            records_by_file
         };
-        let json = read(full_export_description(count), Format::DynamoDbJson);
-        let ion = read(in_ion(full_export_description(count)), Format::Ion);
+        let json = export_and_read(full_export_description(count), Format::DynamoDbJson);
+        let ion = export_and_read(in_ion(full_export_description(count)), Format::Ion);
         prop_assert_eq!(json.iter().map(Vec::len).sum::<usize>(), records.len());
         prop_assert_eq!(json, ion);
     }

@@ -119,7 +119,7 @@ fn the_started_object_comes_first_and_the_summary_last() {
 
 /// EXPORT-FORMAT-005.
 #[test]
-fn names_of_data_files_are_26_letters_and_all_different() {
+fn data_file_names_are_unique_and_have_26_base32_characters() {
     let (full_bucket, incremental_bucket) = (
         export_to_bucket(&full_export_description(0), &[]),
         export_to_bucket(&incremental_export_description(0), &[]),
@@ -132,8 +132,8 @@ fn names_of_data_files_are_26_letters_and_all_different() {
     for name in &names {
         let name = name.strip_suffix(".json.gz").unwrap();
         assert_eq!(name.len(), 26);
-        let is_letter = |c: char| c.is_ascii_lowercase() || ('2'..='7').contains(&c);
-        assert!(name.chars().all(is_letter), "{name}");
+        let is_base32 = |c: char| c.is_ascii_lowercase() || ('2'..='7').contains(&c);
+        assert!(name.chars().all(is_base32), "{name}");
     }
     names.sort_unstable();
     names.dedup();
@@ -148,13 +148,13 @@ fn items_are_spread_over_the_data_files_by_partition_key() {
         .collect();
     let bucket = export_to_bucket(&full_export_description(400), &records);
     let mut file_by_key = std::collections::BTreeMap::new();
-    for (number, (_, bytes)) in bucket.data_files().enumerate() {
+    for (file_index, (_, bytes)) in bucket.data_files().enumerate() {
         let text = unzipped(bytes);
         assert!((50..150).contains(&text.lines().count()));
         for line in text.lines() {
             let line: serde_json::Value = serde_json::from_str(line).unwrap();
             let pk = line["Item"]["pk"]["S"].as_str().unwrap().to_owned();
-            assert_eq!(*file_by_key.entry(pk).or_insert(number), number);
+            assert_eq!(*file_by_key.entry(pk).or_insert(file_index), file_index);
         }
     }
     assert_eq!(file_by_key.len(), 200);

@@ -55,8 +55,9 @@ fn written_exports_pass_validation() {
     }
 }
 
-/// Validates a summary after overriding some members. Null removes a member.
-fn faults_with(incremental_export: bool, members: Value) -> Vec<String> {
+/// The problems reported for the summary of a full or incremental export after overriding some members. Null removes a
+/// member, except for `s3Prefix` and `s3SseKmsKeyId`, which may be null.
+fn summary_faults_with(incremental_export: bool, members: Value) -> Vec<String> {
     let description = if incremental_export {
         incremental_export_description(3)
     } else {
@@ -68,15 +69,15 @@ fn faults_with(incremental_export: bool, members: Value) -> Vec<String> {
         orders()
     };
     let bucket = export_to_bucket(&description, &records);
-    let mut all: Value =
+    let mut summary_json: Value =
         serde_json::from_slice(bucket.object_ending_with("manifest-summary.json")).unwrap();
     for (name, value) in members.as_object().unwrap() {
-        all[name] = value.clone();
+        summary_json[name] = value.clone();
     }
-    all.as_object_mut().unwrap().retain(|name, value| {
+    summary_json.as_object_mut().unwrap().retain(|name, value| {
         !value.is_null() || matches!(name.as_str(), "s3Prefix" | "s3SseKmsKeyId")
     });
-    summary_faults(&Summary::read(all.to_string().as_bytes()).unwrap())
+    summary_faults(&Summary::read(summary_json.to_string().as_bytes()).unwrap())
 }
 
 #[test]
@@ -151,7 +152,7 @@ fn an_inconsistent_summary_is_reported() {
             "with exportTime",
         ),
     ] {
-        let faults = faults_with(incremental_export, members.clone());
+        let faults = summary_faults_with(incremental_export, members.clone());
         assert_eq!(faults.len(), 1, "{members}: {faults:?}");
         assert!(faults[0].contains(message), "{members}: {}", faults[0]);
     }
@@ -159,7 +160,7 @@ fn an_inconsistent_summary_is_reported() {
 
 #[test]
 fn a_full_summary_may_include_export_type() {
-    let faults = faults_with(false, json!({"exportType": "FULL_EXPORT"}));
+    let faults = summary_faults_with(false, json!({"exportType": "FULL_EXPORT"}));
     assert_eq!(faults, Vec::<String>::new());
 }
 
@@ -169,26 +170,29 @@ fn an_invalid_manifest_entry_is_reported() {
     let layout = layout(&summary(&bucket));
     let good =
         FileEntry::read_all(bucket.object_ending_with("manifest-files.json")).unwrap()[0].clone();
-    let change = |change: &dyn Fn(&mut FileEntry)| {
+    let faults_after = |edit: &dyn Fn(&mut FileEntry)| {
         let mut entry = good.clone();
-        change(&mut entry);
+        edit(&mut entry);
         entry_faults(&entry, &layout, Format::DynamoDbJson)
     };
     for (faults, message) in [
-        (change(&|entry| entry.md5_checksum.push('=')), "md5Checksum"),
-        (change(&|entry| entry.etag.push('x')), "etag"),
         (
-            change(&|entry| entry.data_file_s3_key.insert(0, '/')),
+            faults_after(&|entry| entry.md5_checksum.push('=')),
+            "md5Checksum",
+        ),
+        (faults_after(&|entry| entry.etag.push('x')), "etag"),
+        (
+            faults_after(&|entry| entry.data_file_s3_key.insert(0, '/')),
             "dataFileS3Key is not",
         ),
         (
-            change(&|entry| {
+            faults_after(&|entry| {
                 entry.data_file_s3_key = entry.data_file_s3_key.replace(".json", ".ion")
             }),
             "dataFileS3Key is not",
         ),
         (
-            change(&|entry| {
+            faults_after(&|entry| {
                 entry.data_file_s3_key = entry.data_file_s3_key.replace("data/", "data/x/")
             }),
             "invalid file name",
@@ -200,7 +204,7 @@ fn an_invalid_manifest_entry_is_reported() {
 }
 
 #[test]
-fn an_etag_follows_from_the_bytes_unless_there_were_several_parts() {
+fn an_etag_is_checked_against_the_md5_unless_the_upload_had_several_parts() {
     let md5 = Md5::of("x");
     assert_eq!(ETag::fits(&part_etag(md5), md5), Some(true));
     assert_eq!(ETag::fits(&md5.to_hex(), md5), Some(true));
@@ -252,9 +256,9 @@ fn changes_must_match_the_period_view_and_key_schema() {
     };
     let both_images = shape("NEW_AND_OLD_IMAGES");
     let new_image_only = shape("NEW_IMAGE");
-    let line = |us: i64, rest: &str| {
+    let line = |at_us: i64, images: &str| {
         format!(
-            r#"{{"Metadata":{{"WriteTimestampMicros":{{"N":"{us}"}}}},"Keys":{{"pk":{{"S":"a"}}}}{rest}}}"#
+            r#"{{"Metadata":{{"WriteTimestampMicros":{{"N":"{at_us}"}}}},"Keys":{{"pk":{{"S":"a"}}}}{images}}}"#
         )
     };
     let image = |member: &str, pk: &str| format!(r#","{member}":{{"pk":{{"S":"{pk}"}}}}"#);

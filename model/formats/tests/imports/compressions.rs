@@ -5,12 +5,13 @@ use serde_json::{Value, json};
 
 use crate::source::{gzip, lines, read};
 
-fn compressed(kind: &str) -> Value {
+/// The member of an import description that selects this compression.
+fn compression_option(kind: &str) -> Value {
     json!({"InputCompressionType": kind})
 }
 
 #[test]
-fn the_same_lines_come_out_of_every_compression() {
+fn every_compression_gives_the_same_item_and_byte_counts() {
     let text = lines(1_000);
     let zstd = compress_to_vec(text.as_bytes(), CompressionLevel::Fastest);
     for (kind, object) in [
@@ -18,10 +19,10 @@ fn the_same_lines_come_out_of_every_compression() {
         ("GZIP", gzip(&text)),
         ("ZSTD", zstd),
     ] {
-        let read = read(compressed(kind), &object);
-        assert_eq!(read.counts(), (1_000, 0), "{kind}");
-        // Uncompressed, line feeds included.
-        assert_eq!(read.bytes, text.len() as u64, "{kind}");
+        let parsed = read(compression_option(kind), &object);
+        assert_eq!(parsed.counts(), (1_000, 0), "{kind}");
+        // The byte count is that of the uncompressed text, line feeds included.
+        assert_eq!(parsed.bytes, text.len() as u64, "{kind}");
     }
 }
 
@@ -29,26 +30,33 @@ fn the_same_lines_come_out_of_every_compression() {
 fn concatenated_gzip_members_and_zstd_frames_are_read() {
     let text = lines(10);
     let twice = [gzip(&text), gzip(&text)].concat();
-    assert_eq!(read(compressed("GZIP"), &twice).counts(), (20, 0));
+    assert_eq!(read(compression_option("GZIP"), &twice).counts(), (20, 0));
     let zstd = compress_to_vec(text.as_bytes(), CompressionLevel::Fastest);
     // A skippable frame, which pzstd writes before each data frame.
-    let skipped = [&b"\x50\x2a\x4d\x18\x04\0\0\0"[..], b"abcd"].concat();
-    let twice = [&*skipped, &zstd, &skipped, &zstd].concat();
-    assert_eq!(read(compressed("ZSTD"), &twice).counts(), (20, 0));
-    let truncated = [&*zstd, &skipped[..10]].concat();
-    assert_eq!(read(compressed("ZSTD"), &truncated).counts(), (10, 1));
+    let skippable_frame = [&b"\x50\x2a\x4d\x18\x04\0\0\0"[..], b"abcd"].concat();
+    let twice = [&*skippable_frame, &zstd, &skippable_frame, &zstd].concat();
+    assert_eq!(read(compression_option("ZSTD"), &twice).counts(), (20, 0));
+    let truncated = [&*zstd, &skippable_frame[..10]].concat();
+    assert_eq!(
+        read(compression_option("ZSTD"), &truncated).counts(),
+        (10, 1)
+    );
 }
 
 #[test]
 fn an_empty_object_is_valid_with_every_compression() {
     for kind in ["NONE", "GZIP", "ZSTD"] {
-        assert_eq!(read(compressed(kind), b"").counts(), (0, 0), "{kind}");
+        assert_eq!(
+            read(compression_option(kind), b"").counts(),
+            (0, 0),
+            "{kind}"
+        );
     }
 }
 
 /// IMPORT-026, -028.
 #[test]
-fn the_wrong_compression_is_one_error() {
+fn a_wrongly_declared_compression_gives_one_error_and_no_items() {
     let text = lines(10);
     for (kind, object) in [
         ("GZIP", text.clone().into_bytes()),
@@ -56,14 +64,18 @@ fn the_wrong_compression_is_one_error() {
         ("NONE", gzip(&text)),
         ("ZSTD", gzip(&text)),
     ] {
-        assert_eq!(read(compressed(kind), &object).counts(), (0, 1), "{kind}");
+        assert_eq!(
+            read(compression_option(kind), &object).counts(),
+            (0, 1),
+            "{kind}"
+        );
     }
 }
 
 #[test]
 fn a_truncated_object_yields_its_items_and_one_error() {
     let object = gzip(&lines(10_000));
-    let (items, errors) = read(compressed("GZIP"), &object[..object.len() / 2]).counts();
+    let (items, errors) = read(compression_option("GZIP"), &object[..object.len() / 2]).counts();
     assert!(items > 0 && items < 10_000, "{items}");
     assert_eq!(errors, 1);
 }
@@ -71,8 +83,8 @@ fn a_truncated_object_yields_its_items_and_one_error() {
 #[test]
 fn a_frame_with_a_wrong_checksum_is_an_error() {
     let mut object = compress_to_vec(lines(1).as_bytes(), CompressionLevel::Uncompressed);
-    let key = object.windows(2).position(|bytes| bytes == b"k0").unwrap();
-    object[key] = b'x';
-    let errors = read(compressed("ZSTD"), &object).errors;
+    let key_offset = object.windows(2).position(|bytes| bytes == b"k0").unwrap();
+    object[key_offset] = b'x';
+    let errors = read(compression_option("ZSTD"), &object).errors;
     assert!(errors[0].contains("checksum"), "{errors:?}");
 }

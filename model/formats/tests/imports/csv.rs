@@ -23,40 +23,40 @@ fn csv(options: Value) -> Value {
     })
 }
 
-/// The documentation's example. `qty` is not a key attribute, so it is imported as a string.
+/// The example from the documentation. `qty` is not a key attribute, so it is imported as a string.
 #[test]
 fn non_key_columns_are_imported_as_strings() {
     let object = "pk;qty;note\no-1;3;first\no-2;1;second\n";
-    let read = read(csv(json!({"Delimiter": ";"})), object.as_bytes());
+    let parsed = read(csv(json!({"Delimiter": ";"})), object.as_bytes());
     let first = json!({"pk": {"S": "o-1"}, "qty": {"S": "3"}, "note": {"S": "first"}});
-    assert_eq!(read.items[0], Some(first));
-    assert_eq!(read.counts(), (2, 0));
-    assert_eq!(read.bytes, object.len() as u64);
+    assert_eq!(parsed.items[0], Some(first));
+    assert_eq!(parsed.counts(), (2, 0));
+    assert_eq!(parsed.bytes, object.len() as u64);
 }
 
 #[test]
 fn key_attributes_have_their_declared_types() {
-    let read = read(csv(json!({})), b"pk,sk,bin,SK\na,5,AP8=,5\n");
+    let parsed = read(csv(json!({})), b"pk,sk,bin,SK\na,5,AP8=,5\n");
     let item = json!({
         "pk": {"S": "a"},
         "sk": {"N": "5"},
         "bin": {"B": "AP8="},
         "SK": {"S": "5"},
     });
-    assert_eq!(read.items, [Some(item)]);
+    assert_eq!(parsed.items, [Some(item)]);
 }
 
 #[test]
 fn an_invalid_numeric_key_skips_its_row() {
-    let read = read(csv(json!({})), b"pk,sk\na,x\nb,1\n");
-    assert_eq!(read.counts(), (1, 1));
+    let parsed = read(csv(json!({})), b"pk,sk\na,x\nb,1\n");
+    assert_eq!(parsed.counts(), (1, 1));
 }
 
 #[test]
 fn with_a_header_list_the_first_line_is_data() {
     let options = json!({"HeaderList": ["pk", "v"]});
-    let read = read(csv(options), b"pk,v\na,1\n");
-    let items: Vec<Value> = read.items.into_iter().flatten().collect();
+    let parsed = read(csv(options), b"pk,v\na,1\n");
+    let items: Vec<Value> = parsed.items.into_iter().flatten().collect();
     let expected = [
         json!({"pk": {"S": "pk"}, "v": {"S": "v"}}),
         json!({"pk": {"S": "a"}, "v": {"S": "1"}}),
@@ -68,9 +68,9 @@ fn with_a_header_list_the_first_line_is_data() {
 fn every_documented_delimiter_is_supported() {
     for delimiter in [",", ";", ":", "|", "\t", " "] {
         let object = format!("pk{delimiter}v\na{delimiter}1\n");
-        let read = read(csv(json!({"Delimiter": delimiter})), object.as_bytes());
+        let parsed = read(csv(json!({"Delimiter": delimiter})), object.as_bytes());
         let item = json!({"pk": {"S": "a"}, "v": {"S": "1"}});
-        assert_eq!(read.items, [Some(item)], "{delimiter:?}");
+        assert_eq!(parsed.items, [Some(item)], "{delimiter:?}");
     }
 }
 
@@ -81,21 +81,21 @@ fn an_unescaped_quote_stops_the_parsing_of_its_object() {
     assert_eq!(good.items, [Some(item)]);
     for row in [r#"x,"a \"b\" c""#, "x,\"open", "12\" pipe,x", "\"a\"b,x"] {
         let object = format!("pk,v\na,1\n{row}\nb,2\n");
-        let read = read(csv(json!({})), object.as_bytes());
-        assert_eq!(read.counts(), (1, 1), "{row}");
-        assert!(read.errors[0].contains("line 3"), "{:?}", read.errors);
+        let parsed = read(csv(json!({})), object.as_bytes());
+        assert_eq!(parsed.counts(), (1, 1), "{row}");
+        assert!(parsed.errors[0].contains("line 3"), "{:?}", parsed.errors);
     }
     let quote_at_eof = read(csv(json!({})), b"pk,v\na,\"1\"");
     assert_eq!(quote_at_eof.counts(), (1, 0));
 }
 
-/// Undocumented: a row with the wrong number of columns ends its object.
+/// Undocumented: a row with the wrong number of columns stops the parsing of its object.
 #[test]
-fn quoted_cells_may_contain_delimiters_and_a_short_row_ends_the_object() {
+fn quoted_cells_may_contain_delimiters_and_a_short_row_stops_the_parsing() {
     let object = b"pk,v\n\"a,b\",\"say \"\"x\"\"\"\nc\nd,1\n";
-    let read = read(csv(json!({})), object);
+    let parsed = read(csv(json!({})), object);
     let quoted = json!({"pk": {"S": "a,b"}, "v": {"S": "say \"x\""}});
-    assert_eq!(read.items, [Some(quoted), None]);
+    assert_eq!(parsed.items, [Some(quoted), None]);
 }
 
 /// Spreadsheet programs write a byte-order mark, and quote the first cell if it contains a comma.
@@ -122,12 +122,12 @@ fn csv_may_be_compressed_too() {
 
 #[test]
 fn a_line_of_spaces_is_skipped() {
-    let read = read(csv(json!({})), b"pk,v\na,1\n   \nb,2\n \n");
-    assert_eq!(read.counts(), (2, 0));
+    let parsed = read(csv(json!({})), b"pk,v\na,1\n   \nb,2\n \n");
+    assert_eq!(parsed.counts(), (2, 0));
 }
 
 #[test]
-fn the_dialects_of_excel_pandas_and_the_console_give_the_same_items() {
+fn the_dialects_of_excel_pandas_and_the_aws_console_give_the_same_items() {
     let expected = [
         Some(json!({"pk": {"S": "é"}, "sk": {"N": "1"}, "v": {"S": "a,\"b\"\nc\\"}})),
         Some(json!({"pk": {"S": "007"}})),
@@ -147,14 +147,14 @@ fn the_dialects_of_excel_pandas_and_the_console_give_the_same_items() {
 }
 
 #[test]
-fn no_cell_is_dropped_silently() {
+fn a_cell_of_spaces_is_kept_and_a_duplicate_column_is_an_error() {
     assert_eq!(
         read(csv(json!({})), b"pk\n\" \"\n").items,
         [Some(json!({"pk": {"S": " "}}))]
     );
-    let twice = read(csv(json!({})), b"pk,v,v\na,1,2\n");
+    let duplicate_column = read(csv(json!({})), b"pk,v,v\na,1,2\n");
     assert_eq!(
-        twice.errors,
+        duplicate_column.errors,
         ["Two columns are named \"v\"; rename one of them"]
     );
 }

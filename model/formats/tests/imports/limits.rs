@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::source::{read, read_from};
 
 #[test]
-fn an_endless_item_is_rejected_after_the_items_before_it() {
+fn an_oversized_item_is_rejected_and_earlier_items_are_kept() {
     for (format, start, filler) in [
         (
             "DYNAMODB_JSON",
@@ -21,10 +21,15 @@ fn an_endless_item_is_rejected_after_the_items_before_it() {
         ("CSV", "pk\na\n\"", b'\n'),
     ] {
         let object = BufReader::new(start.as_bytes().chain(io::repeat(filler).take(1 << 26)));
-        let read = read_from(json!({"InputFormat": format}), object);
-        assert_eq!(read.counts(), (1, 1), "{format}");
-        assert!(read.errors[0].contains("longer than"), "{:?}", read.errors);
-        assert!(read.bytes < 33 << 20, "{format}");
+        let parsed = read_from(json!({"InputFormat": format}), object);
+        assert_eq!(parsed.counts(), (1, 1), "{format}");
+        assert!(
+            parsed.errors[0].contains("longer than"),
+            "{:?}",
+            parsed.errors
+        );
+        // Of the 64 MiB, little more than the 32 MiB limit for one value was read.
+        assert!(parsed.bytes < 33 << 20, "{format}");
     }
 }
 
@@ -36,10 +41,11 @@ fn too_many_elements_are_rejected_before_they_are_parsed() {
 }
 
 #[test]
-fn the_legal_items_with_the_longest_texts_are_read() {
+fn valid_items_with_the_longest_encodings_are_accepted() {
+    // Each item is just below the size limit of 409,600 bytes, and its text is much longer.
     let list = |element: &str, count| vec![element; count].join(", ");
     let json = |value: String| format!(r#"{{"Item": {{"v": {{{value}}}}}}}"#);
-    let tiny = format!(r#"{{"N": "0.{}1"}}"#, "0".repeat(129));
+    let longest_number = format!(r#"{{"N": "0.{}1"}}"#, "0".repeat(129));
     for (format, object) in [
         (
             "DYNAMODB_JSON",
@@ -51,7 +57,7 @@ fn the_legal_items_with_the_longest_texts_are_read() {
         ),
         (
             "DYNAMODB_JSON",
-            json(format!(r#""L": [{}]"#, list(&tiny, 136_500))),
+            json(format!(r#""L": [{}]"#, list(&longest_number, 136_500))),
         ),
         ("ION", format!("{{Item:{{v:[{}]}}}}", list("{{}}", 409_500))),
         ("CSV", format!("v\n\"{}\"", "\"\"".repeat(409_500))),

@@ -1,4 +1,4 @@
-//! DynamoDB JSON and Ion: one item after the other (IMPORT-017..021, -028..031).
+//! Import sources in DynamoDB JSON and Ion, which hold a sequence of items (IMPORT-017..021, -028..031).
 
 use serde_json::json;
 
@@ -7,13 +7,13 @@ use crate::source::{lines, read};
 #[test]
 fn each_line_is_an_item() {
     let object = lines(3);
-    let read = read(json!({}), object.as_bytes());
-    assert_eq!(read.counts(), (3, 0));
-    assert_eq!(read.items[2], Some(json!({"pk": {"S": "k2"}})));
-    assert_eq!(read.bytes, object.len() as u64);
+    let parsed = read(json!({}), object.as_bytes());
+    assert_eq!(parsed.counts(), (3, 0));
+    assert_eq!(parsed.items[2], Some(json!({"pk": {"S": "k2"}})));
+    assert_eq!(parsed.bytes, object.len() as u64);
 }
 
-/// AWS record 5.5 in `corpus/records`.
+/// Observed on AWS: record 5.5 in `corpus/records`.
 #[test]
 fn several_items_may_share_a_line() {
     let object = lines(5).replace('\n', "");
@@ -93,16 +93,16 @@ fn ion_is_read_line_by_line() {
 }
 
 #[test]
-fn json_items_may_cover_several_lines() {
+fn json_items_may_span_several_lines() {
     let item = json!({"pk": {"S": "}\"{ '//\\"}});
     let object = format!("{0:#}\r\n{0:#}\n\n{{}}", json!({"Item": item}));
-    let read = read(json!({}), object.as_bytes());
-    assert_eq!(read.items, [Some(item.clone()), Some(item), None]);
-    assert!(read.errors[0].contains("line 16 "), "{:?}", read.errors);
+    let parsed = read(json!({}), object.as_bytes());
+    assert_eq!(parsed.items, [Some(item.clone()), Some(item), None]);
+    assert!(parsed.errors[0].contains("line 16 "), "{:?}", parsed.errors);
 }
 
 #[test]
-fn ion_items_may_cover_several_lines_share_a_line_or_be_in_a_list() {
+fn ion_items_may_span_several_lines_share_a_line_or_be_in_a_list() {
     let text = "{ // it's }\r\n Item:{ /*/ \" } **/\n '}':{{ //8= }},\n s:'''a'}\r\nb\\\n''' '''\\'''',\n m:{n:\"]\"}, }\n}";
     let item = json!({"}": {"B": "//8="}, "s": {"S": "a'}\nb'"}, "m": {"M": {"n": {"S": "]"}}}});
     for object in [
@@ -110,8 +110,13 @@ fn ion_items_may_cover_several_lines_share_a_line_or_be_in_a_list() {
         format!("{text}{text} $ion_1_0"),
         format!("$ion_1_0\n[\n{text},\n{text}\n]\n"),
     ] {
-        let read = read(json!({"InputFormat": "ION"}), object.as_bytes());
-        assert_eq!(read.items, vec![Some(item.clone()); 2], "{:?}", read.errors);
+        let parsed = read(json!({"InputFormat": "ION"}), object.as_bytes());
+        assert_eq!(
+            parsed.items,
+            vec![Some(item.clone()); 2],
+            "{:?}",
+            parsed.errors
+        );
     }
 }
 
@@ -136,11 +141,11 @@ fn utf16_is_diagnosed() {
         ("CSV", "pk,v\na,1\nb,2\n".to_owned()),
     ] {
         for byte_order_mark in ["", "\u{feff}"] {
-            let units = [byte_order_mark, &text].concat();
-            let object: Vec<u8> = units.encode_utf16().flat_map(u16::to_le_bytes).collect();
-            let read = read(json!({"InputFormat": format}), &object);
-            let [error] = &*read.errors else {
-                panic!("{format}: {:?}", read.errors)
+            let content = [byte_order_mark, &text].concat();
+            let object: Vec<u8> = content.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            let parsed = read(json!({"InputFormat": format}), &object);
+            let [error] = &*parsed.errors else {
+                panic!("{format}: {:?}", parsed.errors)
             };
             assert!(error.contains("UTF-16"), "{format}: {error}");
         }

@@ -10,15 +10,16 @@ use lookback_protocol::wire::import::ImportTableDescription;
 use lookback_protocol::wire::write_item;
 use serde_json::{Value, json};
 
-/// The result of parsing an object. Each rejected item is a `None` in `items` and has a message in `errors`.
+/// The result of parsing an S3 object. Each rejected item is a `None` in `items` and has a message in `errors`.
 pub struct ParsedObject {
     pub items: Vec<Option<Value>>,
     pub errors: Vec<String>,
+    /// The number of uncompressed bytes that were read.
     pub bytes: u64,
 }
 
 impl ParsedObject {
-    /// How many items, and how many errors.
+    /// The number of accepted items, and the number of errors.
     pub fn counts(&self) -> (usize, usize) {
         let items = self.items.iter().flatten().count();
         (items, self.items.len() - items)
@@ -31,7 +32,7 @@ fn to_dynamodb_json(item: &Item) -> Value {
     serde_json::from_slice(&text).unwrap()
 }
 
-/// Parses an object. `members` override the defaults of the import description.
+/// Parses the content of an S3 object. `members` override the defaults of the import description.
 pub fn read(members: Value, object: &[u8]) -> ParsedObject {
     read_from(members, object)
 }
@@ -45,16 +46,16 @@ pub fn read_from(members: Value, object: impl BufRead + Send) -> ParsedObject {
     let import: ImportTableDescription = serde_json::from_value(import).unwrap();
     let mut items = ImportSource::of(&import).unwrap().read(object);
     let mut errors = Vec::new();
-    let read = items.by_ref().map(|item| match item {
+    let parsed = items.by_ref().map(|item| match item {
         Ok(item) => Some(to_dynamodb_json(&item)),
         Err(error) => {
             errors.extend(error.message);
             None
         }
     });
-    let read = read.collect();
+    let parsed = parsed.collect();
     ParsedObject {
-        items: read,
+        items: parsed,
         errors,
         bytes: items.bytes(),
     }
@@ -66,7 +67,7 @@ pub fn gzip(text: &str) -> Vec<u8> {
     gzip.finish().unwrap()
 }
 
-/// Lines of items with the keys `k0`, `k1` and so on.
+/// `count` lines of DynamoDB JSON, one item each, with the keys `k0`, `k1` and so on.
 pub fn lines(count: usize) -> String {
     let line = |number| format!("{{\"Item\":{{\"pk\":{{\"S\":\"k{number}\"}}}}}}\n");
     (0..count).map(line).collect()

@@ -21,8 +21,8 @@ fn incremental_export(
     let records = written_keys.iter().filter_map(|key| {
         let old = before.get(key).copied();
         let new = after.get(key).copied();
-        let is_record = old != new || (include_unchanged && new.is_some());
-        is_record.then_some((*key, ImageChange { old, new }))
+        let has_record = old != new || (include_unchanged && new.is_some());
+        has_record.then_some((*key, ImageChange { old, new }))
     });
     Changes {
         view: View::NewAndOldImages,
@@ -48,6 +48,7 @@ fn without_old_images(changes: &Changes<u8, u8>) -> Changes<u8, u8> {
     }
 }
 
+/// Each write is a key and its new value, or `None` for a deletion.
 type Writes = Vec<(u8, Option<u8>)>;
 
 fn writes() -> impl Strategy<Value = Writes> {
@@ -79,15 +80,15 @@ proptest! {
         let b = apply_writes(&a, &first);
         let c = apply_writes(&b, &second);
         let both: Writes = first.iter().chain(&second).copied().collect();
-        let to_b = incremental_export(&a, &b, &keys(&first), include_unchanged);
-        let to_c = incremental_export(&b, &c, &keys(&second), include_unchanged);
-        let whole = incremental_export(&a, &c, &keys(&both), !include_unchanged);
-        prop_assert_eq!(check_replay(&a, &[to_b.clone(), to_c.clone()], &c), []);
-        prop_assert_eq!(composed(&to_b, &to_c, &whole), []);
-        let [to_b, to_c, whole] = [to_b, to_c, whole].map(|export| without_old_images(&export));
-        prop_assert_eq!(check_replay(&a, &[to_b.clone(), to_c.clone()], &c), []);
-        prop_assert_eq!(composed(&to_b, &to_c, &whole), []);
-        prop_assert_eq!(composed_effect(&a, &to_b, &to_c, &whole), []);
+        let a_to_b = incremental_export(&a, &b, &keys(&first), include_unchanged);
+        let b_to_c = incremental_export(&b, &c, &keys(&second), include_unchanged);
+        let a_to_c = incremental_export(&a, &c, &keys(&both), !include_unchanged);
+        prop_assert_eq!(check_replay(&a, &[a_to_b.clone(), b_to_c.clone()], &c), []);
+        prop_assert_eq!(composed(&a_to_b, &b_to_c, &a_to_c), []);
+        let [a_to_b, b_to_c, a_to_c] = [a_to_b, b_to_c, a_to_c].map(|export| without_old_images(&export));
+        prop_assert_eq!(check_replay(&a, &[a_to_b.clone(), b_to_c.clone()], &c), []);
+        prop_assert_eq!(composed(&a_to_b, &b_to_c, &a_to_c), []);
+        prop_assert_eq!(composed_effect(&a, &a_to_b, &b_to_c, &a_to_c), []);
     }
 
     /// A lost or altered record is reported for exactly its key.
@@ -105,6 +106,7 @@ proptest! {
         if lost {
             changes.records.remove(&key);
         } else {
+            // No generated value is 9.
             changes.records.get_mut(&key).unwrap().new = Some(9);
         }
         for changes in [changes.clone(), without_old_images(&changes)] {

@@ -15,7 +15,7 @@ fn item(attributes: Value) -> Arc<Item> {
 }
 
 #[test]
-fn one_or_two_names_make_a_key() {
+fn key_names_parse_from_one_or_two_distinct_names() {
     let key: KeyNames = "id".parse().unwrap();
     assert_eq!(key.iter().collect::<Vec<_>>(), ["id"]);
     let key: KeyNames = "id,sort".parse().unwrap();

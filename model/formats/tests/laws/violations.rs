@@ -12,6 +12,7 @@ pub fn table(items: &[(&'static str, u8)]) -> Table<&'static str, u8> {
     items.iter().copied().collect()
 }
 
+/// An incremental export. Each record is a key, its old image and its new image.
 pub fn changes(
     view: View,
     records: &[(&'static str, Option<u8>, Option<u8>)],
@@ -41,7 +42,7 @@ fn difference(key: &'static str, mismatch: Mismatch<u8>) -> Difference<&'static 
 fn writes_missing_from_an_incremental_export_are_reported() {
     let earlier = table(&[("a", 1), ("b", 1), ("c", 1)]);
     let later = table(&[("a", 2), ("c", 1), ("d", 1)]);
-    let lost = changes(View::NewAndOldImages, &[]);
+    let empty_export = changes(View::NewAndOldImages, &[]);
     let expected = [
         difference(
             "a",
@@ -53,8 +54,8 @@ fn writes_missing_from_an_incremental_export_are_reported() {
         difference("b", Mismatch::Missing { expected: 1 }),
         difference("d", Mismatch::Unexpected { found: 1 }),
     ];
-    assert_eq!(check_replay(&earlier, &[lost], &later), expected);
-    let whole = changes(
+    assert_eq!(check_replay(&earlier, &[empty_export], &later), expected);
+    let complete_export = changes(
         View::NewImage,
         &[
             ("a", None, Some(2)),
@@ -62,7 +63,7 @@ fn writes_missing_from_an_incremental_export_are_reported() {
             ("d", None, Some(1)),
         ],
     );
-    assert_eq!(check_replay(&earlier, &[whole], &later), []);
+    assert_eq!(check_replay(&earlier, &[complete_export], &later), []);
 }
 
 #[test]
@@ -105,9 +106,9 @@ fn a_combined_export_that_contradicts_its_parts_is_reported() {
     let whole = changes(view, &[("a", Some(1), Some(2))]);
     let unexpected = difference("a", Mismatch::Unexpected { found: 2 });
     assert_eq!(composed(&first, &second, &whole), [unexpected]);
-    let new = View::NewImage;
-    let second = changes(new, &[("a", None, Some(3))]);
-    let whole = changes(new, &[("a", None, Some(2))]);
+    let new_image_only = View::NewImage;
+    let second = changes(new_image_only, &[("a", None, Some(3))]);
+    let whole = changes(new_image_only, &[("a", None, Some(2))]);
     let differs = difference(
         "a",
         Mismatch::Differs {
@@ -120,10 +121,10 @@ fn a_combined_export_that_contradicts_its_parts_is_reported() {
 
 #[test]
 fn a_missing_combined_record_is_accepted_without_old_images() {
-    let new = View::NewImage;
-    let put = changes(new, &[("a", None, Some(1))]);
-    let deleted = changes(new, &[("a", None, None)]);
-    assert_eq!(composed(&put, &deleted, &changes(new, &[])), []);
+    let new_image_only = View::NewImage;
+    let put = changes(new_image_only, &[("a", None, Some(1))]);
+    let deleted = changes(new_image_only, &[("a", None, None)]);
+    assert_eq!(composed(&put, &deleted, &changes(new_image_only, &[])), []);
 }
 
 #[test]
@@ -154,20 +155,20 @@ fn inconsistent_import_counts_are_reported() {
         names.collect()
     };
     let processed = "ProcessedItemCount, and ItemCount of the export";
-    let outcomes = "ProcessedItemCount, and ImportedItemCount with ErrorCount";
+    let imported_plus_errors = "ProcessedItemCount, and ImportedItemCount with ErrorCount";
     assert_eq!(
         reported(ImportCounts {
             processed: 3,
             ..good
         }),
-        [processed, outcomes]
+        [processed, imported_plus_errors]
     );
     assert_eq!(
         reported(ImportCounts {
             imported: 1,
             ..good
         }),
-        [outcomes]
+        [imported_plus_errors]
     );
     let failed = ImportCounts {
         imported: 1,
@@ -175,12 +176,12 @@ fn inconsistent_import_counts_are_reported() {
         ..good
     };
     assert_eq!(reported(failed), ["ErrorCount"]);
-    let items = "ItemCount of the export, and its items";
+    let item_count = "ItemCount of the export, and its items";
     assert_eq!(
         reported(ImportCounts {
             exported: 3,
             ..good
         }),
-        [items, processed]
+        [item_count, processed]
     );
 }

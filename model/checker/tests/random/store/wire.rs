@@ -1,4 +1,4 @@
-//! Serialises a scenario as a history.
+//! Serialises a scenario as a history: the JSON lines of requests and responses that the checker reads.
 //!
 //! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
@@ -40,6 +40,7 @@ fn item_json(key: Key, body: Body) -> Value {
     item
 }
 
+/// The response of GetItem. With `projected`, the item has only the attribute `v`.
 fn get_item_output(key: Key, state: State, projected: bool) -> Value {
     match state {
         Some(body) if projected => {
@@ -55,14 +56,15 @@ fn get_item_output(key: Key, state: State, projected: bool) -> Value {
     }
 }
 
-const ON_FAILURE: &str = "ReturnValuesOnConditionCheckFailure";
+const RETURN_VALUES_ON_FAILURE: &str = "ReturnValuesOnConditionCheckFailure";
 
 impl RecordedCall {
-    /// Whether its request uses legacy parameters, if the operation has them.
+    /// Whether the request uses legacy parameters instead of expressions, if the operation has both forms.
     fn uses_legacy_parameters(&self) -> bool {
         self.id.is_multiple_of(3)
     }
 
+    /// The name of the DynamoDB operation, and its input.
     fn request(&self) -> (&'static str, Value) {
         match &self.operation {
             Operation::Write {
@@ -80,7 +82,7 @@ impl RecordedCall {
                     Returns::AllNew => input["ReturnValues"] = json!("ALL_NEW"),
                 }
                 if *item_on_failure {
-                    input[ON_FAILURE] = json!("ALL_OLD");
+                    input[RETURN_VALUES_ON_FAILURE] = json!("ALL_OLD");
                 }
                 (parts::operation(item_write), input)
             }
@@ -108,7 +110,7 @@ impl RecordedCall {
                 let members = item_writes.iter().map(|item_write| {
                     let mut input = parts::with_expressions(item_write);
                     if *item_on_failure {
-                        input[ON_FAILURE] = json!("ALL_OLD");
+                        input[RETURN_VALUES_ON_FAILURE] = json!("ALL_OLD");
                     }
                     json!({parts::transaction_action_name(item_write): input})
                 });
@@ -192,6 +194,7 @@ impl RecordedCall {
                 )
             }
             Operation::EnableTtl => {
+                // Clients 5001 and 5002 enable time to live on tables 0 and 1.
                 let name = table_name((self.client - 5_001) as u8);
                 (
                     "UpdateTimeToLive",
@@ -224,6 +227,7 @@ impl RecordedCall {
         }
     }
 
+    /// The body of a successful response.
     fn output(&self) -> Value {
         match &self.operation {
             Operation::Write {
@@ -284,6 +288,7 @@ impl RecordedCall {
         }
     }
 
+    /// The history entry that records how the call ended, if there is one.
     fn return_entry(&self) -> Option<Value> {
         let mut returned = match &self.outcome {
             Outcome::Done => json!({"out": self.output()}),
@@ -293,7 +298,9 @@ impl RecordedCall {
                 json!({"error": "InternalServerError", "out": {}})
             }
             Outcome::Unanswered => json!({"uncertain": "timed out"}),
-            Outcome::Cancelled(condition_results) => self.cancelled(condition_results),
+            Outcome::Cancelled(condition_results) => {
+                self.condition_failure_response(condition_results)
+            }
         };
         returned["id"] = json!(self.id);
         returned["at_us"] = json!(self.to_us);
@@ -303,8 +310,9 @@ impl RecordedCall {
         Some(returned)
     }
 
-    /// The error response of a write or transaction whose condition failed.
-    fn cancelled(&self, condition_results: &[(State, bool)]) -> Value {
+    /// The error response of a write or transaction whose condition failed. `condition_results` has the
+    /// previous state of each item, and whether its condition held.
+    fn condition_failure_response(&self, condition_results: &[(State, bool)]) -> Value {
         let item = |item_write: &ItemWrite, state: State, item_on_failure: bool| {
             state
                 .filter(|_| item_on_failure)
@@ -347,6 +355,7 @@ impl RecordedCall {
     }
 }
 
+/// The KeySchema and the AttributeDefinitions of every table.
 fn schema() -> (Value, Value) {
     (
         json!([{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}]),
@@ -409,6 +418,7 @@ impl Artefact {
 impl Scenario {
     /// The lines of the history, as a recorder writes them.
     pub fn text(&self) -> String {
+        // Each line has a time, a sort rank among lines of the same time, and its JSON.
         let mut lines: Vec<(i64, u8, Value)> = Vec::new();
         for (table, items) in self.initial.iter().enumerate() {
             let (key_schema, definitions) = schema();

@@ -12,13 +12,15 @@ use lookback_protocol::wire::{WireValue, item_from_wire};
 use serde_json::{Map, Value};
 
 use super::tokens::Tokens;
-use super::{Digest, Kind, bytes, combine_ordered, combine_unordered, number, value};
+use super::{
+    Digest, Kind, combine_ordered, combine_unordered, hash_bytes, hash_number, hash_value,
+};
 use crate::laws::KeyNames;
 use crate::verify::KeyKinds;
 
 /// Deeper documents are left to the full parser, which knows DynamoDB's limit.
 const DEPTH_MAX: usize = 8;
-/// Longer names are left to the full parser, for the same reason.
+/// Longer attribute names are left to the full parser, which knows DynamoDB's limit.
 const NAME_BYTES_MAX: usize = 255;
 
 /// The type and size in bytes of a value that could be a key.
@@ -32,9 +34,9 @@ pub struct JsonAttribute<'t> {
     pub name: Cow<'t, str>,
     /// Its text, such as `"id":{"S":"a"}`.
     pub text: &'t str,
-    /// As [`Digest::of_attribute`].
+    /// Its digest, equal to that from [`Digest::of_attribute`].
     pub digest: Digest,
-    /// The type and size in bytes, for a number and for a string or binary that is not empty.
+    /// The type and size in bytes, if the value could be a key: a number, or a non-empty string or binary.
     pub key_shape: Option<(KeyType, usize)>,
 }
 
@@ -52,7 +54,8 @@ impl<'t> JsonItem<'t> {
 
     /// Reads the response of a Scan or Query in one pass, and passes each item to `visit`.
     ///
-    /// Returns the members other than `Items`, or `None` if the page is invalid, which may show only after some items.
+    /// Returns the members other than `Items`, or `None` if the page is invalid, which may be discovered only after
+    /// some items were visited.
     ///
     /// # Errors
     /// The first error of `visit`.
@@ -130,8 +133,8 @@ impl<'t> JsonItem<'t> {
     /// Appends the key as DynamoDB JSON.
     pub fn write_key(&self, names: &KeyNames, text: &mut String) {
         text.push('{');
-        for (number, attribute) in names.iter().filter_map(|name| self.get(name)).enumerate() {
-            if number > 0 {
+        for (index, attribute) in names.iter().filter_map(|name| self.get(name)).enumerate() {
+            if index > 0 {
                 text.push(',');
             }
             text.push_str(attribute.text);
@@ -139,7 +142,7 @@ impl<'t> JsonItem<'t> {
         text.push('}');
     }
 
-    /// As [`Digest::of`].
+    /// The item's digest, equal to that from [`Digest::of`].
     pub fn digest(&self) -> Digest {
         Digest::of_attributes(self.0.iter().map(|attribute| attribute.digest))
     }
@@ -176,7 +179,7 @@ impl<'t> Tokens<'t> {
             AttributeValue::N(number) => Some((KeyType::N, number.size_bytes())),
             _ => None,
         };
-        let digest = super::attribute(&name, &parsed);
+        let digest = super::hash_attribute(&name, &parsed);
         Some((Cow::Owned(name), digest, key_shape))
     }
 
@@ -194,7 +197,7 @@ impl<'t> Tokens<'t> {
             self.expect(b':')?;
             self.hash_value_in_place(depth)?
         };
-        Some((name, super::named(name, digest), key_shape))
+        Some((name, super::hash_with_name(name, digest), key_shape))
     }
 
     fn hash_value_in_place(&mut self, depth: usize) -> Option<(u128, KeyShape)> {
@@ -205,9 +208,12 @@ impl<'t> Tokens<'t> {
             b"S" => self.string_value()?,
             b"N" => {
                 let parsed = Number::parse(self.unescaped_string()?).ok()?;
-                (number(&parsed), Some((KeyType::N, parsed.size_bytes())))
+                (
+                    hash_number(&parsed),
+                    Some((KeyType::N, parsed.size_bytes())),
+                )
             }
-            b"BOOL" => (value(&AttributeValue::Bool(self.deserialize()?)), None),
+            b"BOOL" => (hash_value(&AttributeValue::Bool(self.deserialize()?)), None),
             b"M" if depth < DEPTH_MAX => (self.hash_map_in_place(depth + 1)?, None),
             b"L" if depth < DEPTH_MAX => (self.hash_list_in_place(depth + 1)?, None),
             _ => return None,
@@ -220,7 +226,7 @@ impl<'t> Tokens<'t> {
     fn string_value(&mut self) -> Option<(u128, KeyShape)> {
         let text = self.unescaped_string()?;
         let key_shape = (!text.is_empty()).then_some((KeyType::S, text.len()));
-        Some((bytes(Kind::String, text.as_bytes()), key_shape))
+        Some((hash_bytes(Kind::String, text.as_bytes()), key_shape))
     }
 
     fn hash_map_in_place(&mut self, depth: usize) -> Option<u128> {
@@ -236,7 +242,7 @@ impl<'t> Tokens<'t> {
     }
 
     fn hash_list_in_place(&mut self, depth: usize) -> Option<u128> {
-        let mut digest = bytes(Kind::List, &[]);
+        let mut digest = hash_bytes(Kind::List, &[]);
         self.expect(b'[')?;
         self.members(b']', |reader| {
             digest = combine_ordered(Kind::Pair, digest, reader.hash_value_in_place(depth)?.0);
@@ -252,7 +258,7 @@ mod tests {
 
     const ITEM: &str = r#"{"id":{"S":"é x"}, "n":{"N":"-1.50e3"},"a\n":{"S":"\""},"bin":{"B":"MQ=="},"set":{"NS":["1","2"]},"doc":{"M":{"k":{"L":[{"BOOL":true},{"S":""},{"M":{}},{"L":[]}]},"1":{"N":"0"}}},"null":{"NULL":true}}"#;
 
-    fn by_full_parser(text: &str) -> Option<Digest> {
+    fn digest_by_full_parser(text: &str) -> Option<Digest> {
         Some(Digest::of(
             &item_from_wire(serde_json::from_str(text).ok()?).ok()?,
         ))
@@ -260,7 +266,7 @@ mod tests {
 
     #[test]
     fn the_fast_path_agrees_with_the_full_parser_on_every_single_character_edit() {
-        assert!(by_full_parser(ITEM).is_some());
+        assert!(digest_by_full_parser(ITEM).is_some());
         for (position, old) in ITEM.char_indices() {
             for new in [
                 "",
@@ -285,7 +291,7 @@ mod tests {
                 );
                 assert_eq!(
                     JsonItem::read(&text).map(|item| item.digest()),
-                    by_full_parser(&text),
+                    digest_by_full_parser(&text),
                     "{text}"
                 );
             }
@@ -302,7 +308,7 @@ mod tests {
             );
             assert_eq!(
                 JsonItem::read(&text).map(|item| item.digest()),
-                by_full_parser(&text),
+                digest_by_full_parser(&text),
                 "{depth}"
             );
         }
@@ -318,11 +324,11 @@ mod tests {
     }
 
     #[test]
-    fn a_page_gives_its_items_and_its_other_members() {
+    fn read_page_visits_each_item_and_returns_the_other_members() {
         let page = format!(
             r#" {{"Count":2, "It\u0065ms" : [ {ITEM} , {{"a":{{"N":"1"}}}} ],"LastEvaluatedKey":{{"Items":{{"S":"]"}}}}}} "#
         );
-        let digests = [ITEM, r#"{"a":{"N":"1"}}"#].map(|item| by_full_parser(item).unwrap());
+        let digests = [ITEM, r#"{"a":{"N":"1"}}"#].map(|item| digest_by_full_parser(item).unwrap());
         let members = serde_json::json!({"Count": 2, "LastEvaluatedKey": {"Items": {"S": "]"}}});
         assert_eq!(read_page(&page), Some((digests.to_vec(), members)));
         for (length, _) in page.trim_end().char_indices() {
@@ -347,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_of_the_visitor_ends_a_page() {
+    fn read_page_stops_at_the_first_visitor_error() {
         let mut visits = 0;
         let result = JsonItem::read_page(r#"{"Items":[{},{}]}"#, |_| {
             visits += 1;

@@ -78,7 +78,7 @@ impl<'t> Tokens<'t> {
         self.accept(b"\"").then_some(text)
     }
 
-    /// Reads any value with the full parser.
+    /// Reads any value with `serde_json`.
     pub fn deserialize<T: DeserializeOwned>(&mut self) -> Option<T> {
         let rest = self.text.get(self.position..)?;
         let mut values = serde_json::Deserializer::from_str(rest).into_iter();
@@ -88,13 +88,14 @@ impl<'t> Tokens<'t> {
     }
 }
 
-fn is_special(byte: &u8) -> bool {
+fn is_quote_backslash_or_control(byte: &u8) -> bool {
     matches!(byte, b'"' | b'\\' | ..b' ')
 }
 
 /// The index of the first quote, backslash or control character. Tests eight bytes at a time.
 #[inline]
 fn unescaped_length(bytes: &[u8]) -> Option<usize> {
+    // 0x01 in every byte.
     const ONES: u64 = u64::MAX / 0xff;
     // Sets the top bit of the first byte below `limit`. A borrow in the subtraction can only set bits in later bytes.
     let below = |word: u64, limit: u64| word.wrapping_sub(ONES * limit) & !word & (ONES << 7);
@@ -107,7 +108,7 @@ fn unescaped_length(bytes: &[u8]) -> Option<usize> {
             return Some(index * 8 + match_bits.trailing_zeros() as usize / 8);
         }
     }
-    Some(words.len() * 8 + tail.iter().position(is_special)?)
+    Some(words.len() * 8 + tail.iter().position(is_quote_backslash_or_control)?)
 }
 
 #[cfg(test)]
@@ -120,7 +121,10 @@ mod tests {
             for (byte, index) in (0..=u8::MAX).flat_map(|byte| (0..19).map(move |at| (byte, at))) {
                 let mut bytes = [filler; 19];
                 bytes[index] = byte;
-                assert_eq!(unescaped_length(&bytes), bytes.iter().position(is_special));
+                assert_eq!(
+                    unescaped_length(&bytes),
+                    bytes.iter().position(is_quote_backslash_or_control)
+                );
             }
         }
     }

@@ -8,7 +8,7 @@ use crate::store::{Action, Condition, ItemWrite};
 /// An attribute that no item has.
 const MISSING_ATTRIBUTE: &str = "never-there";
 
-/// The single-item operation for a write.
+/// The name of the DynamoDB operation that performs a write on its own.
 pub(super) fn operation(item_write: &ItemWrite) -> &'static str {
     match item_write.action {
         Action::Put(_) => "PutItem",
@@ -41,9 +41,9 @@ fn base_request(item_write: &ItemWrite) -> Value {
 pub(super) fn with_expressions(item_write: &ItemWrite) -> Value {
     let mut input = base_request(item_write);
     let mut values = Map::new();
-    if let Action::Add(by) = item_write.action {
+    if let Action::Add(amount) = item_write.action {
         input["UpdateExpression"] = json!("ADD n :by");
-        values.insert(":by".to_owned(), number(by));
+        values.insert(":by".to_owned(), number(amount));
     }
     if let Some(condition) = item_write.condition {
         input["ConditionExpression"] = json!(match condition {
@@ -64,8 +64,8 @@ pub(super) fn with_expressions(item_write: &ItemWrite) -> Value {
 /// The request for a write, with legacy parameters. `form` selects one of several equivalent spellings.
 pub(super) fn with_legacy_parameters(item_write: &ItemWrite, form: u64) -> Value {
     let mut input = base_request(item_write);
-    if let Action::Add(by) = item_write.action {
-        let mut updates = json!({"n": {"Action": "ADD", "Value": number(by)}});
+    if let Action::Add(amount) = item_write.action {
+        let mut updates = json!({"n": {"Action": "ADD", "Value": number(amount)}});
         if form.is_multiple_of(2) {
             updates[MISSING_ATTRIBUTE] = json!({"Action": "DELETE"});
         }
@@ -77,8 +77,8 @@ pub(super) fn with_legacy_parameters(item_write: &ItemWrite, form: u64) -> Value
     let (name, short_form, long_form) = match condition {
         Condition::Absent => ("pk", json!({"Exists": false}), comparison("NULL", &[])),
         Condition::Present => {
-            let begins = comparison("BEGINS_WITH", &[json!({"S": "p"})]);
-            ("pk", begins, comparison("NOT_NULL", &[]))
+            let begins_with = comparison("BEGINS_WITH", &[json!({"S": "p"})]);
+            ("pk", begins_with, comparison("NOT_NULL", &[]))
         }
         Condition::HasV(v) => {
             let value = json!({"Value": number(v)});
@@ -110,6 +110,7 @@ pub(super) fn with_legacy_parameters(item_write: &ItemWrite, form: u64) -> Value
     input
 }
 
+/// The legacy KeyConditions of a Query of partition `pk`.
 pub(super) fn key_conditions(pk: u8) -> Value {
     json!({"pk": comparison("EQ", &[json!({"S": format!("p{pk}")})])})
 }
