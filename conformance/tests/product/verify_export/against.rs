@@ -206,7 +206,7 @@ fn periods_may_overlap() {
     let before = incremental_export(bucket_path, 2, BOTH_IMAGES, (0, 1), (&a, &b));
     let overlapping = incremental_export(bucket_path, 3, BOTH_IMAGES, (1, 3), (&b, &d));
     let last_period = incremental_export(bucket_path, 4, BOTH_IMAGES, (2, 4), (&c, &e));
-    // Compares with a full export at hour 4 that holds `final_items`. `(true, false)` is a pass, `(false, true)` a failure.
+    // Compares with a final full export of `final_items`. `(true, false)` is a pass, `(false, true)` a failure.
     let sound_and_damaged = |export_number, final_items: &[(u32, u32)]| {
         let last = full_export(
             bucket_path,
