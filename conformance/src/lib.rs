@@ -2,9 +2,10 @@
 //!
 //! The work is done by separate crates, which are re-exported here:
 //!
-//! - `lookback-runner` ([`corpus`], [`case`], [`target`], [`run`], [`report`] and others): runs cases and reports verdicts;
+//! - `lookback-runner` ([`corpus`], [`case`], [`target`], [`run`], [`report`] and others): runs test cases and reports
+//!   verdicts;
 //! - `lookback-server` ([`server`], [`s3`], [`serve`]): the reference server;
-//! - [`explore`]: compares two services with random programs;
+//! - [`explore`]: compares two services on random sequences of requests;
 //! - [`soak`]: checks backups, restores and exports under load and faults;
 //! - [`sql`]: the same for stores that speak PostgreSQL's protocol;
 //! - [`verify_export`]: verifies and compares exports on disk or in S3;

@@ -31,7 +31,8 @@ use emulator::Emulator;
 use lookback_reference::Throttling;
 use service::StandIn;
 
-/// Cases that restore, delete backups, and make tables of every kind; none waits a minute.
+/// Selects the test cases that restore tables, delete backups and create tables of every kind. None of them waits as
+/// long as a minute.
 const CASE_FILTERS: [&str; 3] = ["restore/*", "backup-delete/*", "table/*"];
 
 /// The command that runs the test cases of [`CASE_FILTERS`] on the service.
@@ -62,13 +63,14 @@ async fn start_until_restoring(service: &StandIn) -> Running {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_whole_run_passes_cases_and_leaves_nothing() {
+async fn a_complete_run_passes_cases_and_leaves_no_resources() {
     let service = StandIn::start(Throttling::Observed).await;
     service.speed_up();
     let output = check(&service)
         .with_json_report("whole")
         .wait_for_exit()
         .await;
+    // Failed (1) and inconclusive (3) cases are tolerated here; an error of the run itself (2) is not.
     assert!(matches!(output.status, 0 | 1 | 3), "{}", output.text);
     let verdict_counts = &output.report["figures"];
     assert!(
@@ -81,7 +83,7 @@ async fn a_whole_run_passes_cases_and_leaves_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_that_is_interrupted_anywhere_leaves_nothing() {
+async fn a_run_interrupted_at_any_point_leaves_no_resources() {
     for (requests, signal) in [(1, "INT"), (25, "TERM"), (160, "INT"), (300, "INT")] {
         let service = StandIn::start(Throttling::Observed).await;
         let mut running = check(&service).start();
@@ -117,8 +119,8 @@ async fn sweep_waits_for_restores_in_progress() {
     let running = start_until_restoring(&service).await;
     running.signal("KILL");
     running.wait_for_exit().await;
-    let left = service.leftovers().await;
-    assert!(left.iter().any(|line| line.ends_with("CREATING")));
+    let leftovers = service.leftovers().await;
+    assert!(leftovers.iter().any(|line| line.ends_with("CREATING")));
     // With a short --max-wait, the output lists the remaining resources.
     let short_sweep = sweep(&service, "3");
     let output = short_sweep.wait_for_exit().await;
@@ -155,6 +157,7 @@ async fn a_sweep_keeps_recent_and_foreign_resources() {
     let service = StandIn::start(Throttling::Off).await;
     let young = service.create_table(&table_name_with_age(60.0)).await;
     let old = service.create_table(&table_name_with_age(7_200.0)).await;
+    // The name has no run id, so Lookback did not create this table.
     let foreign = service.create_table("lb-production").await;
     service.speed_up();
     let sweep = |extra_args: &[&str]| {
@@ -172,10 +175,10 @@ async fn a_sweep_keeps_recent_and_foreign_resources() {
     assert_eq!(service.leftovers().await.len(), 3);
     let output = sweep(&["--i-accept-costs"]).wait_for_exit().await;
     output.assert_exit(0, &["kept: 1 tables, backups and buckets"]);
-    let left = service.leftovers().await.join("\n");
+    let leftovers = service.leftovers().await.join("\n");
     assert!(
-        left.contains(&young) && left.contains(&foreign) && !left.contains(&old),
-        "{left}"
+        leftovers.contains(&young) && leftovers.contains(&foreign) && !leftovers.contains(&old),
+        "{leftovers}"
     );
 }
 
@@ -211,7 +214,7 @@ async fn no_request_is_sent_before_costs_are_accepted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_region_has_to_be_named_and_credentials_found() {
+async fn a_missing_region_or_missing_credentials_are_errors() {
     let service = StandIn::start(Throttling::Off).await;
     let output = command::isolated_lookback(&["check", "--aws", "--i-accept-costs"])
         .wait_for_exit()
@@ -227,7 +230,7 @@ async fn a_region_has_to_be_named_and_credentials_found() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn any_endpoint_can_be_swept() {
+async fn sweep_cleans_up_a_custom_endpoint() {
     let service = StandIn::start(Throttling::Off).await;
     let name = service.create_table(&table_name_with_age(5.0)).await;
     let url = service.url();
@@ -239,7 +242,7 @@ async fn any_endpoint_can_be_swept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_interrupted_run_on_any_endpoint_leaves_nothing() {
+async fn an_interrupted_run_on_a_custom_endpoint_leaves_no_resources() {
     let service = StandIn::start(Throttling::Off).await;
     service.speed_up();
     let url = service.url();

@@ -29,7 +29,7 @@ fn source() -> Source {
     Source::Folder(root().join("corpus"))
 }
 
-/// The text of a page, such as `docs/results.md`.
+/// The text of a documentation file, such as `docs/results.md`.
 fn page(name: &str) -> String {
     std::fs::read_to_string(root().join(name)).unwrap()
 }
@@ -57,21 +57,20 @@ fn cases_pass_the_lints() {
     assert!(findings.is_empty(), "{}", format_findings(&findings));
 }
 
-/// In each group of requirements that is marked as complete, every testable requirement is covered or exempted.
+/// A group of requirements is complete if the corpus marks it as fully covered by test cases.
 #[test]
-fn every_observable_clause_of_the_complete_groups_has_a_case_or_a_reason() {
+fn every_testable_requirement_in_a_complete_group_is_covered_or_exempted() {
     let findings = lint::open_clauses(&corpus());
     assert!(findings.is_empty(), "{}", format_findings(&findings));
 }
 
-/// Every recorded observation of AWS is cited by a case or exempted with a reason.
 #[test]
-fn every_record_has_a_case_or_a_reason() {
+fn every_recorded_aws_observation_is_cited_by_a_case_or_exempted() {
     let findings = lint::uncited_records(&corpus());
     println!("records without a case:{}", format_findings(&findings));
     assert!(
         findings.is_empty(),
-        "records without a case and without `later`:{}",
+        "records that no case cites and that have no exemption (`later`):{}",
         format_findings(&findings)
     );
 }
@@ -81,16 +80,16 @@ fn the_embedded_corpus_matches_the_folder() {
     for folder in ["cases", "clauses", "records", "targets"] {
         let built_in = Source::BuiltIn.files(folder).unwrap();
         let checked_in = source().files(folder).unwrap();
-        let differ = built_in
+        let first_difference = built_in
             .iter()
             .zip(&checked_in)
             .find(|(left, right)| left != right);
         assert!(
-            differ.is_none() && built_in.len() == checked_in.len(),
+            first_difference.is_none() && built_in.len() == checked_in.len(),
             "{folder}: {} and {} files, the first that differs: {:?}",
             built_in.len(),
             checked_in.len(),
-            differ.map(|((name, _), _)| name)
+            first_difference.map(|((name, _), _)| name)
         );
     }
 }
@@ -145,14 +144,14 @@ fn every_check_of_the_aws_evaluation_suite_is_listed_once_with_cases_or_a_reason
                 .find(|word| word.contains('/') && !is_case(word));
             assert_eq!(unknown, None, "{path:?}: {check}");
             let previous_file = files_by_check.insert(check.to_owned(), path.clone());
-            assert_eq!(previous_file, None, "{check} stands in {path:?} too");
+            assert_eq!(previous_file, None, "{check} is listed again in {path:?}");
         }
     }
     assert!(!files_by_check.is_empty());
 }
 
-/// Reports present a clause source named MOTO as a test of the moto emulator that also ran against real AWS. Among its
-/// recovery tests, only those of exports and imports did.
+/// If a requirement cites a source named MOTO, reports describe it as a test of the moto emulator that also ran against
+/// real AWS. Of moto's recovery tests, only those of exports and imports ran there.
 #[test]
 fn only_tests_of_exports_and_imports_are_cited_from_moto() {
     for (id, clause) in corpus().clauses {
@@ -177,12 +176,12 @@ fn a_case_citing_an_aws_verified_record_has_strong_evidence() {
     );
     corpus.clauses.get_mut("WIRE-001").unwrap().strength = Strength::Ambiguous;
     assert!(corpus.strength(&corpus.cases[0]).is_weak());
-    // A `W` in its class marks a record as verified against real AWS.
+    // A `W` among the letters of `class` marks the recorded observation as verified against real AWS.
     corpus.records.get_mut("1.1").unwrap().class = "LW".to_owned();
     assert!(!corpus.strength(&corpus.cases[0]).is_weak());
 }
 
-/// The real clauses and records, with this single case.
+/// The checked-in corpus, with its test cases replaced by the one that `text` defines.
 fn corpus_with_case(text: &str) -> Corpus {
     let case = load::parse("group/name", "name.json", text).unwrap();
     Corpus {
@@ -193,7 +192,7 @@ fn corpus_with_case(text: &str) -> Corpus {
 
 #[test]
 fn lints_report_unknown_clauses_unknown_records_and_unprefixed_table_names() {
-    for (clause, record, table, findings) in [
+    for (clause, record, table, expected_count) in [
         ("WIRE-001", "1.1", "${case}-music", 0),
         ("WIRE-999", "1.1", "${case}-music", 1),
         ("WIRE-001", "0.0", "${case}-music", 1),
@@ -203,7 +202,12 @@ fn lints_report_unknown_clauses_unknown_records_and_unprefixed_table_names() {
         let case =
             json!({ "title": "t", "clauses": [clause], "records": [record], "steps": [call] });
         let found = lint::cases(&corpus_with_case(&case.to_string()));
-        assert_eq!(found.len(), findings, "{case}: {}", format_findings(&found));
+        assert_eq!(
+            found.len(),
+            expected_count,
+            "{case}: {}",
+            format_findings(&found)
+        );
     }
 }
 
@@ -211,15 +215,16 @@ fn lints_report_unknown_clauses_unknown_records_and_unprefixed_table_names() {
 fn lints_report_untyped_attribute_values() {
     let untyped_item =
         json!({ "pk": { "S": "${case}" }, "a": "x", "b": { "s": "x" }, "c": "${case}" });
-    let each = json!({ "each": { "n": [1] }, "do": [{ "items": "t", "lack": [untyped_item] }] });
+    let loop_step =
+        json!({ "each": { "n": [1] }, "do": [{ "items": "t", "lack": [untyped_item] }] });
     let case = json!({
         "title": "t",
         "clauses": ["WIRE-001"],
         "tables": { "t": { "hash": "pk:S", "items": [untyped_item] } },
-        "steps": [{ "items": "t", "are": [untyped_item] }, each],
+        "steps": [{ "items": "t", "are": [untyped_item] }, loop_step],
     });
     let found = lint::cases(&corpus_with_case(&case.to_string()));
-    // Two attributes at three places.
+    // `a` and `b` are reported in each of the three uses of the item. `c` is a variable, which may expand to a typed value.
     assert_eq!(found.len(), 6, "{}", format_findings(&found));
 }
 
@@ -260,7 +265,8 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
     ];
     for (name, section_markers, table) in tables {
         let page = page(name);
-        let current = replace_section(&page, section_markers, &table).expect("marks for the table");
+        let current =
+            replace_section(&page, section_markers, &table).expect("the page has no table markers");
         assert!(
             page == current,
             "run: cargo run --release -- table --into {name}"
@@ -279,7 +285,7 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
     for row in rows {
         let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
         let &[version, _, clause, command] = cells.as_slice() else {
-            panic!("four columns: {row}");
+            panic!("expected four columns: {row}");
         };
         let arguments: Vec<&str> = command.trim_matches('`').split(' ').collect();
         let &[
@@ -293,12 +299,12 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
             id,
         ] = arguments.as_slice()
         else {
-            panic!("another command: {row}");
+            panic!("unexpected form of command: {row}");
         };
         let known = Expectations::load(&source, target).unwrap().expect(target);
         assert!(
-            known.versions.iter().any(|known| known == version),
-            "measured was {:?}: {row}",
+            known.versions.iter().any(|measured| measured == version),
+            "the expectations cover only the versions {:?}: {row}",
             known.versions
         );
         let expected = known.expectations.get(id).map(|expected| expected.verdict);
@@ -316,8 +322,8 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
 fn the_documented_table_of_known_differences_is_up_to_date() {
     let known = KnownCauses::all(&source()).unwrap();
     let page = page("docs/results.md");
-    let current =
-        replace_section(&page, table::MARKS, &table::markdown(&known)).expect("marks for it");
+    let current = replace_section(&page, table::MARKS, &table::markdown(&known))
+        .expect("the page has no table markers");
     assert!(
         page == current,
         "run: cargo run --release -- explore --known --into docs/results.md"
@@ -325,7 +331,7 @@ fn the_documented_table_of_known_differences_is_up_to_date() {
 }
 
 /// Random testing (`lookback explore`) excuses known differences between an emulator and the model. No such entry may
-/// match too broadly, and each decided one must cite evidence.
+/// match too broadly, and each must cite evidence unless it is still classified as undecided.
 #[test]
 fn known_exploration_differences_have_specific_patterns_and_cite_evidence() {
     let corpus = corpus();
@@ -344,17 +350,14 @@ fn known_exploration_differences_have_specific_patterns_and_cite_evidence() {
                 &classification.found,
                 &classification.request,
             ];
-            let is_specific = patterns.iter().any(|it| it.is_some())
+            let is_specific = patterns.iter().any(|pattern| pattern.is_some())
                 || (!is_undecided && classification.operation.is_some());
             assert!(is_specific, "{label}: matches every difference of its kind");
             for id in &classification.cite {
                 let exists = corpus.clauses.contains_key(id)
                     || corpus.records.contains_key(id)
                     || corpus.conflicts.contains_key(id);
-                assert!(
-                    exists,
-                    "{label}: cites {id}, which is no clause and no record"
-                );
+                assert!(exists, "{label}: cites {id}, which is not in the corpus");
             }
         }
     }

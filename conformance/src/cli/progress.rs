@@ -10,11 +10,11 @@ use tokio::task::JoinHandle;
 use crate::run::{CaseRun, Options, Verdict};
 
 /// The time between two lines in a log.
-const LOG_EVERY: Duration = Duration::from_secs(10);
-/// In how many cases the target has to reject a capability before `--lacks` is suggested during the run.
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
+/// In how many cases the service must reject a capability before a hint suggests declaring it unsupported (`--lacks`).
 const REJECTIONS_MIN: usize = 5;
 
-/// The progress over the cases of a run.
+/// Shows how many test cases have finished and failed, and prints hints about capabilities that seem unsupported.
 pub struct Progress {
     bar: Bar,
     failed: usize,
@@ -39,12 +39,12 @@ impl Progress {
         self.failed += usize::from(run.verdict == Verdict::Fail);
         self.bar
             .advance(1, format!("{} fail, last {}", self.failed, run.id));
-        // An expected verdict needs no hint.
+        // A verdict that the expectations file already lists needs no hint.
         if self
             .options
             .expecting
             .as_ref()
-            .is_some_and(|expecting| (expecting.expects)(run))
+            .is_some_and(|rerun_policy| (rerun_policy.expects)(run))
         {
             return;
         }
@@ -64,10 +64,11 @@ impl Progress {
     }
 }
 
-/// A count with a message.
+/// A progress bar with a status message. If standard error is not a terminal, it logs a line at intervals instead.
 pub struct Bar {
     progress_bar: ProgressBar,
-    log: Option<JoinHandle<()>>,
+    /// The task that logs the progress while the bar is hidden.
+    log_task: Option<JoinHandle<()>>,
 }
 
 impl Bar {
@@ -86,15 +87,20 @@ impl Bar {
         {
             progress_bar.set_style(style);
         }
-        let log = progress_bar.is_hidden().then(|| {
-            tokio::spawn(log(progress_bar.clone(), LOG_EVERY, |line| {
-                eprintln!("{line}")
-            }))
+        let log_task = progress_bar.is_hidden().then(|| {
+            tokio::spawn(log_periodically(
+                progress_bar.clone(),
+                LOG_INTERVAL,
+                |line| eprintln!("{line}"),
+            ))
         });
-        if log.is_none() {
+        if log_task.is_none() {
             progress_bar.enable_steady_tick(Duration::from_secs(1));
         }
-        Self { progress_bar, log }
+        Self {
+            progress_bar,
+            log_task,
+        }
     }
 
     /// Adds to the count and replaces the message.
@@ -105,15 +111,15 @@ impl Bar {
 
     /// Removes the bar.
     pub fn finish(&self) {
-        self.log.iter().for_each(JoinHandle::abort);
+        self.log_task.iter().for_each(JoinHandle::abort);
         self.progress_bar.finish_and_clear();
     }
 }
 
 /// Writes a line at intervals, even while every case waits: CI systems kill jobs that are silent for too long.
-async fn log(bar: ProgressBar, every: Duration, write: impl Fn(String)) {
+async fn log_periodically(bar: ProgressBar, interval: Duration, write: impl Fn(String)) {
     loop {
-        tokio::time::sleep(every).await;
+        tokio::time::sleep(interval).await;
         let (done, total) = (bar.position(), bar.length().unwrap_or_default());
         let elapsed_s = bar.elapsed().as_secs();
         write(format!(
@@ -133,7 +139,7 @@ mod tests {
         let progress = Progress::new(3, &Options::new());
         progress.bar.progress_bar.inc(1);
         let (send, mut lines) = tokio::sync::mpsc::unbounded_channel();
-        tokio::spawn(log(
+        tokio::spawn(log_periodically(
             progress.bar.progress_bar.clone(),
             Duration::from_millis(1),
             move |line| drop(send.send(line)),

@@ -1,4 +1,5 @@
-//! `lookback rehearse`: runs a user's command under many seeds of faults.
+//! `lookback rehearse`: runs a user's recovery script against the embedded server many times, each time with faults
+//! generated from a different seed, and shrinks the first failure.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -12,6 +13,7 @@ use lookback_server::server::clock::ClockKind;
 
 use super::progress::Bar;
 
+/// The text after the options in the help.
 pub const EXAMPLES: &str = "\
 Each run gets an empty server through AWS_ENDPOINT_URL, with dummy keys and no AWS profiles.
 The command creates its tables, recovers them, and exits with 0 only if the data is right.
@@ -74,10 +76,10 @@ pub async fn run(args: &RehearseArgs) -> Result<u8, CommandError> {
         Duration::from_secs(args.timeout.into()),
         args.clock,
     );
-    let (mut signals, interruptible) = (listen()?, runner.clone());
+    let (mut signals, runner_to_interrupt) = (listen()?, runner.clone());
     tokio::spawn(async move {
         signals.next().await;
-        interruptible.interrupt();
+        runner_to_interrupt.interrupt();
     });
     let verdict = match &args.replay {
         Some(path) => replay(&runner, &Scenario::load(path)?).await?,
@@ -103,11 +105,11 @@ pub async fn run(args: &RehearseArgs) -> Result<u8, CommandError> {
 }
 
 async fn search(args: &RehearseArgs, runner: &Runner) -> Result<Verdict, CommandError> {
-    let last = args.from.checked_add(u64::from(args.seeds) - 1);
-    let last = last
+    let last_seed = args.from.checked_add(u64::from(args.seeds) - 1);
+    let last_seed = last_seed
         .ok_or_else(|| CommandError(format!("seeds end at {}; give a lower --from", u64::MAX)))?;
     let search = Search {
-        seeds: args.from..=last,
+        seeds: args.from..=last_seed,
         jobs: args.jobs.into(),
         shrink_runs_max: args.shrink_runs,
         without: args.without.clone(),
@@ -115,12 +117,12 @@ async fn search(args: &RehearseArgs, runner: &Runner) -> Result<Verdict, Command
     let bar = Bar::new(args.seeds.into(), "seeds", "first runs");
     let observe = |event: Event<'_>| match event {
         Event::Passed(totals) => bar.advance(1, format!("{} faults injected", totals.faults)),
-        Event::Shrinking(it) => bar.advance(
+        Event::Shrinking(scenario) => bar.advance(
             0,
             format!(
                 "shrinking seed {}: {} faults and choices left",
-                it.seed,
-                it.size()
+                scenario.seed,
+                scenario.size()
             ),
         ),
         _ => {}

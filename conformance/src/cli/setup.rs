@@ -20,7 +20,7 @@ use crate::target::model::Model;
 use crate::target::{Description, Target, one_clock, reference};
 use lookback_client::RateLimitedTarget;
 
-/// The target of a run.
+/// The service under test (the target) of a run.
 pub struct Setup {
     factory: Box<dyn Fn() -> Arc<dyn Target> + Send + Sync>,
     /// The target's name and capabilities.
@@ -36,7 +36,7 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// The target of one case.
+    /// The target on which to run one test case: a fresh model with `--in-process`, otherwise the shared connection.
     pub fn target(&self) -> Arc<dyn Target> {
         (self.factory)()
     }
@@ -74,8 +74,8 @@ impl Setup {
     }
 }
 
-/// Rejects `--target` without an address, because the results of the embedded server would be
-/// credited to it.
+/// Rejects `--target NAME` without an address: the embedded server would run instead, and its results would be
+/// reported under that name.
 ///
 /// # Errors
 /// `--target` names a service, and no option says where to run.
@@ -88,10 +88,10 @@ pub(super) fn require_address(target: Option<&str>, has_address: bool) -> Result
     }
 }
 
-/// The target that the options name.
+/// Connects to the service that the options name, or starts the reference model if they name none.
 ///
 /// # Errors
-/// It does not answer.
+/// The service does not answer.
 pub async fn target(
     args: &CheckArgs,
     missing_capabilities: impl IntoIterator<Item = Need>,
@@ -149,7 +149,7 @@ pub async fn target(
 /// Connects to real DynamoDB, or to a substitute at `--endpoint`, and prints and returns the line that names the account.
 ///
 /// # Errors
-/// There are no credentials, it does not answer, it rejects ListTables, or `--bucket` cannot be listed.
+/// There are no credentials, the service does not answer or rejects ListTables, or `--bucket` cannot be listed.
 pub async fn connect_to_aws(
     args: &AwsArgs,
     at: &At,

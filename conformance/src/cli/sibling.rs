@@ -10,7 +10,7 @@ use clap::Args;
 
 use super::CommandError;
 
-/// The program's name.
+/// The name of the executable to delegate to.
 const PROGRAM: &str = "lookback-simulate";
 
 /// Arguments that are forwarded unchanged, including `--help`.
@@ -30,8 +30,8 @@ pub struct Words {
 /// # Errors
 /// The program is missing or does not start.
 pub fn run(command: &str, arguments: &[OsString]) -> Result<u8, CommandError> {
-    let own_path = current_exe().unwrap_or_default();
-    let mut process = program(&own_path);
+    let current_exe_path = current_exe().unwrap_or_default();
+    let mut process = program(&current_exe_path);
     process.arg(command).args(arguments);
     let error = match exec(&mut process) {
         Ok(status) => return Ok(status),
@@ -49,14 +49,14 @@ pub fn run(command: &str, arguments: &[OsString]) -> Result<u8, CommandError> {
 }
 
 /// Looks for the program next to this executable, then in the enclosing checkout, then on the PATH.
-fn program(own_path: &Path) -> Command {
+fn program(current_exe_path: &Path) -> Command {
     let name = format!("{PROGRAM}{EXE_SUFFIX}");
-    let beside = own_path.with_file_name(&name);
-    if beside.is_file() {
-        return with_original_argv0(Command::new(beside));
+    let sibling_path = current_exe_path.with_file_name(&name);
+    if sibling_path.is_file() {
+        return with_original_argv0(Command::new(sibling_path));
     }
     // target/release/lookback is three levels below the checkout.
-    match own_path.ancestors().nth(3) {
+    match current_exe_path.ancestors().nth(3) {
         Some(root) if root.join("sim/command/Cargo.toml").is_file() => cargo_run(root),
         _ => with_original_argv0(Command::new(name)),
     }
@@ -66,8 +66,8 @@ fn program(own_path: &Path) -> Command {
 /// absolute path.
 #[cfg(unix)]
 fn with_original_argv0(mut process: Command) -> Command {
-    let typed = std::env::args_os().next().unwrap_or_default();
-    std::os::unix::process::CommandExt::arg0(&mut process, typed);
+    let argv0 = std::env::args_os().next().unwrap_or_default();
+    std::os::unix::process::CommandExt::arg0(&mut process, argv0);
     process
 }
 

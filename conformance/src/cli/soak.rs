@@ -33,6 +33,7 @@ use args::SoakArgs;
 use saved::SavedRun;
 use target::SoakTarget;
 
+/// The consistency guarantees that are checked unless `--contract` names others.
 const DEFAULT_CONTRACT: &str = "dynamodb";
 /// How long the clean-up waits for resources that cannot be deleted yet.
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(600);
@@ -64,7 +65,7 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
         Some(folder) => saved::load(folder)?,
         None => Vec::new(),
     };
-    let estimate = async {
+    let cost_estimate = async {
         let estimate = Default::default();
         let saved = regressions
             .iter()
@@ -81,7 +82,7 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
         }
         Ok((format!("a soak with --seed {seed}"), estimate))
     };
-    plan::confirm_cost(&args.aws, args.budget, &args.at.region, estimate).await?;
+    plan::confirm_cost(&args.aws, args.budget, &args.at.region, cost_estimate).await?;
     let mut worst_status = 0;
     for (path, run) in regressions {
         let load = LoadSettings::from_saved(&run, &path, args.choices);
@@ -107,8 +108,8 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
     Ok(worse_status(worst_status, outcome.status))
 }
 
-/// The values of `check --lacks` (unsupported features) that apply to a soak: all except case
-/// groups and case ids.
+/// Filters the values of `check --lacks` (what a service does not support) to those that `soak` accepts too. That
+/// drops the names of test cases and of their groups.
 pub fn applicable_missing_features(names: &[String]) -> Vec<String> {
     let applies =
         |name: &&String| MissingCapabilities::declare(std::slice::from_ref(*name)).is_ok();
@@ -129,6 +130,7 @@ struct LoadSettings {
     seed: u64,
     clients: u32,
     seconds: f64,
+    /// Whether network faults are injected.
     faults: bool,
     /// How the embedded model behaves where the documentation allows several behaviours.
     choices: ChoiceMode,
@@ -152,6 +154,7 @@ fn profile(name: &str, seed: u64) -> Result<Profile, CommandError> {
     };
     let text =
         lookback_command::read(Path::new(name)).map_err(|error| to_error(error.to_string()))?;
+    // 1 is the newest format version of both kinds of file.
     if let Ok(saved) = lookback_files::read::<SavedRun>(&text, 1) {
         return Ok(saved.profile);
     }
@@ -160,6 +163,7 @@ fn profile(name: &str, seed: u64) -> Result<Profile, CommandError> {
 
 /// How one run ended.
 struct RunOutcome {
+    /// The exit status.
     status: u8,
     interrupted: bool,
 }
@@ -218,6 +222,7 @@ impl LoadSettings {
         let started = Instant::now();
         let recorded = run_plan(&plan, &options, &soak_target, &mut signals).await;
         let took_s = started.elapsed().as_secs_f64();
+        // Only a run on AWS records how its clean-up ended. Others count as uninterrupted and without leftovers.
         let mut completion = Completion::without_leftovers(false);
         if let Some(run) = &soak_target.aws {
             completion = run.finish(&mut signals).await;
@@ -300,7 +305,7 @@ fn write_reports(args: &SoakArgs, report: &Report, profile: &Value) -> Result<u8
     Ok(report.conclusion().status())
 }
 
-/// Runs the plan; the first signal ends it early.
+/// Runs the plan. The first signal, or the expiry of the AWS credentials, ends it early.
 async fn run_plan(
     plan: &Plan,
     options: &Options,
@@ -312,11 +317,12 @@ async fn run_plan(
         .fault_proxy
         .as_ref()
         .map(|(target, proxy)| (target.clone(), proxy));
-    let expired = async { Some(soak_target.aws.as_ref()?.target.until_expired().await) };
+    let credentials_expired =
+        async { Some(soak_target.aws.as_ref()?.target.until_expired().await) };
     let stop = async {
         tokio::select! {
             () = until_interrupted(signals) => {}
-            Some(_) = expired => {}
+            Some(_) = credentials_expired => {}
         }
     };
     let soak_run = soak_with(
@@ -371,15 +377,16 @@ async fn clean_up(soak_target: &SoakTarget, prefix: &str, signals: &mut Signals)
         cleaned = clean(soak_target.target.as_ref(), &filter, CLEAN_UP_TIMEOUT, |_| {}) => cleaned,
         () = signals.next() => Err("stopped before everything was cleaned up".to_owned()),
     };
-    let left = match cleaned {
+    let leftovers = match cleaned {
         Ok(cleaned) => cleaned.left,
         Err(why) => vec![why],
     };
-    if left.is_empty() {
+    if leftovers.is_empty() {
         return;
     }
-    left.iter()
-        .for_each(|left| print_diagnostic(&format!("left: {left}")));
+    leftovers
+        .iter()
+        .for_each(|leftover| print_diagnostic(&format!("left: {leftover}")));
     let url = soak_target.url.as_deref().unwrap_or_default();
     eprintln!("to delete it: lookback sweep --endpoint {url} --prefix {prefix}- --older-than 0s");
 }

@@ -28,18 +28,18 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
             args.at.region
         )));
     }
-    // From the files of `--resume`: the runs whose leftovers may be deleted (`resumable`), and the name prefixes that their
-    // suspended cases still need (`held`).
-    let (mut resumable, mut held) = (BTreeSet::new(), BTreeSet::new());
+    // `check --resume` spreads a run over several invocations. The leftovers of such a run are deleted only if its state
+    // file is given, and even then not those that its suspended test cases still need.
+    let (mut resumable_runs, mut suspended_prefixes) = (BTreeSet::new(), BTreeSet::new());
     let mut locks = Vec::new();
     for path in &args.resume {
         let (lock, state) = crate::resume::invocation::read(path)?;
-        held.extend(state.suspended_prefixes());
-        resumable.extend(state.runs);
+        suspended_prefixes.extend(state.suspended_prefixes());
+        resumable_runs.extend(state.runs);
         locks.push(lock);
     }
-    let target = target(args).await?;
-    let run_target: Arc<dyn Target> = match &args.aws.bucket {
+    let target = connect(args).await?;
+    let cleanup_target: Arc<dyn Target> = match &args.aws.bucket {
         Some(location) => Arc::new(SharedBucket::new(target.clone(), location.clone())),
         None => target.clone(),
     };
@@ -47,13 +47,13 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
         prefix: args.prefix.clone(),
         older_than: args.older_than,
         now_ms: now_ms(),
-        resumable,
-        held,
+        resumable: resumable_runs,
+        held: suspended_prefixes,
     };
-    let limit = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
+    let wait_max = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
     let on_progress = |line: &str| print(&format!("{line}\n"));
     let (mut text, mut report) = if args.dry_run {
-        let (resources, report) = dry_run(run_target.as_ref(), &filter)
+        let (resources, report) = dry_run(cleanup_target.as_ref(), &filter)
             .await
             .map_err(CommandError)?;
         let lines = resources
@@ -61,14 +61,14 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
             .map(|resource| format!("would delete {resource}\n"));
         (lines.collect(), report)
     } else {
-        let report = clean(run_target.as_ref(), &filter, limit, on_progress).await;
+        let report = clean(cleanup_target.as_ref(), &filter, wait_max, on_progress).await;
         (String::new(), report.map_err(CommandError)?)
     };
-    // The leftovers of `lookback drill` are deleted separately.
+    // The leftovers of `lookback drill`, which test-restores a user's table, are deleted separately.
     let drill_sweep = Sweep {
         filter,
         is_dry_run: args.dry_run,
-        wait_max: limit,
+        wait_max,
         ..Sweep::default()
     };
     drill_sweep.run(target, &mut report, &on_progress).await?;
@@ -90,8 +90,11 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
     report
         .left
         .iter()
-        .for_each(|left| line(format!("left: {left}")));
-    report.unseen.iter().for_each(|unseen| line(unseen.clone()));
+        .for_each(|leftover| line(format!("left: {leftover}")));
+    report
+        .unseen
+        .iter()
+        .for_each(|listing_error| line(listing_error.clone()));
     report.system_backups_note().into_iter().for_each(&mut line);
     if report.young > 0 {
         line(format!(
@@ -114,7 +117,7 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
     text
 }
 
-async fn target(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandError> {
+async fn connect(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandError> {
     let url = args.at.endpoint.as_deref();
     if args.aws.aws {
         let whole_account = AwsArgs {

@@ -1,4 +1,4 @@
-//! `lookback table`: compares several targets.
+//! `lookback table`: prints Markdown tables that compare the test results of several services.
 
 use super::args::TableArgs;
 use super::{CommandError, load_corpus, print};
@@ -7,33 +7,34 @@ use crate::report::compare::{Column, MARKS, markdown, replace_section, totals};
 use crate::report::file::ReportFile;
 use crate::report::paths::{self, Row};
 
-/// Prints the Markdown tables of the reports, or of all targets that the corpus knows; or writes them into a file.
+/// Tabulates the given reports or, without any, the known results of every service in the corpus. The tables are printed,
+/// or with `--into` replace the marked sections of a file.
 ///
 /// # Errors
 /// A file is unreadable or not a report, or the output file has no table markers.
 pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     let (source, corpus) = load_corpus(args.corpus.as_deref())?;
-    let (mut columns, mut rows) = (Vec::new(), Vec::new());
+    let (mut result_columns, mut recovery_rows) = (Vec::new(), Vec::new());
     for path in &args.reports {
         let report = ReportFile::read(path)?.without_partial_failures();
-        columns.push(Column::from(&report));
-        rows.push(Row::of_report(&corpus, &report));
+        result_columns.push(Column::from(&report));
+        recovery_rows.push(Row::of_report(&corpus, &report));
     }
     if args.reports.is_empty() {
         for name in Expectations::names(&source)? {
             if let Some(expectations) = Expectations::load(&source, &name)? {
-                columns.push(Column::of_expectations(&corpus, &expectations));
-                rows.push(Row::of_expectations(&corpus, &expectations));
+                result_columns.push(Column::of_expectations(&corpus, &expectations));
+                recovery_rows.push(Row::of_expectations(&corpus, &expectations));
             }
         }
     }
     let results_table = if args.totals {
-        totals(&columns)
+        totals(&result_columns)
     } else {
-        markdown(&columns)
+        markdown(&result_columns)
     };
     // Shows, for each service and each kind of backup, export or import, whether the right data comes back.
-    let recovery_table = paths::markdown(&rows);
+    let recovery_table = paths::markdown(&recovery_rows);
     let Some(path) = &args.into else {
         print(&if args.totals {
             results_table

@@ -1,4 +1,5 @@
-//! `lookback triage`: shows unexpected verdicts by cause, and lets the user mark each group as known.
+//! `lookback triage`: groups the unexpected verdicts of a report by cause, and lets the user add each group to the file
+//! of known verdicts (the expectations).
 
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
@@ -48,6 +49,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
             target: report.target.name.clone(),
             ..Expectations::default()
         });
+    // Failure details are compared and saved only if the report is known to have all of them (`is_complete`).
     let unexpected: Vec<&CaseReport> = report
         .cases
         .iter()
@@ -72,8 +74,8 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
             "\n[{position} of {}] {title}\n{case_text}",
             position + groups.len()
         ));
-        for other in cases.iter().skip(1) {
-            print(&format!("  also      {}\n", other.id));
+        for other_case in cases.iter().skip(1) {
+            print(&format!("  also      {}\n", other_case.id));
         }
         let (pronoun, split_hint) = match cases.len() {
             1 => ("it".to_owned(), ""),

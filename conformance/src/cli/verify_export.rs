@@ -64,8 +64,8 @@ Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
 // Headings of the options that only `--help` shows.
 const S3_HEADING: &str = "S3";
-const TABLES: &str = "Tables";
-const LIMITS: &str = "Limits";
+const TABLES_HEADING: &str = "Tables";
+const LIMITS_HEADING: &str = "Limits";
 
 /// The options of `lookback verify-export`.
 #[derive(Clone, Debug, Args)]
@@ -80,25 +80,25 @@ pub struct VerifyExportArgs {
     #[arg(long = "incremental", value_name = "EXPORT")]
     pub incrementals: Vec<String>,
     /// The names of the key attributes of the table
-    #[arg(long, value_name = "HASH[,RANGE]", value_parser = key)]
+    #[arg(long, value_name = "HASH[,RANGE]", value_parser = parse_key_names)]
     pub key: Option<KeyNames>,
     /// Write the differing items as the put and delete requests that would repair the side of --against
     #[arg(long, value_name = "FILE", requires = "against")]
     repair: Option<PathBuf>,
     /// Compare only part K of N of the keys, K from 0; with --parts, read only that part of the data
-    #[arg(long, value_name = "K/N", help_heading = LIMITS)]
+    #[arg(long, value_name = "K/N", help_heading = LIMITS_HEADING)]
     shard: Option<Shard>,
     /// A folder that jobs share: each --shard stores what it has read there, and a last run without --shard compares it all
-    #[arg(long, value_name = "DIR", help_heading = LIMITS)]
+    #[arg(long, value_name = "DIR", help_heading = LIMITS_HEADING)]
     parts: Option<PathBuf>,
     /// The DynamoDB endpoint, where it is not that of AWS; also the default for S3 [default: AWS_ENDPOINT_URL]
-    #[arg(long, value_name = "URL", value_parser = super::args::url, help_heading = TABLES)]
+    #[arg(long, value_name = "URL", value_parser = super::args::url, help_heading = TABLES_HEADING)]
     endpoint: Option<String>,
     /// Read units per second on each table [default: no limit]
-    #[arg(long, value_name = "UNITS", help_heading = TABLES)]
+    #[arg(long, value_name = "UNITS", help_heading = TABLES_HEADING)]
     read_rate: Option<NonZero<u32>>,
     /// Segments of a parallel Scan
-    #[arg(long, value_name = "N", default_value = "4", value_parser = segments, help_heading = TABLES)]
+    #[arg(long, value_name = "N", default_value = "4", value_parser = segments, help_heading = TABLES_HEADING)]
     segments: NonZero<u32>,
     /// Print the report as JSON
     #[arg(long)]
@@ -116,17 +116,17 @@ pub struct VerifyExportArgs {
     #[arg(long, value_name = "NAME", help_heading = S3_HEADING)]
     pub profile_name: Option<String>,
     /// How many differences are shown
-    #[arg(long, value_name = "N", default_value = "20", help_heading = LIMITS)]
+    #[arg(long, value_name = "N", default_value = "20", help_heading = LIMITS_HEADING)]
     pub differences: usize,
     /// How many findings are shown
-    #[arg(long, value_name = "N", default_value = "20", help_heading = LIMITS)]
+    #[arg(long, value_name = "N", default_value = "20", help_heading = LIMITS_HEADING)]
     pub findings: usize,
     /// Threads that read [default: as many as there are cores]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = LIMITS)]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = LIMITS_HEADING)]
     pub threads: Option<u16>,
     /// Where temporary files go: 32 bytes for each record, 64 with --against, beyond the first million or two [default:
     /// where the system has them]
-    #[arg(long, value_name = "DIR", help_heading = LIMITS)]
+    #[arg(long, value_name = "DIR", help_heading = LIMITS_HEADING)]
     pub temp_dir: Option<PathBuf>,
 }
 
@@ -154,7 +154,7 @@ pub(super) fn segments(text: &str) -> Result<NonZero<u32>, &'static str> {
         .ok_or("give a number from 1 to 64")
 }
 
-fn key(text: &str) -> Result<KeyNames, String> {
+fn parse_key_names(text: &str) -> Result<KeyNames, String> {
     text.parse()
 }
 
@@ -164,7 +164,8 @@ fn key(text: &str) -> Result<KeyNames, String> {
 /// # Errors
 /// There is no export, or it cannot be read.
 pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
-    // Otherwise this job would be taken for the last run, and judge whatever parts the folder has.
+    // `--shard 0/1` equals the default, so this job would be mistaken for the final run, which compares whatever results
+    // the other shards have saved in the `--parts` folder.
     if args.parts.is_some() && args.shard == Some(Shard::default()) {
         return Err(CommandError(
             "--parts needs at least two shards; for a single job, leave out both options"
@@ -192,7 +193,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         key: args.key.clone(),
         differences_max: args.differences,
         findings_max: args.findings,
-        threads: threads(args.threads),
+        threads: thread_count(args.threads),
         temp_dir: args.temp_dir.clone(),
         s3: S3 {
             endpoint: s3_endpoint,
@@ -200,8 +201,8 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
             region: args.region.clone(),
         },
     };
-    let tables = tables(args, table_endpoint.as_deref()).await?;
-    let bar = bar(&tables);
+    let tables = open_tables(args, table_endpoint.as_deref()).await?;
+    let bar = progress_bar(&tables);
     let extras = Extras {
         credentials: provider,
         tables,
@@ -236,7 +237,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
 }
 
 /// Opens the tables that the arguments name. A custom endpoint gets dummy keys if there are no credentials.
-async fn tables(
+async fn open_tables(
     args: &VerifyExportArgs,
     endpoint: Option<&str>,
 ) -> Result<Vec<TableScan>, CommandError> {
@@ -266,7 +267,7 @@ async fn tables(
     Ok(tables)
 }
 
-fn threads(requested: Option<u16>) -> NonZero<usize> {
+fn thread_count(requested: Option<u16>) -> NonZero<usize> {
     let cores = available_parallelism().unwrap_or(NonZero::<usize>::MIN);
     requested
         .and_then(|requested| NonZero::new(usize::from(requested)))
@@ -286,7 +287,7 @@ async fn s3_credentials(
 }
 
 /// A progress bar of bytes read or a count of scanned items, hidden unless stderr is a terminal.
-fn bar(tables: &[TableScan]) -> ProgressBar {
+fn progress_bar(tables: &[TableScan]) -> ProgressBar {
     let target = if std::io::stderr().is_terminal() {
         ProgressDrawTarget::stderr()
     } else {
@@ -303,7 +304,7 @@ fn bar(tables: &[TableScan]) -> ProgressBar {
         .iter()
         .map(|table| Arc::clone(&table.items_read))
         .collect();
-    let items = move |_: &ProgressState, out: &mut dyn std::fmt::Write| {
+    let write_item_count = move |_: &ProgressState, out: &mut dyn std::fmt::Write| {
         let _ = write!(
             out,
             "{}",
@@ -314,7 +315,7 @@ fn bar(tables: &[TableScan]) -> ProgressBar {
         );
     };
     if let Ok(style) = style {
-        bar.set_style(style.with_key("items", items));
+        bar.set_style(style.with_key("items", write_item_count));
     }
     bar.enable_steady_tick(Duration::from_millis(200));
     bar

@@ -52,6 +52,7 @@ pub fn mutants() -> Vec<Mutant> {
         }),
         mutant("backup-ids-without-a-time", "BACKUP-CREATE-005")
             .does("A backup's id does not contain its creation time.")
+            // An id starts with the creation time in milliseconds, padded to 14 digits, so with `01`.
             .renames("/backup/01", "/backup/99"),
         mutant("duplicate-backup-name-rejected", "BACKUP-CREATE-006")
             .does("A second backup with the same name is rejected.")
@@ -189,6 +190,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on_error("BackupNotFoundException")
             .handles(|model, call| {
                 let arn = call.backup();
+                // The fourth field of an ARN is the region.
                 model.forward_in_region(arn.split(':').nth(3).unwrap_or_default(), &call)
             }),
         mutant("every-backup-has-an-expiry", "BACKUP-DESCRIBE-012")
@@ -219,12 +221,13 @@ fn has_backup_in_progress(model: &mut Model, call: &Call) -> bool {
     backups.any(|backup| backup["BackupStatus"] == "CREATING")
 }
 
-/// The current table with the name of a backup's source.
+/// The current description of the table that has the name of the backup's source table, or null.
 fn live_source_table(model: &mut Model, backup: &Value) -> Value {
     model.table(backup["SourceTableDetails"]["TableName"].clone())
 }
 
-/// Replaces a source detail by its current value, if a table of that name exists.
+/// In a DescribeBackup response, replaces a member of `SourceTableDetails` by the source table's current value, if a
+/// table of that name exists.
 fn use_current_value(model: &mut Model, body: &mut Value, member: &str) {
     let live_table = live_source_table(model, &body["BackupDescription"]);
     if let Some(reported) = live_table.get(member) {

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for what a backup holds. Requirements: BACKUP-CREATE,
+//! Mutants (deliberately faulty models) for the contents of a backup. Requirements: BACKUP-CREATE,
 //! CONSISTENCY, and the parts of RESTORED-SETTINGS that concern items.
 //!
 //! A mutant cannot reach into the model's backups. Instead it edits the live table, takes the backup and reverts the edit,
@@ -25,7 +25,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let current_items = model.items(name);
                 model.remember(name, current_items);
                 backup_with_edited_items(model, &call, |items| {
-                    items.retain("", |it| !before.contains(it))
+                    items.retain("", |item| !before.contains(item))
                 })
             }),
         mutant("backup-truncated-to-one-megabyte", "BACKUP-CREATE-008")
@@ -61,7 +61,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("backup-includes-next-two-minutes", "CONSISTENCY-002")
             .does("A backup includes the writes of the following two minutes.")
             .handles(|model, call| {
-                let reply = restore_substitute(model, &call);
+                let reply = forward_with_substitute_backup(model, &call);
                 let now_s = model.now_s();
                 if call.is("CreateBackup") && reply.is_ok() {
                     let arn = reply.body.text("/BackupDetails/BackupArn");
@@ -71,9 +71,9 @@ pub fn mutants() -> Vec<Mutant> {
                     for (name, until_s) in model.memory.clone() {
                         if let Some(arn) = name.strip_prefix("until ")
                             && until_s.as_f64() > Some(now_s)
-                            && let Some(fresh) = fresh_backup(model, arn)
+                            && let Some(substitute_arn) = fresh_backup(model, arn)
                         {
-                            model.remember(arn, fresh);
+                            model.remember(arn, substitute_arn);
                         }
                     }
                 }
@@ -86,14 +86,14 @@ pub fn mutants() -> Vec<Mutant> {
         .does("A backup captures the table when it is first seen AVAILABLE.")
         .handles(|model, call| {
             let arn = call.backup();
-            let reply = restore_substitute(model, &call);
+            let reply = forward_with_substitute_backup(model, &call);
             let status = "/BackupDescription/BackupDetails/BackupStatus";
             if call.is("DescribeBackup")
                 && reply.body.text(status) == "AVAILABLE"
                 && !model.memory.contains_key(arn)
-                && let Some(fresh) = fresh_backup(model, arn)
+                && let Some(substitute_arn) = fresh_backup(model, arn)
             {
-                model.remember(arn, fresh);
+                model.remember(arn, substitute_arn);
             }
             reply
         }),
@@ -107,10 +107,10 @@ pub fn mutants() -> Vec<Mutant> {
                     }
                     return model.forward(&call);
                 }
-                let earlier = model.memory.clone();
+                let previous_versions = model.memory.clone();
                 backup_with_edited_items(model, &call, |items| {
                     for item in items.children_mut("") {
-                        let before = earlier.get(&item["pk"].to_string());
+                        let before = previous_versions.get(&item["pk"].to_string());
                         let mut members = before.and_then(Value::as_object).into_iter().flatten();
                         if let Some((name, value)) = members.rfind(|(name, _)| *name != "pk") {
                             item[name] = value.clone();
@@ -133,7 +133,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("later-backups-repeat-the-first", "CONSISTENCY-013")
             .does("Every restore takes the table's first backup.")
             .handles(|model, call| {
-                let reply = restore_substitute(model, &call);
+                let reply = forward_with_substitute_backup(model, &call);
                 if call.is("CreateBackup") && reply.is_ok() {
                     let arn = reply.body["BackupDetails"]["BackupArn"].clone();
                     let first = model.remember_first(call.table(), arn.clone());
@@ -166,7 +166,7 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Edits the table, takes a backup and reverts the edit.
+/// Edits the table's items (`edit` gets them as a JSON array), forwards the CreateBackup call and reverts the edit.
 pub fn backup_with_edited_items(
     model: &mut Model,
     call: &Call,
@@ -197,7 +197,7 @@ fn replace_items(model: &mut Model, table: &str, before: &[Value], after: &[Valu
 
 /// The attributes of an item that a KeySchema names.
 pub fn key_of(item: &Value, schema: &[Value]) -> Value {
-    let names = schema.iter().map(|it| it.text("/AttributeName"));
+    let names = schema.iter().map(|key| key.text("/AttributeName"));
     names.map(|name| (name, item[name].clone())).collect()
 }
 
@@ -222,7 +222,10 @@ fn keys_written(call: &Call) -> Vec<String> {
     let mut keys = Vec::new();
     call.body.clone().for_each_object(|object| {
         for member in ["Item", "Key"] {
-            if let Some(key) = object.get(member).and_then(|it| it.get("pk")) {
+            if let Some(key) = object
+                .get(member)
+                .and_then(|attributes| attributes.get("pk"))
+            {
                 keys.push(key.to_string());
             }
         }
@@ -238,23 +241,25 @@ pub fn source_table_arn(backup: &str) -> &str {
 
 /// Takes a new backup of a backup's source table, if that still exists, and returns its ARN.
 pub fn fresh_backup(model: &mut Model, arn: &str) -> Option<String> {
-    let fresh = json!({ "TableName": source_table_arn(arn), "BackupName": "fresh" });
-    let fresh = model.call("CreateBackup", fresh).body;
+    let request = json!({ "TableName": source_table_arn(arn), "BackupName": "fresh" });
+    let response = model.call("CreateBackup", request).body;
+    // Lets the backup become AVAILABLE.
     model.advance(0.2);
-    let arn = fresh.text("/BackupDetails/BackupArn").to_owned();
+    let arn = response.text("/BackupDetails/BackupArn").to_owned();
     Some(arn).filter(|arn| !arn.is_empty())
 }
 
 /// Restores from a new backup of the source table, if that still exists.
 pub fn restore_current_state(model: &mut Model, call: Call) -> Reply {
     match fresh_backup(model, call.backup()) {
-        Some(fresh) => restore_from(model, &call, &fresh),
+        Some(fresh_arn) => restore_from(model, &call, &fresh_arn),
         None => model.forward(&call),
     }
 }
 
-/// Restores from the substitute stored for the requested backup, if any. Other calls are forwarded.
-fn restore_substitute(model: &mut Model, call: &Call) -> Reply {
+/// Forwards a call. If it restores a backup under whose ARN the mutant has remembered another backup's ARN, that other
+/// backup is restored instead.
+fn forward_with_substitute_backup(model: &mut Model, call: &Call) -> Reply {
     match model.recall(call.backup()).as_str() {
         Some(substitute_arn) if call.is(RESTORE) => restore_from(model, call, substitute_arn),
         _ => model.forward(call),

@@ -1,5 +1,5 @@
 //! Mutation tests for recovered data. Each defect (wrong items, wrong reads, lost writes) is injected into each
-//! recovery mechanism: a kind of restore, export or import. The cases with generated data must catch it.
+//! recovery mechanism: a kind of restore, export or import. The test cases that use generated datasets must catch it.
 
 mod defects;
 mod drill;
@@ -49,12 +49,12 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
                           defect: Defect| {
         trials.push(exploration::trial(&name, mechanism, source_origin, defect));
         trials.push(trial(format!("data-{name}-on-{mechanism}"), move || {
-            let run = run(
+            let run = run_case(
                 cases,
                 &case_id,
                 DamagedModel::new(mechanism, source_origin, defect),
             );
-            // A difference in the source table, `${t}`, would say nothing about the recovery.
+            // Cases call their source table `${t}`. A difference in that table would say nothing about the recovered copy.
             let failure = run
                 .failure
                 .as_ref()
@@ -70,6 +70,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
         let is_import = mechanism.starts_with("import");
         for (name, dataset_kind, defect) in defects::all() {
             let applies = match defect {
+                // CSV cannot represent binary values or nested documents.
                 Defect::Items(_) => {
                     mechanism != "import-csv" || !["bytes", "documents"].contains(&dataset_kind)
                 }
@@ -87,14 +88,14 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
             }
         }
         if !is_import && !mechanism.ends_with("-ion") {
-            let loss = Defect::Items(|items, _| drop(items.pop()));
+            let loses_last_item = Defect::Items(|items, _| drop(items.pop()));
             for (source_origin, case_id) in SOURCE_ORIGINS {
                 add_trials(
                     format!("loss-after-{source_origin}"),
                     case_id.to_owned(),
                     mechanism,
                     Some(source_origin),
-                    loss,
+                    loses_last_item,
                 );
             }
             if !mechanism.starts_with("incremental") {
@@ -113,7 +114,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
         trial(
             format!("data-other-spelling-passes-on-{mechanism}"),
             move || {
-                let run = run(
+                let run = run_case(
                     cases,
                     &format!("{id_prefix}-numbers"),
                     DamagedModel::new(mechanism, None, defects::EQUIVALENT_ENCODING),
@@ -125,7 +126,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
     trials
 }
 
-fn run(cases: &[Case], id: &str, target: DamagedModel) -> CaseRun {
+fn run_case(cases: &[Case], id: &str, target: DamagedModel) -> CaseRun {
     let case = cases.iter().find(|case| case.id == id).expect(id);
     judge::run_on(Arc::new(target), case)
 }

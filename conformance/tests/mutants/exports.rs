@@ -74,6 +74,7 @@ pub fn mutants() -> Vec<Mutant> {
             .edits_request(|body| {
                 let end = "/IncrementalExportSpecification/ExportToTime";
                 if let Some(to_s) = body.number(end) {
+                    // A window that is one second too short becomes valid.
                     body.put(end, to_s + 1.0);
                 }
             }),

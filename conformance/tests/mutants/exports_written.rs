@@ -102,6 +102,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("last-data-file-missing", "EXPORT-FULL-010")
             .does("A data file is listed in the manifest but does not exist.")
             .edits_export_files(|objects| {
+                // An empty gzip file has 20 bytes, so this finds the last data file that has items.
                 let last = objects
                     .iter()
                     .rfind(|(key, object)| key.ends_with(".gz") && object.bytes.len() > 20);

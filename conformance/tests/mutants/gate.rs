@@ -1,4 +1,4 @@
-//! `check --profile quick` must catch the classic mistakes even on an emulator whose clock cannot be moved.
+//! `check --profile quick` must catch the most common mistakes of emulators, even if their clock cannot be advanced.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -31,14 +31,14 @@ fn classic_mutants(
         let mutant = mutants.iter().find(|mutant| mutant.name == *name);
         match &mutant.expect(name).layer {
             Layer::Model(behaviour) => (*name, *group, Arc::clone(behaviour)),
-            _ => panic!("{name} is no mutant of the model"),
+            _ => panic!("{name} is not a `Layer::Model` mutant"),
         }
     })
 }
 
 /// One test for each mistake, and one that the unmodified model passes.
 pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
-    let unmodified = trial("the-quick-gate-passes-the-unmodified-model", || {
+    let unmodified_trial = trial("the-quick-gate-passes-the-unmodified-model", || {
         let mut runs = judge::run_quick_profile(&unmodified(), &corpus.cases);
         runs.retain(|run| matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate));
         assert!(runs.is_empty(), "{runs:?}");
@@ -54,7 +54,7 @@ pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
             assert!(failed.iter().any(|id| id.starts_with(group)), "{failed:?}");
         })
     });
-    mutant_trials.chain([unmodified]).collect()
+    mutant_trials.chain([unmodified_trial]).collect()
 }
 
 /// The same check end to end: runs the binary against servers with a real clock. The unmodified model's results are
@@ -87,11 +87,11 @@ pub fn run_in_real_time(mutants: &[Mutant]) {
         let output = command.output().unwrap();
         runtime.block_on(running.shutdown());
         let text = String::from_utf8(output.stdout).unwrap();
-        let result = text
+        let summary = text
             .split_once("\ntarget ")
             .map_or(text.as_str(), |(_, end)| end);
         println!(
-            "status {:?} after {:.0?}: target {result}",
+            "status {:?} after {:.0?}: target {summary}",
             output.status.code(),
             started.elapsed()
         );

@@ -122,7 +122,9 @@ pub fn mutants() -> Vec<Mutant> {
             .with_members("IndexName")
             .edits_response(|_, _, body| {
                 let mut items = body.list("/Items");
-                items.sort_by_key(|it| [it.text("/r1/S"), it.text("/pk/S")].map(str::to_owned));
+                items.sort_by_key(|item| {
+                    [item.text("/r1/S"), item.text("/pk/S")].map(str::to_owned)
+                });
                 body.put("/Items", items);
             }),
         mutant("index-scans-filter-by-the-whole-item", "ITEM-042")
@@ -155,7 +157,7 @@ fn keep_partition_condition(body: &mut Value) {
     body.put("/KeyConditionExpression", partition);
 }
 
-/// Updates the `Count` of a page.
+/// Sets the `Count` of a Scan or Query response to the number of its items.
 fn update_count(page: &mut Value) {
     page.put("/Count", page.list("/Items").len());
 }

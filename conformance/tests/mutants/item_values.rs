@@ -4,7 +4,7 @@
 use crate::content::round_to_doubles;
 use crate::prelude::*;
 
-const SETS: [&str; 3] = ["SS", "NS", "BS"];
+const SET_TYPES: [&str; 3] = ["SS", "NS", "BS"];
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
@@ -35,11 +35,12 @@ pub fn mutants() -> Vec<Mutant> {
             .does("PutItem keeps attributes of the item that it replaces.")
             .on("PutItem")
             .handles(|model, call| {
-                let after = call.body["Item"].clone();
+                let new_item = call.body["Item"].clone();
                 let mut items = model.items(call.table()).into_iter();
-                let has_same_key = |it: &Value| it["pk"] == after["pk"] && it["sk"] == after["sk"];
+                let has_same_key =
+                    |item: &Value| item["pk"] == new_item["pk"] && item["sk"] == new_item["sk"];
                 let mut merged = items.find(has_same_key).unwrap_or(json!({}));
-                for (name, value) in after.as_object().into_iter().flatten() {
+                for (name, value) in new_item.as_object().into_iter().flatten() {
                     merged[name] = value.clone();
                 }
                 model.forward(&call.with("Item", merged))
@@ -55,7 +56,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A Key may hold non-key attributes.")
             .handles(|model, call| {
                 let schema = model.table(call.table()).list("/KeySchema");
-                let is_key = |name: &str| schema.iter().any(|it| it["AttributeName"] == *name);
+                let is_key = |name: &str| schema.iter().any(|key| key["AttributeName"] == *name);
                 model.forward(&call.edited(|body| {
                     if let Some(Value::Object(key)) = body.get_mut("Key") {
                         key.retain(|name, _| schema.is_empty() || is_key(name));
@@ -98,13 +99,15 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Empty sets are accepted and dropped.")
             .edits_put_items(|item| {
                 let is_empty = |value: &Value, kind| value.get(kind) == Some(&json!([]));
-                item.retain("", |value| !SETS.iter().any(|kind| is_empty(value, kind)));
+                item.retain("", |value| {
+                    !SET_TYPES.iter().any(|kind| is_empty(value, kind))
+                });
             }),
         mutant("duplicate-set-members-accepted", "ITEM-008")
             .does("Duplicate set members are dropped instead of rejected.")
             .edits_put_items(|item| {
                 item.for_each_object(|object| {
-                    for kind in SETS {
+                    for kind in SET_TYPES {
                         if let Some(Value::Array(set)) = object.get_mut(kind) {
                             set.dedup();
                         }
@@ -127,6 +130,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let edited = call.edited(|body| {
                     for key in ["/Item/pk/N", "/Key/pk/N"] {
                         if let Some(spelling) = body.pointer(key).and_then(Value::as_str) {
+                            // Each distinct spelling is mapped to a number of its own.
                             let serial = json!(model.memory.len().to_string());
                             let number = model.remember_first(spelling, serial);
                             body.put(key, number);

@@ -75,7 +75,7 @@ pub fn mutants() -> Vec<Mutant> {
                 call.body
                     .list("/RequestItems")
                     .iter()
-                    .all(|it| it.list("").len() <= 25)
+                    .all(|writes| writes.list("").len() <= 25)
             })
             .edits_request(|body| truncate_writes(body, 1)),
         mutant("writes-without-change-are-rejected", "ITEM-025")

@@ -1,24 +1,25 @@
-//! JSON helpers for mutation tests. Edits at a JSON pointer that does not resolve have no effect.
+//! JSON helpers for mutation tests. Edits at a JSON pointer that does not resolve have no effect. The empty pointer
+//! `""` refers to the whole value.
 
 use serde_json::Value;
 
 /// Reads and changes parts of a request or an answer.
 pub trait Json {
-    /// The string at a pointer; empty if there is none.
+    /// The string at a JSON pointer; empty if there is none.
     fn text(&self, pointer: &str) -> &str;
     /// The number at a pointer.
     fn number(&self, pointer: &str) -> Option<f64>;
-    /// Copies of the values in the array or object at a pointer.
+    /// Copies of the values in the array or object at a JSON pointer (`""` for `self`).
     fn list(&self, pointer: &str) -> Vec<Value>;
-    /// The values in the array or object at a pointer.
+    /// The values in the array or object at a JSON pointer (`""` for `self`).
     fn children_mut(&mut self, pointer: &str) -> Vec<&mut Value>;
-    /// Sets a member of an object.
+    /// Sets the object member at a JSON pointer, if its parent object exists.
     fn put(&mut self, pointer: &str, value: impl Into<Value>);
     /// Sets a member unless it already has a value.
     fn put_if_missing(&mut self, pointer: &str, value: impl Into<Value>);
     /// Removes a member.
     fn remove_at(&mut self, pointer: &str);
-    /// Filters the array or object at a pointer.
+    /// Filters the array or object at a JSON pointer (`""` for `self`).
     fn retain(&mut self, pointer: &str, keep: impl FnMut(&Value) -> bool);
     /// Changes every object, the innermost first.
     fn for_each_object(&mut self, change: impl FnMut(&mut Value));

@@ -1,4 +1,4 @@
-//! Runs cases on a mutant: the reference model with one deliberate defect.
+//! Runs test cases on a mutant: the reference model with one deliberate defect.
 
 use std::sync::Arc;
 
@@ -55,6 +55,7 @@ pub fn run_quick_profile(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseRun> 
         profile: Profile::Quick,
         ..CheckArgs::default()
     };
+    // `false`: the clock cannot be advanced.
     let fits_profile = |case: &&Case| quick.has_time_for(case, false);
     let cases: Vec<&Case> = cases.iter().filter(fits_profile).collect();
     let options = Options {
@@ -82,6 +83,7 @@ pub fn failures(runs: &[CaseRun]) -> Vec<String> {
     failed.map(|run| run.id.clone()).collect()
 }
 
+/// Runs the cases, `jobs` at a time. `target` is called to get the service for each case.
 fn run_cases(
     target: impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],

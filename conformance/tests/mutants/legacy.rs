@@ -21,7 +21,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("attribute-updates-without-action-do-nothing", "ITEM-015")
             .does("An AttributeUpdates without Action changes nothing.")
             .edits_request(|body| {
-                body.retain("/AttributeUpdates", |it| it.get("Action").is_some())
+                body.retain("/AttributeUpdates", |update| update.get("Action").is_some())
             }),
         mutant("attribute-updates-delete-whole-sets", "ITEM-015")
             .does("The DELETE action of AttributeUpdates ignores Value and removes the attribute.")
@@ -43,7 +43,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("KeyConditions on the sort key are ignored.")
             .when(|_, call| call.body.list("/KeyConditions").len() > 1)
             .edits_request(|body| {
-                body.retain("/KeyConditions", |it| it["ComparisonOperator"] == "EQ")
+                body.retain("/KeyConditions", |condition| {
+                    condition["ComparisonOperator"] == "EQ"
+                })
             }),
         mutant("query-filters-are-ignored", "ITEM-020")
             .does("QueryFilter is ignored.")

@@ -48,12 +48,15 @@ pub fn mutants() -> Vec<Mutant> {
         .on("DeleteBackup")
         .edits_response(|model, _, body| {
             let name = &body["BackupDescription"]["BackupDetails"]["BackupName"];
-            let all = model
+            let backups = model
                 .call("ListBackups", json!({}))
                 .body
                 .list("/BackupSummaries");
-            for other in all.iter().filter(|it| it["BackupName"] == *name) {
-                model.call("DeleteBackup", json!({ "BackupArn": other["BackupArn"] }));
+            for backup in backups
+                .iter()
+                .filter(|backup| backup["BackupName"] == *name)
+            {
+                model.call("DeleteBackup", json!({ "BackupArn": backup["BackupArn"] }));
             }
         }),
         mutant("finished-backups-are-active", "LIFECYCLE-001")
@@ -76,7 +79,9 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("backup-is-creating-during-restore", "LIFECYCLE-005")
             .does("A backup reports CREATING while it is being restored.")
             .on("DescribeBackup")
-            .when(|model, call| model.has_running_restore(|it, _| it["BackupArn"] == call.backup()))
+            .when(|model, call| {
+                model.has_running_restore(|request, _| request["BackupArn"] == call.backup())
+            })
             .sets("/BackupDescription/BackupDetails/BackupStatus", "CREATING"),
         mutant("table-status-is-restoring", "LIFECYCLE-006")
             .does("A table that is being restored reports RESTORING instead of CREATING.")
@@ -106,7 +111,7 @@ pub fn mutants() -> Vec<Mutant> {
                 model.append_remembered("created", Value::Null);
                 if model.recall("created").list("").len() == 20 {
                     model.advance(1.0);
-                    delete(model, &body["BackupDetails"]["BackupArn"]);
+                    delete_backup(model, &body["BackupDetails"]["BackupArn"]);
                 }
             }),
         mutant("delete-backup-rate-limit-too-low", "RATE-002")
@@ -136,7 +141,7 @@ pub fn mutants() -> Vec<Mutant> {
                 model.append_remembered("arns", body["BackupDetails"]["BackupArn"].clone());
                 let mut arns = model.recall("arns").list("");
                 if arns.len() > 100 {
-                    delete(model, &arns.remove(0));
+                    delete_backup(model, &arns.remove(0));
                     model.remember("arns", arns);
                 }
             }),
@@ -147,7 +152,7 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Describes the backup of a call as DELETED.
+/// Answers with the description of the requested backup and the status DELETED, without deleting the backup.
 pub fn describe_as_deleted(model: &mut Model, call: &Call) -> Reply {
     let mut reply = model.call("DescribeBackup", call.body.clone());
     let status = "/BackupDescription/BackupDetails/BackupStatus";
@@ -155,11 +160,12 @@ pub fn describe_as_deleted(model: &mut Model, call: &Call) -> Reply {
     reply
 }
 
-fn delete(model: &mut Model, arn: &Value) {
+fn delete_backup(model: &mut Model, arn: &Value) {
     model.call("DeleteBackup", json!({ "BackupArn": arn }));
 }
 
-/// Rejects calls beyond `calls_max` per second. It avoids a throttling error, which never fails a case.
+/// Rejects calls beyond `calls_max` per second. The error is LimitExceededException, because a throttling error would
+/// never fail a test case.
 fn limit_per_second(model: &mut Model, call: &Call, calls_max: usize) -> Reply {
     let now_s = model.now_s();
     let mut times = model.recall("times").list("");

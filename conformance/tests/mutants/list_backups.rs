@@ -35,9 +35,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The TableName filter omits backups of deleted tables that had the same name.")
             .on("ListBackups")
             .edits_response(|model, call, body| {
-                let live = model.table(call.table());
+                let live_table = model.table(call.table());
                 body.retain("/BackupSummaries", |backup| {
-                    live.is_null() || backup["TableId"] == live["TableId"]
+                    live_table.is_null() || backup["TableId"] == live_table["TableId"]
                 });
             }),
         mutant("unknown-tables-are-rejected", "LIST-BACKUPS-006")
@@ -118,7 +118,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup is not listed until it is AVAILABLE.")
             .on("ListBackups")
             .edits_response(|_, _, body| {
-                body.retain("/BackupSummaries", |it| it["BackupStatus"] == "AVAILABLE");
+                body.retain("/BackupSummaries", |backup| {
+                    backup["BackupStatus"] == "AVAILABLE"
+                });
             }),
         mutant("the-limit-is-ignored", "LIST-BACKUPS-012")
             .does("ListBackups ignores Limit.")
@@ -164,8 +166,8 @@ pub fn mutants() -> Vec<Mutant> {
                 let cursor = call.text("ExclusiveStartBackupArn");
                 let mut parts: Vec<&str> = cursor.split(':').collect();
                 let region = model.caller().region.clone();
-                if let Some(part) = parts.get_mut(3) {
-                    *part = &region;
+                if let Some(cursor_region) = parts.get_mut(3) {
+                    *cursor_region = &region;
                 }
                 model.forward(&call.with("ExclusiveStartBackupArn", parts.join(":")))
             }),

@@ -88,15 +88,15 @@ impl Call {
         !self.body[member].is_null()
     }
 
-    /// The table and the key that a call on an item names.
+    /// A request body with only this call's `TableName` and `Key`, as GetItem takes it.
     pub fn key(&self) -> Value {
         json!({ "TableName": self.table(), "Key": self.body["Key"] })
     }
 
-    /// Whether this switches point-in-time recovery on (or off).
+    /// Whether this is an UpdateContinuousBackups call that sets `PointInTimeRecoveryEnabled` to `enabled`.
     pub fn switches_recovery(&self, enabled: bool) -> bool {
-        let switch = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
-        self.is("UpdateContinuousBackups") && self.body.pointer(switch) == Some(&json!(enabled))
+        let pointer = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
+        self.is("UpdateContinuousBackups") && self.body.pointer(pointer) == Some(&json!(enabled))
     }
 
     /// The call with an edited body. A body that is not a JSON object is left unchanged.
@@ -132,7 +132,7 @@ impl Call {
     }
 }
 
-/// A response.
+/// A response on its way from the model to the test harness.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reply {
     /// HTTP status.
@@ -233,7 +233,7 @@ impl Model {
         }
     }
 
-    /// Advances the clock so that pending work finishes, then forwards the call.
+    /// Advances the clock by `seconds` so that pending work finishes, then forwards the call.
     pub fn forward_after(&mut self, seconds: f64, call: &Call) -> Reply {
         self.advance(seconds);
         self.forward(call)
@@ -319,7 +319,7 @@ impl Model {
     }
 
     /// The `PointInTimeRecoveryDescription` of a table, or null.
-    pub fn recovery(&mut self, table: impl Into<Value>) -> Value {
+    pub fn recovery_description(&mut self, table: impl Into<Value>) -> Value {
         let response_member = "ContinuousBackupsDescription";
         self.describe_resource(
             "DescribeContinuousBackups",
@@ -330,6 +330,7 @@ impl Model {
             .take()
     }
 
+    /// Calls `operation` with `name` as the request member `member`. Returns `response_member`, or null on an error.
     fn describe_resource(
         &mut self,
         operation: &str,
@@ -376,7 +377,8 @@ impl Model {
         restore.map(|(table, _)| table.clone())
     }
 
-    /// Whether a restore is in progress whose request and target match the predicate.
+    /// Whether a restore is in progress that matches the predicate. The predicate gets the restore's request body and the
+    /// description of its target table.
     pub fn has_running_restore(&mut self, predicate: impl Fn(&Value, &Value) -> bool) -> bool {
         self.restores.clone().iter().any(|(name, request)| {
             let target = self.table(name.as_str());
@@ -384,17 +386,17 @@ impl Model {
         })
     }
 
-    /// Whether the table of a call is being restored.
+    /// Whether the call's `TableName` is the target of a restore in progress.
     pub fn is_restoring(&mut self, call: &Call) -> bool {
         self.table(call.table())["RestoreSummary"]["RestoreInProgress"] == true
     }
 
-    /// Switches point-in-time recovery of a table on or off.
+    /// Enables (`true`) or disables (`false`) point-in-time recovery of a table.
     pub fn switch_recovery(&mut self, table: &str, enabled: bool) -> Reply {
-        let switch = json!({ "PointInTimeRecoveryEnabled": enabled });
+        let specification = json!({ "PointInTimeRecoveryEnabled": enabled });
         self.call(
             "UpdateContinuousBackups",
-            json!({ "TableName": table, "PointInTimeRecoverySpecification": switch }),
+            json!({ "TableName": table, "PointInTimeRecoverySpecification": specification }),
         )
     }
 }

@@ -24,12 +24,12 @@ use crate::model::{Behaviour, Call, Model, RESTORE, Reply, split_list};
 /// The reference model with one named defect.
 #[derive(Clone)]
 pub struct Mutant {
-    /// Its name, which is also that of its test.
+    /// The mutant's name, which is also the name of its test.
     pub name: &'static str,
     /// The id of the requirement (clause) that it violates. A case that cites this clause must
     /// fail.
     pub clause: &'static str,
-    /// What it does, in one sentence.
+    /// A one-sentence description of the defect.
     pub does: &'static str,
     /// The layer that has the defect.
     pub layer: Layer,
@@ -88,17 +88,17 @@ impl MutantBuilder {
         self.when(move |_, call| call.is(operations))
     }
 
-    /// Only requests with all of these members.
+    /// Only requests whose JSON body has all of these space-separated members.
     pub fn with_members(self, members: &'static str) -> Self {
         self.when(move |_, call| split_list(members).all(|member| call.has(member)))
     }
 
-    /// Only requests with none of these members.
+    /// Only requests whose JSON body has none of these space-separated members.
     pub fn without_members(self, members: &'static str) -> Self {
         self.when(move |_, call| !split_list(members).any(|member| call.has(member)))
     }
 
-    /// Only while the table that a member names has this status.
+    /// Only while the table named by the request member `member` has this status.
     pub fn while_table(self, member: &'static str, status: &'static str) -> Self {
         self.when(move |model, call| model.table(call.text(member))["TableStatus"] == status)
     }
@@ -127,18 +127,18 @@ impl MutantBuilder {
 
 /// Defects in reading the request.
 impl MutantBuilder {
-    /// These members are ignored.
+    /// Removes these space-separated members from the request before the model sees it.
     pub fn ignores(self, members: &'static str) -> Mutant {
         self.handles(move |model, call| model.forward(&call.without(members)))
     }
 
-    /// Gives a missing member this default.
+    /// Sets a request member to this value if it is missing.
     pub fn defaults(self, member: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
         self.edits_request(move |body| body.put_if_missing(&format!("/{member}"), value.clone()))
     }
 
-    /// Treats one value of a member as another.
+    /// If a request member has the value `original`, the model sees `replacement` instead.
     pub fn treats_as(
         self,
         member: &'static str,
@@ -169,7 +169,8 @@ impl MutantBuilder {
             .handles(move |model, call| backup_with_edited_items(model, &call, &change))
     }
 
-    /// Runs an action when a restored table is first seen ACTIVE. It gets the table's name and the restore request.
+    /// Runs an action when a restored table is first seen ACTIVE. The action gets the table's name and the restore
+    /// request.
     pub fn once_restored(self, action: impl Fn(&mut Model, &str, &Value) + ThreadSafe) -> Mutant {
         self.handles(move |model, call| {
             let reply = model.forward(&call);
@@ -198,19 +199,19 @@ impl MutantBuilder {
 
 /// Defects in the response.
 impl MutantBuilder {
-    /// Sets the member at a JSON pointer.
+    /// Sets the response member at a JSON pointer.
     pub fn sets(self, pointer: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
         self.edits_response(move |_, _, body| body.put(pointer, value.clone()))
     }
 
-    /// Sets the member at a JSON pointer if it is missing.
+    /// Sets the response member at a JSON pointer if it is missing.
     pub fn sets_if_missing(self, pointer: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
         self.edits_response(move |_, _, body| body.put_if_missing(pointer, value.clone()))
     }
 
-    /// Removes the members at these space-separated JSON pointers.
+    /// Removes the response members at these space-separated JSON pointers.
     pub fn hides(self, pointers: &'static str) -> Mutant {
         self.edits_response(move |_, _, body| {
             split_list(pointers).for_each(|pointer| body.remove_at(pointer))
@@ -235,7 +236,7 @@ impl MutantBuilder {
         })
     }
 
-    /// Overwrites every member of this name.
+    /// Overwrites every response member of this name, at any depth.
     pub fn sets_each(self, member: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
         self.edits_response_objects(move |object| {
@@ -264,7 +265,7 @@ impl MutantBuilder {
         })
     }
 
-    /// Succeeds with this body.
+    /// Answers with a success that has this body, instead of forwarding the call.
     pub fn returns(self, body: Value) -> Mutant {
         self.handles(move |_, _| Reply::ok(body.clone()))
     }
@@ -283,7 +284,7 @@ impl MutantBuilder {
         self.handles(move |_, _| Reply::error(error, message))
     }
 
-    /// An error is reported as another one.
+    /// Reports the error `original` with the code `reported`, and keeps its message.
     pub fn remaps_error(self, original: &'static str, reported: &'static str) -> Mutant {
         self.edits_errors(move |error| {
             if error.is_error(original) {
@@ -303,7 +304,7 @@ impl MutantBuilder {
         })
     }
 
-    /// Replaces an error by the last successful response for the same value of this member.
+    /// Replaces an error by the last successful response to a request with the same value of this member.
     pub fn replays_last_success(self, member: &'static str) -> Mutant {
         self.handles(move |model, call| {
             let reply = model.forward(&call);

@@ -6,10 +6,10 @@ use crate::prelude::*;
 
 /// The JSON pointer to the description of point-in-time recovery.
 pub const RECOVERY: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
-/// The pointer to the start of the recovery window.
+/// The JSON pointer to the start of the recovery window.
 pub const EARLIEST: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime";
-/// The pointer to the end of the recovery window.
+/// The JSON pointer to the end of the recovery window.
 pub const LATEST: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
 
@@ -140,7 +140,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on(RESTORE_TO_TIME)
             .when(|_, call| call.body["UseLatestRestorableTime"] == true)
             .when(|model, call| {
-                let recovery = model.recovery(call.text("SourceTableName"));
+                let recovery = model.recovery_description(call.text("SourceTableName"));
                 let start_s = recovery.number("/EarliestRestorableDateTime");
                 start_s.is_some_and(|start_s| model.now_s() - start_s < 300.0)
             })
@@ -181,8 +181,8 @@ pub fn mutants() -> Vec<Mutant> {
             .does("While a restore runs its source cannot be restored again.")
             .on(RESTORE_TO_TIME)
             .when(|model, call| {
-                model.has_running_restore(|it, _| {
-                    it["SourceTableName"] == call.text("SourceTableName")
+                model.has_running_restore(|request, _| {
+                    request["SourceTableName"] == call.text("SourceTableName")
                 })
             })
             .rejects("LimitExceededException"),
@@ -208,14 +208,14 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Always reports the first value that this member had for the table.
+/// Replaces the response member at `pointer` by the first value that was reported there for the call's table.
 pub fn freeze_value(model: &mut Model, call: &Call, body: &mut Value, pointer: &str) {
     if let Some(reported) = body.pointer(pointer).cloned() {
         body.put(pointer, model.remember_first(call.table(), reported));
     }
 }
 
-/// The same restore, to the latest time.
+/// The restore request, changed to ask for the latest restorable time.
 pub fn with_latest_time(call: &Call) -> Call {
     call.without("RestoreDateTime")
         .with("UseLatestRestorableTime", true)

@@ -35,7 +35,7 @@ pub fn mutants() -> Vec<Mutant> {
                 if !deleted.is_empty() {
                     let mut items = reply.body.list("/Items");
                     for item in deleted {
-                        if items.iter().all(|it| it["pk"] != item["pk"]) {
+                        if items.iter().all(|restored| restored["pk"] != item["pk"]) {
                             items.push(item);
                         }
                     }
@@ -94,7 +94,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The source table rejects writes while a restore runs.")
             .on("PutItem")
             .when(|model, call| {
-                model.has_running_restore(|it, _| it["SourceTableName"] == call.table())
+                model.has_running_restore(|request, _| request["SourceTableName"] == call.table())
             })
             .rejects("ResourceInUseException"),
         mutant("pitr-restore-omits-items-expired-since", "PITR-RESTORE-022")
@@ -113,7 +113,7 @@ pub fn mutants() -> Vec<Mutant> {
         )
         .does("A restored table reports its source's EarliestRestorableDateTime.")
         .edits_response(|model, call, body| {
-            let source = model.recovery(restore_source_name(model, call));
+            let source = model.recovery_description(restore_source_name(model, call));
             let start = &source["EarliestRestorableDateTime"];
             if start.is_number() && body.pointer(EARLIEST).is_some() {
                 body.put(EARLIEST, start.clone());
@@ -154,7 +154,7 @@ fn first_version_key(table: &str, item: &Value) -> String {
     format!("{table} {}", item["pk"])
 }
 
-/// Replaces the items of a page, or only its count if it has no `Items`.
+/// Replaces the items of a Scan response, or only its count if it has no `Items`.
 fn set_items(page: &mut Value, items: Vec<Value>) {
     page.put("/Count", items.len());
     if page.get("Items").is_some() {

@@ -3,9 +3,13 @@
 use crate::prelude::*;
 use crate::recovery::{EARLIEST, LATEST, RECOVERY, freeze_value};
 
+/// The operation that reads the settings of point-in-time recovery.
 const DESCRIBE: &str = "DescribeContinuousBackups";
+/// The operation that changes the settings of point-in-time recovery.
 const UPDATE: &str = "UpdateContinuousBackups";
+/// The JSON pointer to the recovery period in a request.
 const REQUESTED_PERIOD: &str = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
+/// The JSON pointer to the recovery period in a response.
 const REPORTED_PERIOD: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
 const DAY_S: f64 = 86_400.0;
@@ -140,9 +144,9 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("window-bounds-are-strings", "PITR-CFG-024")
             .does("The bounds of the window are reported as strings instead of numbers.")
             .edits_response(|_, _, body| {
-                for end in [EARLIEST, LATEST] {
-                    if let Some(end_s) = body.number(end) {
-                        body.put(end, end_s.to_string());
+                for bound in [EARLIEST, LATEST] {
+                    if let Some(bound_s) = body.number(bound) {
+                        body.put(bound, bound_s.to_string());
                     }
                 }
             }),
@@ -156,9 +160,9 @@ fn describe_recovery(model: &mut Model, call: &Call) -> Reply {
     model.call(DESCRIBE, json!({ "TableName": call.table() }))
 }
 
-/// Whether recovery of a call's table is on.
+/// Whether point-in-time recovery is enabled for the call's table.
 fn is_recovery_enabled(model: &mut Model, call: &Call) -> bool {
-    model.recovery(call.table())["PointInTimeRecoveryStatus"] == "ENABLED"
+    model.recovery_description(call.table())["PointInTimeRecoveryStatus"] == "ENABLED"
 }
 
 fn report_as_disabled(mut reply: Reply) -> Reply {
@@ -198,7 +202,9 @@ fn with_full_retention(
     if call.is(RESTORE_TO_TIME) {
         let source = call.text("SourceTableName");
         let days = model.recall(source).as_f64();
-        let start = model.recovery(source).number("/EarliestRestorableDateTime");
+        let start = model
+            .recovery_description(source)
+            .number("/EarliestRestorableDateTime");
         let requested_s = call.body.number("/RestoreDateTime");
         if let (Some(days), Some(start), Some(requested_s)) = (days, start, requested_s)
             && requested_s < window_start_s(model.now_s(), start, days)

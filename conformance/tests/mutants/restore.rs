@@ -56,7 +56,9 @@ pub fn mutants() -> Vec<Mutant> {
             .on(RESTORE)
             .when(|model, call| {
                 let source = source_table_arn(call.backup());
-                model.has_running_restore(|it, _| source_table_arn(it.text("/BackupArn")) == source)
+                model.has_running_restore(|request, _| {
+                    source_table_arn(request.text("/BackupArn")) == source
+                })
             })
             .rejects("BackupInUseException"),
         mutant("unknown-backup-reports-table-not-found", "RESTORE-016")
@@ -163,7 +165,7 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Waits for the existing target table, deletes it, and restores under its name.
+/// Advances the clock until the existing target table is ACTIVE, deletes it, and restores under its name.
 fn restore_over_existing_table(model: &mut Model, call: Call) -> Reply {
     model.advance(2.0);
     let target = json!({ "TableName": call.text("TargetTableName") });

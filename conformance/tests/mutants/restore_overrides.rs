@@ -79,7 +79,7 @@ pub fn mutants() -> Vec<Mutant> {
                 !backup.is_null()
                     && index_names(&mut call.body.clone())
                         .iter()
-                        .any(|it| !backup_indexes.contains(it))
+                        .any(|name| !backup_indexes.contains(name))
             })
             .rejects("ValidationException"),
         mutant("renamed-indexes-keep-their-name", "RESTORE-021")
@@ -92,7 +92,7 @@ pub fn mutants() -> Vec<Mutant> {
                     for index in body.children_mut("/GlobalSecondaryIndexOverride") {
                         let original_index = backup_indexes
                             .iter()
-                            .find(|it| it["KeySchema"] == index["KeySchema"]);
+                            .find(|backup_index| backup_index["KeySchema"] == index["KeySchema"]);
                         if let Some(original_index) = original_index {
                             index.put("/IndexName", original_index["IndexName"].clone());
                         }
@@ -143,6 +143,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("table-capacity-override-applies-to-indexes", "RESTORE-026")
             .does("The table's ProvisionedThroughputOverride is also applied to its indexes.")
             .edits_response(|model, call, body| {
+                // A call has at most one of these two members.
                 let names = [call.table(), call.text("TargetTableName")];
                 let restore = model.restore_request(&names.concat());
                 if let Some(capacity) = restore.get("ProvisionedThroughputOverride") {

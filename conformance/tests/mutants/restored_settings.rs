@@ -152,7 +152,7 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// A feature of the source table, as recorded in the restored backup.
+/// A member of `SourceTableFeatureDetails` of the backup that the request `restore` names.
 fn backup_feature(model: &mut Model, restore: &Value, feature: &str) -> Value {
     model.backup(restore["BackupArn"].clone())["SourceTableFeatureDetails"][feature].take()
 }
@@ -175,7 +175,8 @@ fn delete_items(model: &mut Model, table: &str, should_delete: impl Fn(&Value) -
     }
 }
 
-/// Describes a restored table with a setting that its source had at the time of the restore.
+/// Makes DescribeTable report, for a restored table, the value of `member` that the source table had when the restore was
+/// requested, instead of the value in the backup.
 fn report_source_setting(model: &mut Model, call: &Call, body: &mut Value, member: &str) {
     if call.is(RESTORE) {
         let mut value = live_source_table(model, &call.body)[member].take();

@@ -27,9 +27,9 @@ Exit status: 0 no violation was found, 1 a violation, 2 the run could not be mad
 pub(super) const DEFAULT_MAX_WAIT_S: &str = "120";
 
 // Headings of options that only `--help` shows.
-const STORE: &str = "With --sql";
-const LOAD: &str = "Load";
-const MODEL: &str = "Reference model, where no endpoint is given";
+const SQL_HEADING: &str = "With --sql";
+const LOAD_HEADING: &str = "Load";
+const MODEL_HEADING: &str = "Reference model, where no endpoint is given";
 
 /// The options of `lookback soak`.
 #[derive(Clone, Debug, Args)]
@@ -48,13 +48,13 @@ pub struct SoakArgs {
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["endpoint", "clock_url", "choices", "profile", "regressions", "faults"])]
     pub sql: Option<String>,
     /// An empty database of that store, or several [default: a server that the run starts]
-    #[arg(long, value_name = "URL", requires = "sql", help_heading = STORE)]
+    #[arg(long, value_name = "URL", requires = "sql", help_heading = SQL_HEADING)]
     pub url: Vec<String>,
     /// Print every command of the profile, test that the shell can read it and that its programs are installed; run nothing
-    #[arg(long, requires = "sql", help_heading = STORE)]
+    #[arg(long, requires = "sql", help_heading = SQL_HEADING)]
     pub dry_run: bool,
     /// How long the load lasts, in seconds of the service's clock: a movable clock takes a fraction of that
-    #[arg(long, value_name = "S", default_value = "120", default_value_if("sql", IsPresent, "15"), value_parser = positive)]
+    #[arg(long, value_name = "S", default_value = "120", default_value_if("sql", IsPresent, "15"), value_parser = parse_seconds)]
     pub seconds: f64,
     /// The seed of load, backups, restores and faults [default: the time]
     #[arg(long, value_name = "N")]
@@ -71,7 +71,7 @@ pub struct SoakArgs {
     pub contract: Option<String>,
     /// What the service does not offer, so that the run does not use it: a feature such as pitr, exports or ion, or an
     /// operation (docs/soak.md); may be repeated
-    #[arg(long, value_name = "NAME", value_delimiter = ',', conflicts_with = "sql", help_heading = LOAD)]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', conflicts_with = "sql", help_heading = LOAD_HEADING)]
     pub lacks: Vec<String>,
     /// Write the history while it is recorded (docs/histories.md)
     #[arg(long, value_name = "FILE")]
@@ -86,15 +86,15 @@ pub struct SoakArgs {
     #[arg(long, value_name = "DIR")]
     pub regressions: Option<PathBuf>,
     /// Concurrent clients, each with one call at a time
-    #[arg(long, value_name = "N", default_value = "16", default_value_if("sql", IsPresent, "8"), value_parser = clap::value_parser!(u32).range(1..=1000), help_heading = LOAD)]
+    #[arg(long, value_name = "N", default_value = "16", default_value_if("sql", IsPresent, "8"), value_parser = clap::value_parser!(u32).range(1..=1000), help_heading = LOAD_HEADING)]
     pub clients: u32,
     /// The mix of operations: drawn (random weights from the seed, some of them zero), steady (some of everything), or a JSON
     /// file
-    #[arg(long, value_name = "NAME|FILE", default_value = "drawn", help_heading = LOAD)]
+    #[arg(long, value_name = "NAME|FILE", default_value = "drawn", help_heading = LOAD_HEADING)]
     pub profile: String,
     /// How long unfinished backups, restores and exports may take after the load, in seconds; on a movable clock they have
     /// hours, and with --aws the default is 1800
-    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "1800"), value_parser = positive, help_heading = LOAD)]
+    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "1800"), value_parser = parse_seconds, help_heading = LOAD_HEADING)]
     pub max_wait: f64,
     /// The step limit of the search for a valid order of an item's operations; raise it if a search was given up
     #[arg(long, value_name = "N", default_value_t = lookback_checker::Options::default().steps_max, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Checker")]
@@ -105,12 +105,12 @@ pub struct SoakArgs {
         value_enum,
         default_value = "exact",
         conflicts_with = "endpoint",
-        help_heading = MODEL
+        help_heading = MODEL_HEADING
     )]
     pub choices: ChoiceMode,
 }
 
-fn positive(text: &str) -> Result<f64, String> {
+fn parse_seconds(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(number) if number.is_finite() && (0.1..=1e7).contains(&number) => Ok(number),
         _ => Err("give seconds, 0.1 or more".to_owned()),

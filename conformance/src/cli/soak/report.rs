@@ -12,10 +12,10 @@ use crate::cli::history::verdict;
 use crate::soak::Report;
 
 /// How many violations are reported in full.
-const VIOLATIONS_MAX: usize = 3;
+const DETAILED_VIOLATIONS_MAX: usize = 3;
 
 /// How many backups, restores and exports with wrong items are listed.
-const WRONG_ITEMS_MAX: usize = 10;
+const WRONG_ITEM_LINES_MAX: usize = 10;
 
 /// The verdict of the run in the form that `history check` prints.
 fn checked_history(report: &Report) -> CheckedHistory {
@@ -83,10 +83,10 @@ pub fn text(report: &Report) -> String {
         line("hint", &hint);
     }
     let wrong_items = report.wrong_items();
-    for wrong in wrong_items.iter().take(WRONG_ITEMS_MAX) {
+    for wrong in wrong_items.iter().take(WRONG_ITEM_LINES_MAX) {
         line("items", &wrong.to_string());
     }
-    if let more @ 1.. = wrong_items.len().saturating_sub(WRONG_ITEMS_MAX) {
+    if let more @ 1.. = wrong_items.len().saturating_sub(WRONG_ITEM_LINES_MAX) {
         line("items", &format!("and in {more} more (--json has all)"));
     }
     // Violations found outside the history, such as a failed restore or inconsistent export files.
@@ -106,8 +106,8 @@ pub fn text(report: &Report) -> String {
     let mut verdict_text = verdict::text(
         &checked_history(report),
         &report.conclusion(),
-        VIOLATIONS_MAX,
-        false,
+        DETAILED_VIOLATIONS_MAX,
+        false, // Diagrams are not limited to ASCII.
     );
     let _ = writeln!(verdict_text, "{:<9} {}", "again", report.command);
     text + &verdict_text

@@ -27,9 +27,9 @@ pub struct SavedRun {
     pub choices: Option<ChoiceMode>,
     /// The tables and the mix of operations.
     pub profile: Profile,
-    /// The target that it was found on.
+    /// The name of the service on which the violation was found.
     pub target: String,
-    /// The contract that was broken.
+    /// The name of the consistency guarantees (contract) that were violated.
     pub contract: String,
     /// The summary of the violation.
     pub found: String,
@@ -42,20 +42,24 @@ pub struct SavedRun {
 pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
     let to_error =
         |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
-    let listed = match fs::read_dir(folder) {
+    let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(to_error(folder, error.to_string())),
-        Ok(listed) => listed,
+        Ok(entries) => entries,
     };
-    let mut paths: Vec<PathBuf> = listed
+    let mut paths: Vec<PathBuf> = entries
         .filter_map(|entry| Some(entry.ok()?.path()))
-        .filter(|path| path.extension().is_some_and(|end| end == "json"))
+        .filter(|path| {
+            path.extension()
+                .is_some_and(|extension| extension == "json")
+        })
         .collect();
     paths.sort();
     let mut saved = Vec::new();
     for path in paths {
         let text =
             lookback_command::read(&path).map_err(|error| to_error(&path, error.to_string()))?;
+        // 1 is the newest format version.
         let run =
             lookback_files::read(&text, 1).map_err(|error| to_error(&path, error.to_string()))?;
         saved.push((path, run));
@@ -66,7 +70,7 @@ pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
 /// Saves a run as `SEED-RULE.json` and returns the path.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written.
 pub fn save(folder: &Path, run: &SavedRun, violation: &Violation) -> Result<PathBuf, CommandError> {
     let name = format!("{}-{}.json", run.seed, violation.rule.name());
     let path = folder.join(name);
@@ -80,7 +84,7 @@ pub fn save(folder: &Path, run: &SavedRun, violation: &Violation) -> Result<Path
 mod tests {
     use super::*;
 
-    fn saved() -> SavedRun {
+    fn example_run() -> SavedRun {
         SavedRun {
             seed: 7,
             clients: 4,
@@ -98,11 +102,11 @@ mod tests {
     fn a_saved_run_loads_unchanged() {
         let folder = std::env::temp_dir().join(format!("lookback-saved-{}", std::process::id()));
         assert_eq!(load(&folder).unwrap(), []);
-        let text = serde_json::to_string(&saved()).unwrap();
+        let text = serde_json::to_string(&example_run()).unwrap();
         lookback_command::write(&folder.join("7-item-order.json"), &text).unwrap();
         lookback_command::write(&folder.join("notes.txt"), "no run").unwrap();
         let found = load(&folder).unwrap();
-        assert_eq!(found, [(folder.join("7-item-order.json"), saved())]);
+        assert_eq!(found, [(folder.join("7-item-order.json"), example_run())]);
         lookback_command::write(&folder.join("8.json"), "{}").unwrap();
         let error = load(&folder).unwrap_err().to_string();
         assert!(

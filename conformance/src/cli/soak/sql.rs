@@ -17,7 +17,8 @@ use crate::sql::dry::dry_run;
 use crate::sql::store::without_password;
 use crate::sql::{Plan, Profile, soak};
 
-/// Runs the command and returns its exit status.
+/// Runs the command and returns its exit status. `profile_name` selects the backup and restore commands: a built-in set
+/// or a TOML file.
 ///
 /// # Errors
 /// The profile is invalid, or the run cannot start.
@@ -46,7 +47,7 @@ pub async fn run(args: &SoakArgs, profile_name: &str) -> Result<u8, CommandError
             target: Some(profile.about.clone()),
             seed: Some(seed),
             contract: Some(contract.name.clone()),
-            command: Some(command(args, profile_name, seed)),
+            command: Some(repeat_command(args, profile_name, seed)),
         },
         profile,
         contract,
@@ -54,20 +55,20 @@ pub async fn run(args: &SoakArgs, profile_name: &str) -> Result<u8, CommandError
         file: args.history.clone(),
     };
     let mut signals = listen()?;
-    let (interrupt, interrupted) = tokio::sync::oneshot::channel();
-    let listener = tokio::spawn(async move {
+    let (stop_sender, stop_receiver) = tokio::sync::oneshot::channel();
+    let signal_task = tokio::spawn(async move {
         until_interrupted(&mut signals).await;
-        let _ = interrupt.send(());
+        let _ = stop_sender.send(());
         signals.next().await;
-        // Exit without unwinding, which would delete the temporary folder that the run's guard needs to stop the database
-        // servers.
+        // A second signal exits without running destructors. They would delete the temporary folder, which the run's guard
+        // still needs in order to stop the database servers.
         std::process::exit(lookback_command::INTERRUPTED.into());
     });
     let status = run_plan(args, profile_name, &plan, async {
-        interrupted.await.unwrap_or_default()
+        stop_receiver.await.unwrap_or_default()
     })
     .await;
-    listener.abort();
+    signal_task.abort();
     status
 }
 
@@ -84,7 +85,7 @@ async fn run_plan(
     let took_s = started.elapsed().as_secs_f64();
     let mut report = Report::judge(recorded, &plan.contract, args.search_steps);
     report.about = describe_run(plan, &report.stats);
-    report.command = command(args, profile_name, plan.seed);
+    report.command = repeat_command(args, profile_name, plan.seed);
     report.took_s = took_s;
     write_reports(args, &report, &json!(profile_name))
 }
@@ -106,7 +107,7 @@ fn describe_run(plan: &Plan, stats: &Stats) -> String {
 }
 
 /// The command line that repeats the run, without passwords.
-fn command(args: &SoakArgs, profile_name: &str, seed: u64) -> String {
+fn repeat_command(args: &SoakArgs, profile_name: &str, seed: u64) -> String {
     let mut arguments = vec![format!("lookback soak --sql {}", quote(profile_name))];
     let urls = args.url.iter().map(|url| without_password(url));
     arguments.extend(urls.map(|url| format!("--url {}", quote(&url))));

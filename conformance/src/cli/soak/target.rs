@@ -12,7 +12,7 @@ use crate::server::{Config, Running, Server};
 use crate::soak::faults::proxy::Proxy;
 use crate::target::{Target, clock};
 
-/// A target that can be put under load.
+/// The service under test, and the connections over which the load reaches it.
 pub struct SoakTarget {
     /// The direct connection.
     pub target: Arc<dyn Target>,
@@ -22,7 +22,7 @@ pub struct SoakTarget {
     pub name: String,
     /// The endpoint URL.
     pub url: Option<String>,
-    /// Whether it is the embedded server, whose data ends with the run.
+    /// Whether it is the embedded server, whose data is discarded after the run and needs no clean-up.
     pub is_embedded: bool,
     /// Set on real DynamoDB.
     pub aws: Option<AwsRun>,
@@ -34,7 +34,7 @@ impl SoakTarget {
     /// Connects to the target that the options name, or starts the embedded server.
     ///
     /// # Errors
-    /// It does not answer, or cannot be reached through a proxy.
+    /// The service does not answer, or cannot be reached through a proxy.
     pub async fn start(args: &SoakArgs, load: &LoadSettings) -> Result<Self, CommandError> {
         if args.aws.aws {
             if load.faults {

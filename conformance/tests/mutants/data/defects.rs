@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::target::Defect::{self, Items, Read, Write};
 
-/// Every defect, as (name, kind of dataset, defect).
+/// Every defect, as (name, kind of generated dataset that reveals it, defect).
 pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
     // A `Write` defect drops a write by returning `Some(None)`, and applies an extra one with `Some(Some(request))`.
     vec![
@@ -14,11 +14,11 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             "numbers-are-doubles",
             "numbers",
             Items(|items, _| {
-                edit_scalars(items, "N", |it| {
-                    if it.len() < 20 {
-                        it.parse::<f64>().unwrap().to_string()
+                edit_scalars(items, "N", |number| {
+                    if number.len() < 20 {
+                        number.parse::<f64>().unwrap().to_string()
                     } else {
-                        it.to_owned()
+                        number.to_owned()
                     }
                 });
             }),
@@ -26,20 +26,20 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
         (
             "text-is-trimmed",
             "text",
-            Items(|items, _| edit_scalars(items, "S", |it| it.trim_end().to_owned())),
+            Items(|items, _| edit_scalars(items, "S", |text| text.trim_end().to_owned())),
         ),
         (
             "text-is-normalised",
             "text",
-            Items(|items, _| edit_scalars(items, "S", |it| it.replace("e\u{301}", "é"))),
+            Items(|items, _| edit_scalars(items, "S", |text| text.replace("e\u{301}", "é"))),
         ),
         (
             "joined-keys-collide",
             "text",
             Items(|items, _| {
                 let mut joined_keys = BTreeSet::new();
-                items.retain(|it| {
-                    let key = it["pk"]["S"].as_str().zip(it["sk"]["S"].as_str());
+                items.retain(|item| {
+                    let key = item["pk"]["S"].as_str().zip(item["sk"]["S"].as_str());
                     key.is_none_or(|(hash, range)| joined_keys.insert(format!("{hash}#{range}")))
                 });
             }),
@@ -47,7 +47,7 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
         (
             "base64-loses-its-plus",
             "bytes",
-            Items(|items, _| edit_scalars(items, "B", |it| it.replace('+', "A"))),
+            Items(|items, _| edit_scalars(items, "B", |base64| base64.replace('+', "A"))),
         ),
         (
             "empty-maps-become-lists",
@@ -64,8 +64,9 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             "deep-values-are-cut",
             "documents",
             Items(|items, _| {
-                edit_values(items, &|value, level| {
-                    if level > 31 {
+                edit_values(items, &|value, depth| {
+                    // DynamoDB allows 32 levels, so only the deepest values are affected.
+                    if depth > 31 {
                         *value = json!({ "NULL": true })
                     }
                 });
@@ -75,8 +76,9 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             "the-largest-items-are-lost",
             "large",
             Items(|items, _| {
-                items.retain(|it| {
-                    it["value"]["S"]
+                items.retain(|item| {
+                    // Just below the item size limit of 409,600 bytes.
+                    item["value"]["S"]
                         .as_str()
                         .is_none_or(|text| text.len() < 409_000)
                 });
@@ -97,7 +99,7 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
                     answer["Items"]
                         .as_array_mut()
                         .unwrap()
-                        .sort_by_key(|it| it["sk"].to_string());
+                        .sort_by_key(|item| item["sk"].to_string());
                 }
             }),
         ),
@@ -171,13 +173,13 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
 
 /// Drops the items that have a time-to-live attribute.
 pub const LOSES_ITEMS_WITH_TTL: Defect =
-    Items(|items, _| items.retain(|it| it.get("expires_s").is_none()));
+    Items(|items, _| items.retain(|item| item.get("expires_s").is_none()));
 
 /// Not a defect: items and set elements come in a different order, and numbers in a different
 /// notation.
 pub const EQUIVALENT_ENCODING: Defect = Items(|items, _| {
     items.reverse();
-    edit_scalars(items, "N", |it| format!("{it}E+0"));
+    edit_scalars(items, "N", |number| format!("{number}E+0"));
     edit_values(items, &|value, _| {
         if let Some(Value::Array(set)) = value.get_mut("NS") {
             set.reverse();
@@ -189,12 +191,12 @@ fn is_conditional(request: &Value) -> bool {
     request.to_string().contains("ConditionExpression")
 }
 
-/// Changes the attributes `value` and `rank` where they have this type. Primary keys are untouched,
+/// Changes the attributes `value` and `rank` where they have this type, such as `N`. Primary keys are untouched,
 /// so only a comparison of values reveals the change.
-fn edit_scalars(items: &mut [Value], descriptor: &str, change: impl Fn(&str) -> String) {
+fn edit_scalars(items: &mut [Value], type_tag: &str, change: impl Fn(&str) -> String) {
     for item in items {
         for name in ["value", "rank"] {
-            if let Some(Value::String(text)) = item.pointer_mut(&format!("/{name}/{descriptor}")) {
+            if let Some(Value::String(text)) = item.pointer_mut(&format!("/{name}/{type_tag}")) {
                 *text = change(text);
             }
         }
@@ -203,16 +205,16 @@ fn edit_scalars(items: &mut [Value], descriptor: &str, change: impl Fn(&str) -> 
 
 /// Visits every attribute value with its nesting depth.
 fn edit_values(items: &mut [Value], change: &dyn Fn(&mut Value, usize)) {
-    fn visit(container: &mut Value, level: usize, change: &dyn Fn(&mut Value, usize)) {
+    fn visit(container: &mut Value, depth: usize, change: &dyn Fn(&mut Value, usize)) {
         let values: Vec<&mut Value> = match container {
             Value::Array(list) => list.iter_mut().collect(),
             map => map.as_object_mut().unwrap().values_mut().collect(),
         };
         for value in values {
-            change(value, level);
-            for descriptor in ["M", "L"] {
-                if let Some(inner) = value.get_mut(descriptor) {
-                    visit(inner, level + 1, change);
+            change(value, depth);
+            for type_tag in ["M", "L"] {
+                if let Some(inner) = value.get_mut(type_tag) {
+                    visit(inner, depth + 1, change);
                 }
             }
         }

@@ -31,13 +31,13 @@ pub fn trials() -> Vec<Trial> {
         .into_iter()
         .map(|(name, dataset_kind, defect)| (name.to_owned(), dataset_kind, None, defect))
         .collect();
-    let loss = Defect::Items(|items, _| drop(items.pop()));
+    let loses_last_item = Defect::Items(|items, _| drop(items.pop()));
     mutants.extend(SOURCE_ORIGINS.map(|(origin, _)| {
         (
             format!("loss-after-{origin}"),
             "numbers",
             Some(origin),
-            loss,
+            loses_last_item,
         )
     }));
     mutants.push((
@@ -58,8 +58,8 @@ pub fn trials() -> Vec<Trial> {
                     .map(|check| check.status);
                 let is_caught = match (defect, mechanism) {
                     (Defect::Read(_), _) => report.verdict() == Status::Failed,
-                    // A deleted table has no incremental exports, so the differences are reported
-                    // as unproved rather than as failures.
+                    // A deleted table has no incremental exports that could rule out later writes as the
+                    // cause of a difference, so the check is inconclusive rather than failed.
                     (_, "system-backup") => data_check_status == Some(Status::Unproved),
                     _ => data_check_status == Some(Status::Failed),
                 };
@@ -94,7 +94,7 @@ pub fn trials() -> Vec<Trial> {
     trials
 }
 
-/// Two models with the same history. Restores come from the damaged one, and the source and its
+/// Two models that have received the same writes. Restores come from the damaged one, and the source and its
 /// exports from the healthy one, so that a lost write is a defect of the restore alone.
 struct PairedModels {
     healthy: Model,
@@ -111,6 +111,7 @@ impl Target for PairedModels {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async {
             let mut body: Value = serde_json::from_slice(&request.body).unwrap();
+            // Only requests that name the restored copy, which has `-drill-` in its name, go to the damaged model.
             if request.operation.contains("Export") || !body.to_string().contains("-drill-") {
                 return self.healthy.call(request).await;
             }
@@ -157,8 +158,8 @@ async fn drill(
     let data: Dataset =
         serde_json::from_value(json!({ "kind": dataset_kind, "seed": 10 })).unwrap();
     let (backup, damaged_backup) = (
-        prepare(&healthy, &data, mechanism, origin).await,
-        prepare(&damaged, &data, mechanism, origin).await,
+        create_and_back_up_source(&healthy, &data, mechanism, origin).await,
+        create_and_back_up_source(&damaged, &data, mechanism, origin).await,
     );
     let mut bucket: Bucket = "drills".parse().unwrap();
     bucket.root = folder.path().join("drills").display().to_string();
@@ -169,7 +170,7 @@ async fn drill(
             .map_or(Origin::Latest, |arn| Origin::Backup(arn.to_owned())),
         export: Some(bucket.root.clone()),
         bucket: (mechanism != "system-backup").then_some(bucket),
-        // The mutants count the items of one sequential Scan.
+        // Some defects depend on how many items came before, which requires a single sequential Scan.
         segments: NonZero::<u32>::MIN,
         ..Options::default()
     };
@@ -199,7 +200,7 @@ async fn enable_recovery(target: &dyn Target, table: &str) {
     call_and_wait(target, "UpdateContinuousBackups", request).await;
 }
 
-/// The ARN of a new backup; null for point-in-time recovery.
+/// Creates a backup and returns its ARN; null for point-in-time recovery. A system backup is created by deleting the table.
 async fn back_up(target: &dyn Target, table: &str, mechanism: &str) -> Value {
     match mechanism {
         "backup" => {
@@ -273,8 +274,8 @@ async fn create_source_table(target: &dyn Target, data: &Dataset, origin: Option
     call_and_wait(target, "ListTables", json!({})).await;
 }
 
-/// Creates and loads `orders`, and returns the ARN of its backup.
-async fn prepare(
+/// Creates the table `orders`, fills it with the dataset and backs it up. Returns the result of [`back_up`].
+async fn create_and_back_up_source(
     target: &dyn Target,
     data: &Dataset,
     mechanism: &str,
@@ -283,13 +284,14 @@ async fn prepare(
     target.buckets().unwrap().create("drills").await.unwrap();
     create_source_table(target, data, origin).await;
     enable_recovery(target, "orders").await;
-    let expiring = data
+    // Items with a time to live that ends far in the future (in 2096).
+    let writes_with_ttl = data
         .after(Activity::Write, [].into())
         .next_writes(Activity::PutExpiring(4_000_000_000));
     for write in data
         .next_writes(Activity::Write)
         .into_iter()
-        .chain(expiring)
+        .chain(writes_with_ttl)
     {
         target
             .call(&Request::of(

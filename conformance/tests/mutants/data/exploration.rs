@@ -41,8 +41,12 @@ pub fn trial(
             .unwrap();
         let (started, mut summary) = (Instant::now(), Summary::default());
         runtime.block_on(explorer.explore(&mut summary));
-        let finding = summary.findings.first().filter(|it| it.tier == Tier::Data);
+        let finding = summary
+            .findings
+            .first()
+            .filter(|finding| finding.tier == Tier::Data);
         let finding = finding.unwrap_or_else(|| panic!("not caught: {summary}"));
+        // Tries at most 1,500 smaller sequences. "test" stands in for the command line that a saved case would quote.
         let shrunk = runtime
             .block_on(explorer.shrink(finding, 1_500, "test"))
             .unwrap();

@@ -18,7 +18,7 @@ use crate::changed::{gunzip, gzip};
 /// A way of corrupting recovered data.
 #[derive(Clone, Copy)]
 pub enum Defect {
-    /// Changes the items of a Scan page or of an export, given how many came before them.
+    /// Changes the items of a Scan page or of an export. The second argument is the number of items on earlier pages.
     Items(fn(&mut Vec<Value>, usize)),
     /// Changes the answer to a read, given its operation and request.
     Read(fn(&str, &Value, &mut Value)),
@@ -70,7 +70,7 @@ impl DamagedModel {
                 .trim_start_matches("DYNAMODB_")
                 .to_lowercase()
         };
-        let (target, export) = (
+        let (target_table, export_arn) = (
             &request["TargetTableName"],
             &answer["ExportDescription"]["ExportArn"],
         );
@@ -79,23 +79,26 @@ impl DamagedModel {
                 ("re-creation".to_owned(), &request["TableName"])
             }
             "CreateTable" => ("creation".to_owned(), &request["TableName"]),
+            // The ARN of a SYSTEM backup ends in eight zeros.
             "RestoreTableFromBackup" if text(&request["BackupArn"]).ends_with("-00000000") => {
-                ("system-backup".to_owned(), target)
+                ("system-backup".to_owned(), target_table)
             }
-            "RestoreTableFromBackup" => ("backup".to_owned(), target),
-            "RestoreTableToPointInTime" => ("pitr".to_owned(), target),
+            "RestoreTableFromBackup" => ("backup".to_owned(), target_table),
+            "RestoreTableToPointInTime" => ("pitr".to_owned(), target_table),
             "ImportTable" => (
                 format!("import-{}", format("InputFormat")),
                 &request["TableCreationParameters"]["TableName"],
             ),
             "ExportTableToPointInTime" if request["ExportType"].is_null() => {
-                (format!("export-{}", format("ExportFormat")), export)
+                (format!("export-{}", format("ExportFormat")), export_arn)
             }
-            "ExportTableToPointInTime" => {
-                (format!("incremental-{}", format("ExportFormat")), export)
-            }
+            "ExportTableToPointInTime" => (
+                format!("incremental-{}", format("ExportFormat")),
+                export_arn,
+            ),
             _ => return,
         };
+        // A request has only one of these members. In an ARN, the table name follows the first slash.
         let source = ["BackupArn", "TableArn", "SourceTableName"]
             .map(|member| text(&request[member]))
             .concat();
@@ -157,18 +160,20 @@ impl DamagedModel {
                     .unwrap()
             }));
         }
-        // Each item carries the position of its record through the change.
+        // The member of a record that holds the item. Records without it, which are deletions, are copied unchanged.
         let member = if self.mechanism.starts_with("export") {
             "Item"
         } else {
             "NewImage"
         };
-        let (mut records, mut output_records): (Vec<_>, Vec<_>) =
-            records.into_iter().partition(|it| it.get(member).is_some());
+        let (mut records, mut output_records): (Vec<_>, Vec<_>) = records
+            .into_iter()
+            .partition(|record| record.get(member).is_some());
         let mut items: Vec<Value> = records
             .iter_mut()
             .map(|record| record[member].take())
             .collect();
+        // `change` may drop or reorder items, so each gets a temporary attribute with the index of its record.
         for (position, item) in items.iter_mut().enumerate() {
             item["position"] = json!({ "S": position });
         }
