@@ -12,8 +12,11 @@ use serde_json::value::RawValue;
 /// The random inputs for one entry.
 #[derive(Clone, Debug)]
 struct Step {
+    /// Selects the kind of entry; see the `match` in [`HistoryBuilder::push`].
     entry_kind: u8,
+    /// How far the clock advances before the entry is written.
     elapsed_us: i64,
+    /// How far the entry's timestamp lies behind the clock.
     logging_delay_us: i64,
     client: u32,
     text: String,
@@ -21,6 +24,7 @@ struct Step {
     body: Box<RawValue>,
     /// Decides the entry's boolean fields, and which of its optional fields are set.
     flag: bool,
+    /// Selects the earlier call that the entry refers to.
     call_choice: prop::sample::Index,
 }
 
@@ -68,14 +72,14 @@ fn step() -> impl Strategy<Value = Step> {
 
 /// Any history that a recorder could have written.
 pub fn history() -> impl Strategy<Value = History> {
-    (prop::collection::vec(step(), 0..24), any::<bool>()).prop_map(|(steps, ends)| {
+    (prop::collection::vec(step(), 0..24), any::<bool>()).prop_map(|(steps, has_end_entry)| {
         let mut builder = HistoryBuilder::default();
         for step in steps {
             builder.push(step);
         }
         let mut history = builder.history;
         history.header.version = VERSION;
-        if ends {
+        if has_end_entry {
             let end = End {
                 at_us: builder.now_us,
             };
@@ -89,10 +93,11 @@ pub fn history() -> impl Strategy<Value = History> {
 struct HistoryBuilder {
     history: History,
     now_us: i64,
+    /// The id and start time of each call that has not returned.
     pending_calls: Vec<(u64, i64)>,
-    calls: Vec<u64>,
+    call_ids: Vec<u64>,
     /// The number of backups, restores and exports so far.
-    artefacts: u64,
+    artefact_count: u64,
 }
 
 impl HistoryBuilder {
@@ -101,7 +106,7 @@ impl HistoryBuilder {
         let at_us = self.now_us - step.logging_delay_us;
         let text_if = |condition: bool| condition.then(|| step.text.clone());
         let referenced_call =
-            (step.flag && !self.calls.is_empty()).then(|| *step.call_choice.get(&self.calls));
+            (step.flag && !self.call_ids.is_empty()).then(|| *step.call_choice.get(&self.call_ids));
         let entry = match step.entry_kind {
             0 => {
                 self.history.header = Header {
@@ -123,11 +128,11 @@ impl HistoryBuilder {
             }),
             2..=4 => {
                 let id = self
-                    .calls
+                    .call_ids
                     .iter()
                     .max()
                     .map_or(step.number % 9, |id| id + 1 + step.number % 2);
-                self.calls.push(id);
+                self.call_ids.push(id);
                 self.pending_calls.push((id, at_us));
                 Entry::Call(Call {
                     id,
@@ -154,7 +159,7 @@ impl HistoryBuilder {
                 })
             }
             8 => {
-                self.artefacts += 1;
+                self.artefact_count += 1;
                 let index = IndexContents {
                     name: step.text.clone(),
                     global: step.flag,
@@ -165,7 +170,7 @@ impl HistoryBuilder {
                     items: vec![step.body.clone()],
                 };
                 Entry::Artefact(Artefact {
-                    id: self.artefacts,
+                    id: self.artefact_count,
                     kind: step.text.clone(),
                     name: step.flag.then(|| step.text.clone()),
                     table: step.text,

@@ -6,13 +6,13 @@ use proptest::prelude::*;
 use crate::{GOLDEN, any};
 
 /// The number of complete lines in the first `length` bytes.
-fn whole_lines(text: &[u8], length: usize) -> usize {
+fn complete_line_count(text: &[u8], length: usize) -> usize {
     text[..length].iter().filter(|byte| **byte == b'\n').count()
 }
 
 /// Checks that a text truncated to this length parses to its complete lines.
 fn check_truncation(text: &[u8], length: usize) -> Result<(), TestCaseError> {
-    let lines = whole_lines(text, length);
+    let lines = complete_line_count(text, length);
     let last_line_start = text[..length]
         .iter()
         .rposition(|byte| *byte == b'\n')
@@ -65,14 +65,15 @@ fn check_corruption(text: &[u8], at: usize, byte: u8) -> Result<(), TestCaseErro
         }
         Err(error) => {
             let location = error.place;
-            let line =
-                whole_lines(&damaged, (location.offset as usize).min(damaged.len())) as u64 + 1;
+            let line = complete_line_count(&damaged, (location.offset as usize).min(damaged.len()))
+                as u64
+                + 1;
             prop_assert_eq!(location.line, line, "{}", error);
             prop_assert!(location.offset <= damaged.len() as u64, "{}", error);
             // The error is at the corrupted line or at a later one that contradicts it, never earlier.
-            let first = whole_lines(&damaged, at) as u64 + 1;
+            let corrupted_line = complete_line_count(&damaged, at) as u64 + 1;
             prop_assert!(
-                location.line >= first.min(whole_lines(text, at) as u64 + 1),
+                location.line >= corrupted_line.min(complete_line_count(text, at) as u64 + 1),
                 "{}",
                 error
             );
@@ -93,17 +94,20 @@ fn any_flipped_bit_gives_a_located_error_or_a_valid_history() {
 #[test]
 fn a_corrupted_line_is_reported_with_its_location() {
     let mut text = GOLDEN.to_vec();
-    let line = text
+    let fourth_line_start = text
         .split(|byte| *byte == b'\n')
         .take(3)
         .map(|line| line.len() + 1)
         .sum::<usize>();
-    text[line + 5] = b'\0';
+    text[fourth_line_start + 5] = b'\0';
     let error = read(&text).unwrap_err();
     assert_eq!(error.place.line, 4);
     // The parser reports this byte or the one before it.
     assert!((5..=6).contains(&error.place.column), "{error}");
-    assert_eq!(error.place.offset, line as u64 + error.place.column - 1);
+    assert_eq!(
+        error.place.offset,
+        fourth_line_start as u64 + error.place.column - 1
+    );
 }
 
 proptest! {

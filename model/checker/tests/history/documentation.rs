@@ -5,17 +5,17 @@ use lookback_checker::history::read;
 
 const PAGE: &str = include_str!("../../../../docs/histories.md");
 
-/// The fenced blocks of a language.
+/// The contents of the code blocks in [`PAGE`] that are tagged with this language.
 fn blocks(language: &str) -> Vec<String> {
-    let begin = format!("```{language}\n");
-    let after = PAGE.split(&begin).skip(1);
-    after
+    let opening_fence = format!("```{language}\n");
+    let texts_after_fence = PAGE.split(&opening_fence).skip(1);
+    texts_after_fence
         .map(|text| text.split("```").next().unwrap().to_owned())
         .collect()
 }
 
 #[test]
-fn every_history_of_the_page_can_be_read() {
+fn every_example_history_parses() {
     let histories = blocks("jsonl");
     assert!(!histories.is_empty());
     for text in histories {
@@ -25,7 +25,7 @@ fn every_history_of_the_page_can_be_read() {
 }
 
 #[test]
-fn every_contract_of_the_page_can_be_read() {
+fn every_example_contract_parses() {
     let contracts = blocks("json");
     assert!(!contracts.is_empty());
     for text in contracts {
@@ -36,7 +36,7 @@ fn every_contract_of_the_page_can_be_read() {
 }
 
 #[test]
-fn the_page_names_every_contract_that_is_built_in() {
+fn every_built_in_contract_is_documented() {
     for name in Contract::BUILTIN {
         assert!(PAGE.contains(&format!("`{name}`")), "{name}");
     }

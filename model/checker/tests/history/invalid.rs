@@ -11,7 +11,7 @@ use crate::error_message;
 const HEADER: &str = "{\"history\":{\"version\":1}}\n";
 const CALL: &str = r#"{"call":{"id":1,"at_us":20000000,"op":"GetItem","in":{}}}"#;
 
-/// Each text followed by its error message.
+/// Parses each list of lines after `header`, and prints the lines followed by their error message.
 fn messages(header: &str, texts: &[&[&str]]) -> String {
     let mut all = String::new();
     for lines in texts {
@@ -123,7 +123,7 @@ fn inconsistent_entries() {
 }
 
 #[test]
-fn a_byte_order_mark_is_skipped_and_utf_16_is_rejected_by_name() {
+fn a_byte_order_mark_is_skipped_and_the_error_for_utf_16_names_the_encoding() {
     let lines = "{\"history\":{\"version\":1}}\n{\"end\":{\"at_us\":7}}\n";
     let with_byte_order_mark = [b"\xef\xbb\xbf", lines.as_bytes()].concat();
     assert_eq!(

@@ -20,10 +20,10 @@ mod tables;
 
 use lookback_checker::history::{History, HistoryError, read};
 
-/// A history with every kind of entry and every member.
+/// A history with every kind of entry and every JSON field.
 pub const GOLDEN: &[u8] = include_bytes!("golden.jsonl");
 
-/// A history of a header and these lines.
+/// Parses a history that consists of a header and these lines.
 pub fn parse_lines(lines: &[&str]) -> Result<History, HistoryError> {
     let mut text = String::from("{\"history\":{\"version\":1}}\n");
     for line in lines {
@@ -35,6 +35,6 @@ pub fn parse_lines(lines: &[&str]) -> Result<History, HistoryError> {
 
 /// The error message for an invalid text.
 pub fn error_message(text: &[u8]) -> String {
-    let error = read(text).expect_err("it is refused");
+    let error = read(text).expect_err("the text should be rejected");
     error.to_string()
 }

@@ -1,4 +1,4 @@
-//! Which entries may follow one another.
+//! What the parser tolerates in the layout, order and content of entries.
 
 use lookback_checker::history::read;
 
@@ -32,10 +32,10 @@ fn unknown_members_are_ignored() {
 
 #[test]
 fn timestamps_may_be_out_of_order_by_at_most_ten_seconds() {
-    let late = r#"{"fault":{"at_us":10000000,"kind":"reset"}}"#;
-    assert!(parse_lines(&[CALL, late]).is_ok());
-    let later = r#"{"fault":{"at_us":9999999,"kind":"reset"}}"#;
-    assert!(parse_lines(&[CALL, later]).is_err());
+    let ten_seconds_earlier = r#"{"fault":{"at_us":10000000,"kind":"reset"}}"#;
+    assert!(parse_lines(&[CALL, ten_seconds_earlier]).is_ok());
+    let over_ten_seconds_earlier = r#"{"fault":{"at_us":9999999,"kind":"reset"}}"#;
+    assert!(parse_lines(&[CALL, over_ten_seconds_earlier]).is_err());
 }
 
 #[test]

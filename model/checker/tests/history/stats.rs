@@ -15,12 +15,12 @@ fn statistics_of_the_golden_history() {
 fn truncation_is_reported() {
     let truncated = &GOLDEN[..GOLDEN.len() - 3];
     let stats = Stats::of(&read(truncated).unwrap());
-    let last_line = truncated.iter().rposition(|byte| *byte == b'\n').unwrap() as u64 + 1;
+    let last_line_start = truncated.iter().rposition(|byte| *byte == b'\n').unwrap() as u64 + 1;
     assert_eq!(
         stats.truncated,
         Some(Truncation {
             line: 16,
-            offset: last_line
+            offset: last_line_start
         })
     );
     assert!(!stats.ended);
@@ -43,7 +43,7 @@ fn percentiles_of(latencies: &[u64]) -> Latency {
 }
 
 #[test]
-fn percentiles_are_those_of_the_nearest_rank() {
+fn percentiles_use_the_nearest_rank_method() {
     let all: Vec<u64> = (1..=200).collect();
     let expected = Latency {
         p50: 100,
@@ -52,13 +52,13 @@ fn percentiles_are_those_of_the_nearest_rank() {
         max: 200,
     };
     assert_eq!(percentiles_of(&all), expected);
-    let one = Latency {
+    let of_single_call = Latency {
         p50: 7,
         p90: 7,
         p99: 7,
         max: 7,
     };
-    assert_eq!(percentiles_of(&[7]), one);
+    assert_eq!(percentiles_of(&[7]), of_single_call);
 }
 
 #[test]
@@ -96,8 +96,8 @@ proptest! {
     fn percentiles_agree_with_a_sorted_list(latencies in prop::collection::vec(0_u64..50, 1..60)) {
         let mut sorted = latencies.clone();
         sorted.sort_unstable();
-        let at = |percent: usize| sorted[(sorted.len() * percent).div_ceil(100).max(1) - 1];
-        let expected = Latency { p50: at(50), p90: at(90), p99: at(99), max: sorted[sorted.len() - 1] };
+        let percentile = |percent: usize| sorted[(sorted.len() * percent).div_ceil(100).max(1) - 1];
+        let expected = Latency { p50: percentile(50), p90: percentile(90), p99: percentile(99), max: sorted[sorted.len() - 1] };
         prop_assert_eq!(percentiles_of(&latencies), expected);
     }
 }

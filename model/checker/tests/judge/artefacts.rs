@@ -21,9 +21,9 @@ fn a_write_acknowledged_over_a_minute_before_a_backup_must_be_included() {
     script.put(1_000, 1_010, "a", 1);
     script.put(1_000, 1_010, "b", 1);
     script.backup(62_210, &[item("a", 1)]);
-    let reported = script.violations("dynamodb");
+    let summaries = script.violations("dynamodb");
     assert_eq!(
-        reported,
+        summaries,
         [
             r#"An acknowledged write is missing from on demand backup 1. t {"pk":{"S":"b"}}: {"v":{"N":"1"}} was acknowledged at +1.010 s, 61.2 s before its anchor, and is missing: on demand backup 1 shows no item."#
         ]
@@ -45,10 +45,10 @@ fn a_write_begun_over_a_minute_after_a_backup_must_be_excluded() {
     let mut script = Script::new();
     script.backup(10_000, &[item("a", 1)]);
     script.put(75_000, 75_010, "a", 1);
-    let reported = script.violations("dynamodb");
+    let summaries = script.violations("dynamodb");
     assert!(
-        reported[0].contains("was written only at +75.000 s, 65 s after its anchor"),
-        "{reported:?}"
+        summaries[0].contains("was written only at +75.000 s, 65 s after its anchor"),
+        "{summaries:?}"
     );
 }
 
@@ -58,15 +58,15 @@ fn a_deleted_item_must_not_come_back() {
     script.put(1_000, 1_010, "a", 1);
     script.delete(2_000, 2_010, "a");
     script.backup(100_000, &[item("a", 1)]);
-    let reported = script.violations("dynamodb");
+    let summaries = script.violations("dynamodb");
     assert!(
-        reported[0].contains("the deletion was acknowledged"),
-        "{reported:?}"
+        summaries[0].contains("the deletion was acknowledged"),
+        "{summaries:?}"
     );
 }
 
 #[test]
-fn each_item_of_a_backup_may_be_read_at_another_instant() {
+fn each_item_of_a_backup_may_be_read_at_a_different_instant() {
     let mut script = Script::new();
     script.put(50_000, 50_010, "a", 1);
     script.put(55_000, 55_010, "b", 1);
@@ -87,7 +87,7 @@ fn the_items_of_a_snapshot_are_read_at_one_instant() {
 fn a_restore_that_contradicts_only_reads_breaks_an_inferred_rule_not_a_documented_one() {
     let mut script = Script::new();
     script.put(50_000, 70_000, "a", 1);
-    // A reader saw it before the second write began ...
+    // A reader saw the first value before the second write began ...
     script.get(51_000, 51_010, "a", Some(1));
     script.put(60_000, 90_000, "a", 2);
     script.get(61_000, 61_010, "a", Some(2));
@@ -103,10 +103,10 @@ fn a_restore_that_contradicts_only_reads_breaks_an_inferred_rule_not_a_documente
     let verdict = script.judge_with_contract(&contract);
     assert_eq!(verdict.violations.len(), 1, "{verdict:#?}");
     assert_eq!(verdict.violations[0].grade, Grade::Inference);
-    // Checked against the writes alone, it is linearizable.
+    // Checked against the writes alone, without the reads, the restore is legal.
     let mut writes_only = contract.clone();
-    for promise in writes_only.artefacts.values_mut() {
-        promise.joint = lookback_checker::contract::Joint::No;
+    for guarantees in writes_only.artefacts.values_mut() {
+        guarantees.joint = lookback_checker::contract::Joint::No;
     }
     assert!(script.judge_with_contract(&writes_only).is_pass());
 }
@@ -124,16 +124,16 @@ fn restore_script(requested_ms: i64, reported_ms: i64) -> Script {
         request,
         json!({}),
     );
-    let reported = json!({"anchor_us": us(reported_ms), "call": call});
-    script.artefact(90_000, "point-in-time-restore", &[], reported);
+    let members = json!({"anchor_us": us(reported_ms), "call": call});
+    script.artefact(90_000, "point-in-time-restore", &[], members);
     script
 }
 
 #[test]
 fn a_restore_that_reports_another_time_than_requested_is_a_violation() {
-    let reported = restore_script(20_000, 80_000).violations("dynamodb");
-    assert_eq!(reported.len(), 1, "{reported:?}");
-    assert!(reported[0].contains("60 s after the one"), "{reported:?}");
+    let summaries = restore_script(20_000, 80_000).violations("dynamodb");
+    assert_eq!(summaries.len(), 1, "{summaries:?}");
+    assert!(summaries[0].contains("60 s after the one"), "{summaries:?}");
     assert_eq!(
         restore_script(20_000, 5_000).violations("dynamodb").len(),
         1
@@ -160,18 +160,19 @@ fn a_restore_to_the_latest_time_may_report_any_time() {
         request,
         json!({}),
     );
-    let reported = json!({"anchor_us": us(20_000), "call": call});
-    script.artefact(90_000, "point-in-time-restore", &[], reported);
+    let members = json!({"anchor_us": us(20_000), "call": call});
+    script.artefact(90_000, "point-in-time-restore", &[], members);
     script.assert_passes("dynamodb");
 }
 
-/// DynamoDB's contract, with the permitted interval of one kind narrowed to a second on either side.
+/// DynamoDB's contract, with the permitted read interval of one kind of backup or restore narrowed to a second on
+/// either side of its nominal time.
 fn narrowed_contract(kind: &str) -> lookback_checker::Contract {
     let mut contract = lookback_checker::Contract::dynamodb();
-    let promise = contract.artefacts.get_mut(kind).unwrap();
-    promise.band_us = lookback_checker::contract::TimeMargins::both(1_000_000);
+    let guarantees = contract.artefacts.get_mut(kind).unwrap();
+    guarantees.band_us = lookback_checker::contract::TimeMargins::both(1_000_000);
     // `sure_us` is the documented interval, which may be narrower than the enforced one.
-    promise.sure_us = None;
+    guarantees.sure_us = None;
     contract
 }
 
@@ -186,7 +187,7 @@ fn two_snapshots_that_are_legal_alone_can_contradict_each_other() {
     script.snapshot(60_000, &[item("a", 1)]);
     let verdict = script.judge("snapshot");
     assert_eq!(verdict.violations.len(), 1, "{verdict:#?}");
-    // One write of each value: the first value cannot come back.
+    // Each value is written only once, so the first value cannot come back.
     assert_eq!(verdict.violations[0].witness.facts.len(), 3, "{verdict:#?}");
 }
 
@@ -198,8 +199,11 @@ fn a_creation_time_outside_its_call_is_a_violation() {
     let call = script.call(100_000, 100_010, "CreateBackup", input, json!({}));
     let members = json!({"anchor_us": us(90_000), "call": call});
     script.artefact(101_000, "on-demand-backup", &[item("a", 1)], members);
-    let reported = script.violations("dynamodb");
-    assert!(reported[0].contains("10 s before the call"), "{reported:?}");
+    let summaries = script.violations("dynamodb");
+    assert!(
+        summaries[0].contains("10 s before the call"),
+        "{summaries:?}"
+    );
 }
 
 #[test]
@@ -221,7 +225,7 @@ fn a_system_backup_holds_what_was_acknowledged_before_the_deletion() {
 }
 
 #[test]
-fn a_write_in_flight_at_the_deletion_may_be_included_or_not() {
+fn a_system_backup_may_or_may_not_hold_a_write_concurrent_with_the_table_deletion() {
     for observed in [1, 2] {
         let mut script = Script::new();
         script.put(1_000, 1_010, "a", 1);
@@ -310,12 +314,12 @@ fn an_sql_statement_reads_all_items_at_one_instant_of_its_call() {
         &[item("a", 1), item("b", 1)],
         json!({"call": call}),
     );
-    let reported = script.violations("statement");
-    assert!(reported[0].contains("share no cut"), "{reported:?}");
+    let summaries = script.violations("statement");
+    assert!(summaries[0].contains("share no cut"), "{summaries:?}");
 }
 
 #[test]
-fn a_backup_kind_that_the_contract_does_not_cover_is_unknown() {
+fn a_backup_kind_that_the_contract_does_not_cover_makes_the_verdict_unknown() {
     let mut script = Script::new();
     script.artefact(10, "photograph", &[], json!({"anchor_us": 10}));
     let verdict = script.judge("dynamodb");
@@ -325,6 +329,7 @@ fn a_backup_kind_that_the_contract_does_not_cover_is_unknown() {
 
 #[test]
 fn the_indexes_of_a_restored_table_are_compared_with_its_items() {
+    // `settled` says whether the index had time to catch up with its table.
     let index = |items: serde_json::Value, global: bool, settled: bool| {
         json!({"indexes": [{
             "name": "by-v", "global": global, "settled": settled, "items": items,
@@ -340,10 +345,13 @@ fn the_indexes_of_a_restored_table_are_compared_with_its_items() {
         script.judge("snapshot")
     };
     assert!(verdict_for(index(json!([item("a", 1)]), false, true)).is_pass());
-    let lacking = verdict_for(index(json!([]), false, false));
+    let missing_entry = verdict_for(index(json!([]), false, false));
     assert!(
-        lacking.violations[0].witness.summary.contains("lacks"),
-        "{lacking:#?}"
+        missing_entry.violations[0]
+            .witness
+            .summary
+            .contains("lacks"),
+        "{missing_entry:#?}"
     );
     assert!(
         verdict_for(index(json!([]), true, false))
@@ -388,18 +396,18 @@ fn databases_that_share_a_log_are_restored_to_one_instant() {
     script.put(1_000, 1_010, "a", 1);
     script.call(2_000, 2_010, "PutItem", put_into_u, json!({}));
     let call = script.call(900, 3_000, "restore", json!({}), json!({}));
-    // `u` holds the second write, and `t` not the first.
+    // The restored `u` holds the second write, but the restored `t` is missing the first.
     let members = json!({"call": call, "group": 7});
     script.artefact(4_000, "restore-point", &[], members.clone());
     let mut members_for_u = members;
     members_for_u["table"] = json!("u");
     script.artefact(4_000, "restore-point", &[item("b", 1)], members_for_u);
-    let reported = script.violations("postgresql");
-    assert!(reported[0].contains("share no cut"), "{reported:?}");
+    let summaries = script.violations("postgresql");
+    assert!(summaries[0].contains("share no cut"), "{summaries:?}");
 }
 
 #[test]
-fn recovery_to_a_time_may_be_ahead_of_readers_and_a_snapshot_may_not() {
+fn a_restore_may_hold_a_write_before_reads_see_it_in_postgresql_but_not_in_a_snapshot_store() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     script.put(2_000, 2_500, "a", 2);
@@ -407,10 +415,10 @@ fn recovery_to_a_time_may_be_ahead_of_readers_and_a_snapshot_may_not() {
     let anchor = json!({"anchor_us": 2_200_000});
     script.artefact(3_000, "point-in-time-restore", &[item("a", 2)], anchor);
     script.assert_passes("postgresql");
-    let reported = script.violations("snapshot");
+    let summaries = script.violations("snapshot");
     assert!(
-        reported[0].contains("was not there yet for a later read"),
-        "{reported:?}"
+        summaries[0].contains("was not there yet for a later read"),
+        "{summaries:?}"
     );
 }
 
@@ -423,35 +431,37 @@ fn an_update_with_all_new_does_not_hide_a_torn_snapshot() {
     });
     script.put(1_000, 1_010, "a", 1);
     script.put(1_020, 1_030, "b", 1);
-    let reported = json!({"Attributes": item("a", 2)});
-    script.call(2_000, 2_010, "UpdateItem", update, reported);
+    let response = json!({"Attributes": item("a", 2)});
+    script.call(2_000, 2_010, "UpdateItem", update, response);
     script.put(3_000, 3_010, "b", 2);
     let call = script.call(900, 4_000, "dump", json!({}), json!({}));
     // The new `b` with the old `a`.
     let observed = [item("a", 1), item("b", 2)];
     script.artefact(5_000, "export", &observed, json!({"call": call}));
-    let reported = script.violations("postgresql");
-    assert!(reported[0].contains("share no cut"), "{reported:?}");
+    let summaries = script.violations("postgresql");
+    assert!(summaries[0].contains("share no cut"), "{summaries:?}");
 }
 
 #[test]
 fn restores_from_one_log_must_agree_on_the_write_order() {
-    for (later, is_legal) in [(vec![item("a", 1)], true), (vec![], false)] {
+    for (second_restore_items, is_legal) in [(vec![item("a", 1)], true), (vec![], false)] {
         let mut script = Script::new();
         // The write may take effect before, between or after the two times. If one restore holds it, the later one must
         // too.
         script.put(1_000, 9_000, "a", 1);
-        for (anchor_ms, observed) in [(2_000, vec![item("a", 1)]), (3_000, later)] {
+        for (anchor_ms, observed) in [(2_000, vec![item("a", 1)]), (3_000, second_restore_items)] {
             let anchor = json!({"anchor_us": us(anchor_ms)});
             script.artefact(10_000, "point-in-time-restore", &observed, anchor);
         }
         let verdict = script.judge("postgresql");
         assert_eq!(verdict.is_pass(), is_legal, "{verdict:#?}");
         if let Some(violation) = verdict.violations.first() {
-            let reported = &violation.witness;
+            let counterexample = &violation.witness;
             assert!(
-                reported.summary.contains("older than what was read before"),
-                "{reported:#?}"
+                counterexample
+                    .summary
+                    .contains("older than what was read before"),
+                "{counterexample:#?}"
             );
             assert_eq!(violation.grade, Grade::Documented);
         }

@@ -22,13 +22,13 @@ fn a_strong_read_of_an_overwritten_value_is_stale() {
     script.put(10, 20, "a", 1);
     script.put(30, 40, "a", 2);
     script.get(50, 60, "a", Some(1));
-    let reported = script.violations("dynamodb");
-    assert_eq!(reported.len(), 1);
+    let summaries = script.violations("dynamodb");
+    assert_eq!(summaries.len(), 1);
     assert!(
-        reported[0].contains(
+        summaries[0].contains(
             "was acknowledged at +0.040 s, 10 ms before it was asked for, and is missing"
         ),
-        "{reported:?}"
+        "{summaries:?}"
     );
 }
 
@@ -59,9 +59,9 @@ fn all_reads_must_agree_on_the_order_of_concurrent_writes() {
 fn a_value_that_was_never_written_is_reported_as_such() {
     let mut script = Script::new();
     script.get(10, 20, "a", Some(7));
-    let reported = script.violations("dynamodb");
+    let summaries = script.violations("dynamodb");
     assert_eq!(
-        reported,
+        summaries,
         [
             r#"What a read shows was never written. GetItem of client 1 at +0.010 s shows {"v":{"N":"7"}} for t {"pk":{"S":"a"}}, which no client ever wrote."#
         ]
@@ -171,7 +171,7 @@ fn unprocessed_writes_of_a_duplicated_batch_may_have_happened() {
 }
 
 #[test]
-fn a_batch_response_may_spell_tables_and_numbers_differently() {
+fn a_batch_response_may_write_table_names_and_numbers_differently_from_the_request() {
     const ARN: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/t";
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
@@ -218,10 +218,10 @@ fn a_strong_scan_must_return_every_existing_item() {
     );
     script.assert_passes("dynamodb");
     script.call(20, 25, "Scan", input, json!({"Items": [item("a", 1)]}));
-    let reported = script.violations("dynamodb");
+    let summaries = script.violations("dynamodb");
     assert!(
-        reported[0].contains(r#"t {"pk":{"S":"b"}}"#),
-        "{reported:?}"
+        summaries[0].contains(r#"t {"pk":{"S":"b"}}"#),
+        "{summaries:?}"
     );
 }
 

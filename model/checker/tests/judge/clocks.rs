@@ -1,4 +1,5 @@
-//! Clocks that differ, and histories that end early.
+//! Offsets between the service's clock and that of the client that records the history (the recorder), and histories
+//! that end early.
 //!
 //! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
 
@@ -8,7 +9,7 @@ use serde_json::json;
 use crate::script::{Script, item, us};
 
 /// Records bounds on the clock offset: the service's time minus the recorder's.
-fn estimate(script: &mut Script, at_ms: i64, offset_ms_min: i64, offset_ms_max: i64) {
+fn add_clock_estimate(script: &mut Script, at_ms: i64, offset_ms_min: i64, offset_ms_max: i64) {
     let estimate = json!({"at_us": us(at_ms), "offset_us_min": us(offset_ms_min), "offset_us_max": us(offset_ms_max)});
     script.line(at_ms, json!({"estimate": estimate}));
 }
@@ -17,7 +18,7 @@ fn estimate(script: &mut Script, at_ms: i64, offset_ms_min: i64, offset_ms_max: 
 fn snapshot_times_are_converted_to_the_recorders_clock() {
     let passes_with = |offset_ms: i64| {
         let mut script = Script::new();
-        estimate(&mut script, 0, offset_ms, offset_ms);
+        add_clock_estimate(&mut script, 0, offset_ms, offset_ms);
         script.put(1_000, 1_010, "a", 1);
         script.put(3_000, 3_010, "a", 2);
         let anchor = json!({"anchor_us": us(502_000)});
@@ -32,7 +33,7 @@ fn snapshot_times_are_converted_to_the_recorders_clock() {
 fn clock_uncertainty_widens_the_permitted_interval() {
     let passes_with = |offset_ms_min: i64, offset_ms_max: i64| {
         let mut script = Script::new();
-        estimate(&mut script, 0, offset_ms_min, offset_ms_max);
+        add_clock_estimate(&mut script, 0, offset_ms_min, offset_ms_max);
         script.put(1_000, 1_010, "a", 1);
         script.put(3_000, 3_010, "a", 2);
         script.artefact(
@@ -48,7 +49,8 @@ fn clock_uncertainty_widens_the_permitted_interval() {
 }
 
 #[test]
-fn without_an_estimate_a_unix_time_needs_a_recorder_with_unix_times() {
+fn without_a_clock_estimate_a_backup_with_a_unix_time_is_checked_only_if_the_history_uses_unix_time()
+ {
     let verdict_for = |from_ms: i64| {
         let mut script = Script::new();
         script.put(from_ms + 1_000, from_ms + 1_010, "a", 1);
@@ -74,9 +76,9 @@ fn without_an_estimate_a_unix_time_needs_a_recorder_with_unix_times() {
 }
 
 #[test]
-fn clocks_that_are_too_uncertain_give_unknown() {
+fn too_much_clock_uncertainty_makes_the_verdict_unknown() {
     let mut script = Script::new();
-    estimate(&mut script, 0, 0, 40_000);
+    add_clock_estimate(&mut script, 0, 0, 40_000);
     script.put(1_000, 1_010, "a", 1);
     script.artefact(4_000, "snapshot", &[], json!({"anchor_us": us(100_000)}));
     let verdict = script.judge("snapshot");
@@ -88,7 +90,7 @@ fn clocks_that_are_too_uncertain_give_unknown() {
 }
 
 #[test]
-fn a_backup_whose_interval_outlasts_the_history_is_unknown() {
+fn the_verdict_is_unknown_if_the_history_breaks_off_before_a_backups_read_interval_ends() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     script.backup(100_000, &[]);

@@ -31,8 +31,8 @@ fn updates_that_return_their_result_must_be_linearizable() {
     let mut script = Script::new();
     let mut returning_update = add_one("a");
     returning_update["ReturnValues"] = json!("UPDATED_NEW");
-    for reported in [1, 2] {
-        let out = json!({"Attributes": {"v": {"N": reported.to_string()}}});
+    for new_value in [1, 2] {
+        let out = json!({"Attributes": {"v": {"N": new_value.to_string()}}});
         script.call(10, 50, "UpdateItem", returning_update.clone(), out);
     }
     script.assert_passes("dynamodb");
@@ -44,7 +44,7 @@ fn updates_that_return_their_result_must_be_linearizable() {
 #[test]
 fn a_response_may_return_more_or_fewer_correct_attributes() {
     let mut returning_update = add_one("a");
-    for (return_values, reported) in [
+    for (return_values, response) in [
         ("UPDATED_OLD", json!({"Attributes": {}})),
         ("UPDATED_NEW", json!({"Attributes": {}})),
         (
@@ -54,7 +54,7 @@ fn a_response_may_return_more_or_fewer_correct_attributes() {
     ] {
         let mut script = Script::new();
         returning_update["ReturnValues"] = json!(return_values);
-        script.call(10, 50, "UpdateItem", returning_update.clone(), reported);
+        script.call(10, 50, "UpdateItem", returning_update.clone(), response);
         script.get(60, 70, "a", Some(1));
         script.assert_passes("dynamodb");
     }
@@ -68,8 +68,15 @@ fn a_response_may_return_more_or_fewer_correct_attributes() {
 fn only_one_of_two_puts_if_absent_can_succeed() {
     let mut script = Script::new();
     script.call(10, 50, "PutItem", put_if_absent("a", 1), json!({}));
-    let failed = "ConditionalCheckFailedException";
-    script.rejected(10, 50, "PutItem", put_if_absent("a", 2), failed, json!({}));
+    let condition_failed = "ConditionalCheckFailedException";
+    script.rejected(
+        10,
+        50,
+        "PutItem",
+        put_if_absent("a", 2),
+        condition_failed,
+        json!({}),
+    );
     script.assert_passes("dynamodb");
     script.call(60, 70, "PutItem", put_if_absent("a", 3), json!({}));
     assert_eq!(script.violations("dynamodb").len(), 1);
@@ -78,8 +85,15 @@ fn only_one_of_two_puts_if_absent_can_succeed() {
 #[test]
 fn a_spurious_condition_failure_is_a_violation() {
     let mut script = Script::new();
-    let failed = "ConditionalCheckFailedException";
-    script.rejected(10, 50, "PutItem", put_if_absent("a", 1), failed, json!({}));
+    let condition_failed = "ConditionalCheckFailedException";
+    script.rejected(
+        10,
+        50,
+        "PutItem",
+        put_if_absent("a", 1),
+        condition_failed,
+        json!({}),
+    );
     assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
@@ -90,13 +104,13 @@ fn a_failed_condition_that_returns_the_item_is_a_read() {
     script.put(10, 15, "a", 2);
     let mut input = put_if_absent("a", 3);
     input["ReturnValuesOnConditionCheckFailure"] = json!("ALL_OLD");
-    let failed = "ConditionalCheckFailedException";
+    let condition_failed = "ConditionalCheckFailedException";
     script.rejected(
         20,
         25,
         "PutItem",
         input.clone(),
-        failed,
+        condition_failed,
         json!({"Item": item("a", 2)}),
     );
     script.assert_passes("dynamodb");
@@ -105,23 +119,30 @@ fn a_failed_condition_that_returns_the_item_is_a_read() {
         35,
         "PutItem",
         input,
-        failed,
+        condition_failed,
         json!({"Item": item("a", 1)}),
     );
     assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
 #[test]
-fn a_failure_without_an_item_means_absence_only_if_the_service_ever_returns_one() {
+fn a_condition_failure_without_an_item_proves_absence_only_if_other_failures_return_items() {
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
     let mut input = put_if_absent("a", 2);
     input["ReturnValuesOnConditionCheckFailure"] = json!("ALL_OLD");
-    let failed = "ConditionalCheckFailedException";
-    script.rejected(10, 15, "PutItem", input.clone(), failed, json!({}));
+    let condition_failed = "ConditionalCheckFailedException";
+    script.rejected(
+        10,
+        15,
+        "PutItem",
+        input.clone(),
+        condition_failed,
+        json!({}),
+    );
     script.assert_passes("dynamodb");
-    let reported = json!({"Item": item("a", 1)});
-    script.rejected(20, 25, "PutItem", input, failed, reported);
+    let response = json!({"Item": item("a", 1)});
+    script.rejected(20, 25, "PutItem", input, condition_failed, response);
     assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
@@ -148,7 +169,7 @@ fn an_expired_item_may_vanish_at_any_time_after_its_expiry() {
 }
 
 #[test]
-fn describe_time_to_live_also_enables_expiry() {
+fn items_may_expire_if_describe_time_to_live_reports_enabled() {
     let passes_with = |description: serde_json::Value| {
         let mut script = Script::new();
         script.call(
@@ -218,7 +239,7 @@ fn a_hot_item_with_hundreds_of_unanswered_writes_is_checked_within_the_step_limi
                 script.timed_out(from_ms, from_ms + 5, "PutItem", put)
             }
         };
-        // Some of them took effect: a put, and then an addition.
+        // A read shows that two of the unanswered writes took effect: this round's put, and then an addition.
         if round % 30 == 29 {
             value = 1_000 * round + 1;
             script.get(from_ms + 7, from_ms + 8, "a", Some(value));

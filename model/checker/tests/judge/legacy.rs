@@ -47,7 +47,7 @@ fn add_strong_read(script: &mut Script, from_ms: i64, attributes: Option<Value>)
     script.call(from_ms, from_ms + 1, "GetItem", input, out);
 }
 
-/// Asserts that the history is legal and was checked completely.
+/// Asserts that the history passes, without any remarks from the checker.
 #[track_caller]
 fn assert_clean_pass(script: &Script) {
     let verdict = script.judge("dynamodb");

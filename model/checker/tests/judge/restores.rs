@@ -18,7 +18,7 @@ impl CallLog {
         log
     }
 
-    /// A backup of a=1 and b=1, restored as `copy` after a has changed.
+    /// A history in which a=1 and b=1 are backed up, `a` changes to 2, and the backup is restored as the table `copy`.
     fn restored() -> Self {
         let mut log = Self::new();
         log.backup("t").put("t", "a", 2).restore("t", "copy");
@@ -75,14 +75,15 @@ impl CallLog {
         self
     }
 
-    /// One backup was restored correctly; a second one, with the ARN `copy`, has not been restored yet.
+    /// A history in which one backup was restored correctly, and a second backup, with the ARN `copy`, has not been
+    /// restored yet.
     fn with_second_backup() -> Self {
         let mut log = Self::restored();
         log.scan("copy", BACKED_UP_ITEMS).backup("copy");
         log
     }
 
-    /// One page of a read by client 0, which starts after `start`.
+    /// One page of a Scan or Query by client 0. `start` is its `ExclusiveStartKey`.
     fn page(
         &mut self,
         operation: &str,
@@ -262,35 +263,35 @@ fn a_rejection_that_the_request_or_the_caller_may_explain_is_unknown() {
             .rejected_request(input, "ValidationException")
             .assert_outcome(Unknown);
     }
-    let deleted = |error, outcome| {
+    let assert_outcome_after_deletion = |error, outcome| {
         CallLog::with_second_backup()
             .call("DeleteBackup", json!({"BackupArn": "copy"}), json!({}))
             .rejected_restore("copy", error)
             .assert_outcome(outcome)
     };
-    deleted("ValidationException", Unknown);
-    deleted("BackupNotFoundException", Pass);
+    assert_outcome_after_deletion("ValidationException", Unknown);
+    assert_outcome_after_deletion("BackupNotFoundException", Pass);
 }
 
 #[test]
 fn an_internal_error_of_a_restore_is_a_violation_only_when_it_repeats() {
-    let failing = |times| {
+    let with_failed_restores = |times| {
         let mut log = CallLog::with_second_backup();
         for _ in 0..times {
             log.rejected_restore("copy", "InternalServerError");
         }
         log
     };
-    failing(2).assert_outcome(Unknown);
-    failing(3).assert_outcome(Violation);
-    failing(3)
+    with_failed_restores(2).assert_outcome(Unknown);
+    with_failed_restores(3).assert_outcome(Violation);
+    with_failed_restores(3)
         .rejected_restore("copy", "TableInUseException")
         .assert_outcome(Unknown);
-    failing(3)
+    with_failed_restores(3)
         .restore("copy", "third")
         .scan("third", BACKED_UP_ITEMS)
         .assert_outcome(Pass);
-    let mut log = failing(3);
+    let mut log = with_failed_restores(3);
     log.0
         .line(1, json!({"fault": {"at_us": 1_000, "kind": "restarted"}}));
     assert_eq!(log.0.judge("dynamodb").violations, []);
@@ -318,26 +319,26 @@ fn a_duplicate_item_in_a_page_or_a_backup_is_a_violation() {
 #[test]
 fn a_duplicate_item_across_pages_is_a_violation_unless_it_was_rewritten() {
     let scan = || json!({"TableName": "copy"});
-    let first = || json!({"Items": [item("a", 1)], "LastEvaluatedKey": key("a")});
-    let last =
+    let first_page = || json!({"Items": [item("a", 1)], "LastEvaluatedKey": key("a")});
+    let last_page =
         |keys: &[&str]| json!({"Items": keys.iter().map(|key| item(key, 1)).collect::<Vec<_>>()});
     let after_first_page = || {
         let mut log = CallLog::restored();
-        log.page("Scan", scan(), None, first());
+        log.page("Scan", scan(), None, first_page());
         log
     };
     after_first_page()
-        .page("Scan", scan(), Some("a"), last(&["a", "b"]))
+        .page("Scan", scan(), Some("a"), last_page(&["a", "b"]))
         .assert_outcome(Violation);
     after_first_page()
         .put("copy", "a", 1)
-        .page("Scan", scan(), Some("a"), last(&["b", "a"]))
+        .page("Scan", scan(), Some("a"), last_page(&["b", "a"]))
         .assert_outcome(Unknown);
     // Every page is requested twice, as by a client that retries.
     after_first_page()
-        .page("Scan", scan(), None, first())
-        .page("Scan", scan(), Some("a"), last(&["b"]))
-        .page("Scan", scan(), Some("a"), last(&["b"]))
+        .page("Scan", scan(), None, first_page())
+        .page("Scan", scan(), Some("a"), last_page(&["b"]))
+        .page("Scan", scan(), Some("a"), last_page(&["b"]))
         .assert_outcome(Pass);
 }
 
@@ -365,14 +366,14 @@ fn a_query_that_pages_backwards_may_return_an_item_again() {
 
 #[test]
 fn an_index_may_hold_two_versions_of_an_item_but_no_entry_twice() {
-    for (second, outcome) in [(2, Pass), (1, Violation)] {
+    for (second_value, outcome) in [(2, Pass), (1, Violation)] {
         let input = json!({"TableName": "t", "IndexName": "by-value"});
         CallLog::new()
             .put("t", "a", 2)
             .call(
                 "Scan",
                 input,
-                json!({"Items": [item("a", 1), item("a", second)]}),
+                json!({"Items": [item("a", 1), item("a", second_value)]}),
             )
             .assert_outcome(outcome);
     }

@@ -61,7 +61,7 @@ impl Script {
         )
     }
 
-    fn begin(&mut self, at_ms: i64, op: &str, input: Value) -> u64 {
+    fn add_call_entry(&mut self, at_ms: i64, op: &str, input: Value) -> u64 {
         let id = self.next_call_id;
         self.next_call_id += 1;
         self.line(
@@ -73,7 +73,7 @@ impl Script {
 
     /// A successful call.
     pub fn call(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value, out: Value) -> u64 {
-        let id = self.begin(from_ms, op, input);
+        let id = self.add_call_entry(from_ms, op, input);
         self.line(
             to_ms,
             json!({"return": {"id": id, "at_us": us(to_ms), "out": out}}),
@@ -91,7 +91,7 @@ impl Script {
         error: &str,
         body: Value,
     ) -> u64 {
-        let id = self.begin(from_ms, op, input);
+        let id = self.add_call_entry(from_ms, op, input);
         self.line(
             to_ms,
             json!({"return": {"id": id, "at_us": us(to_ms), "error": error, "out": body}}),
@@ -101,7 +101,7 @@ impl Script {
 
     /// A call that timed out, so that its outcome is unknown.
     pub fn timed_out(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value) -> u64 {
-        let id = self.begin(from_ms, op, input);
+        let id = self.add_call_entry(from_ms, op, input);
         self.line(
             to_ms,
             json!({"return": {"id": id, "at_us": us(to_ms), "uncertain": "timed out"}}),
@@ -145,7 +145,7 @@ impl Script {
         self.read(from_ms, to_ms, name, value, false);
     }
 
-    /// Records the content of a backup, restore or export of `t`. `members` are additional members of its entry, such
+    /// Records the content of a backup, restore or export of `t`. `members` are further JSON fields of its entry, such
     /// as its nominal time `anchor_us`. Returns its id.
     pub fn artefact(&mut self, at_ms: i64, kind: &str, items: &[Value], members: Value) -> u64 {
         self.artefact_count += 1;
@@ -176,7 +176,7 @@ impl Script {
         )
     }
 
-    /// A snapshot at an instant.
+    /// Records the content of a snapshot of `t` that was taken at `anchor_ms`. Returns its id.
     pub fn snapshot(&mut self, anchor_ms: i64, items: &[Value]) -> u64 {
         self.artefact(
             anchor_ms + 1,
@@ -188,15 +188,15 @@ impl Script {
 
     /// The complete history, including its `end` entry.
     pub fn history(&self) -> History {
-        self.history_with(true)
+        self.build_history(true)
     }
 
-    /// The history as its recorder leaves it when it is killed.
+    /// The history without its `end` entry, as if the recording process had been killed.
     pub fn without_end(&self) -> History {
-        self.history_with(false)
+        self.build_history(false)
     }
 
-    fn history_with(&self, end: bool) -> History {
+    fn build_history(&self, has_end_entry: bool) -> History {
         let mut lines = self.lines.clone();
         lines.sort_by_key(|(at_ms, index, _)| (*at_ms, *index));
         let last_ms = lines.last().map_or(0, |(at_ms, ..)| *at_ms);
@@ -204,7 +204,7 @@ impl Script {
         for (_, _, line) in lines {
             text.push_str(&format!("{line}\n"));
         }
-        if end {
+        if has_end_entry {
             let end = json!({"end": {"at_us": us(last_ms)}});
             text.push_str(&format!("{end}\n"));
         }
@@ -219,12 +219,15 @@ impl Script {
     /// Checks the history, and asserts that the verdict is the same with one thread and with three.
     pub fn judge_with_contract(&self, contract: &Contract) -> Verdict {
         let verdict = judge(&self.history(), contract, &Options::default());
-        let threads = Options {
+        let three_threads = Options {
             threads: 3,
             ..Options::default()
         };
-        let again = judge(&self.history(), contract, &threads);
-        assert_eq!(verdict, again, "the verdict depends on the threads");
+        let parallel_verdict = judge(&self.history(), contract, &three_threads);
+        assert_eq!(
+            verdict, parallel_verdict,
+            "the verdict depends on the threads"
+        );
         verdict
     }
 

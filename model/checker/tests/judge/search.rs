@@ -1,5 +1,5 @@
-//! The search must stay fast on legal histories in which many unanswered updates create an exponential number of dead
-//! ends.
+//! The linearizability search must stay fast on legal histories in which many unanswered updates create an exponential
+//! number of dead ends.
 
 use lookback_checker::history::read;
 use lookback_checker::{Contract, History, Options, judge};
@@ -35,7 +35,7 @@ fn passes_with_a_read(script: &mut Script, strong: bool, counter: &str) -> bool 
 }
 
 #[test]
-fn acknowledged_writes_are_reordered_before_all_unanswered_ones_are_combined() {
+fn the_search_reorders_acknowledged_writes_before_it_tries_every_subset_of_unanswered_ones() {
     assert!(passes_with_a_read(
         &mut many_unanswered_updates(),
         true,
@@ -78,6 +78,7 @@ fn a_recorded_hot_item_is_decided_in_few_steps() {
 
 #[test]
 fn a_wrong_read_of_a_hot_item_does_not_pass() {
+    // Replace the last occurrence of one value, which a read returned, by other values.
     let (before, after) = HOT_ITEM.rsplit_once("c15-332").unwrap();
     for observed in ["c11-381", "c15-333", "never written"] {
         let history = read([before, observed, after].concat().as_bytes()).unwrap();

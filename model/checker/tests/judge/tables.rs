@@ -35,7 +35,7 @@ fn recreated_table() -> Script {
 }
 
 #[test]
-fn imported_items_are_unknown_rather_than_violations() {
+fn imported_items_make_the_verdict_unknown_and_are_no_violation() {
     let mut script = Script::new();
     let table = json!({"TableName": "t"});
     script.call(2_000, 2_010, "DeleteTable", table, json!({}));
@@ -115,14 +115,14 @@ fn calls_on_unknown_tables_make_the_verdict_unknown() {
 
 #[test]
 fn an_in_place_restore_discards_later_writes() {
-    let passes_with = |after: Option<i64>| {
+    let passes_with = |read_after_restore: Option<i64>| {
         let mut script = Script::new();
         script.put(1_000, 1_010, "a", 1);
         script.put(2_000, 2_010, "a", 2);
         let call = script.call(3_000, 3_500, "Restore", json!({}), json!({}));
         let members = json!({"anchor_us": us(1_500), "call": call});
         script.artefact(4_000, "in-place-restore", &[item("a", 1)], members);
-        script.get(5_000, 5_010, "a", after);
+        script.get(5_000, 5_010, "a", read_after_restore);
         script.judge("snapshot").is_pass()
     };
     assert!(passes_with(Some(1)));
@@ -131,7 +131,7 @@ fn an_in_place_restore_discards_later_writes() {
 }
 
 #[test]
-fn a_backup_requested_while_its_table_is_replaced_is_unknown() {
+fn a_backup_requested_while_its_table_is_replaced_makes_the_verdict_unknown() {
     let mut script = recreated_table();
     let call = script.call(2_990, 3_020, "CreateBackup", json!({}), json!({}));
     let members = json!({"anchor_us": us(3_005), "call": call});

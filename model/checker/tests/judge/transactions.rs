@@ -35,10 +35,10 @@ fn a_transaction_is_seen_whole_or_not_at_all() {
     script.get(1_200, 1_210, "b", Some(1));
     script.assert_passes("dynamodb");
     script.get(1_300, 1_310, "a", None);
-    let reported = script.violations("dynamodb");
+    let summaries = script.violations("dynamodb");
     assert!(
-        reported[0].contains("cannot have changed at one instant"),
-        "{reported:?}"
+        summaries[0].contains("cannot have changed at one instant"),
+        "{summaries:?}"
     );
 }
 
@@ -47,7 +47,7 @@ fn a_read_transaction_must_see_a_consistent_snapshot() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     script.put(1_020, 1_030, "b", 1);
-    let answer = |a: bool, b: bool| {
+    let answer = |a_is_present: bool, b_is_present: bool| {
         let response = |is_present: bool, name: &str| {
             if is_present {
                 json!({"Item": item(name, 1)})
@@ -55,7 +55,7 @@ fn a_read_transaction_must_see_a_consistent_snapshot() {
                 json!({})
             }
         };
-        json!({"Responses": [response(a, "a"), response(b, "b")]})
+        json!({"Responses": [response(a_is_present, "a"), response(b_is_present, "b")]})
     };
     script.call(
         990,
@@ -72,10 +72,10 @@ fn a_read_transaction_must_see_a_consistent_snapshot() {
         transact_get(&["a", "b"]),
         answer(false, true),
     );
-    let reported = script.violations("dynamodb");
+    let summaries = script.violations("dynamodb");
     assert!(
-        reported[0].contains("were not there at one instant"),
-        "{reported:?}"
+        summaries[0].contains("were not there at one instant"),
+        "{summaries:?}"
     );
 }
 
@@ -137,7 +137,7 @@ fn a_client_token_prevents_reapplication_for_ten_minutes() {
 }
 
 #[test]
-fn a_token_may_or_may_not_apply_to_a_recreated_table() {
+fn a_transaction_retried_with_its_token_on_a_recreated_table_may_or_may_not_take_effect() {
     for (attempts, observed) in [(1, None), (1, Some(1)), (2, None), (2, Some(1))] {
         let mut script = Script::new();
         let transaction = || transact_write(Some("x"), &[("a", 1)]);
@@ -166,7 +166,7 @@ fn a_token_may_or_may_not_apply_to_a_recreated_table() {
 }
 
 #[test]
-fn a_cancelled_transaction_changed_nothing_and_its_reason_is_a_read() {
+fn a_cancelled_transaction_changes_nothing_and_its_cancellation_reasons_are_checked_as_reads() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     let input = json!({"TransactItems": [
@@ -214,7 +214,7 @@ fn attempts_of_one_transaction_may_overlap() {
 }
 
 #[test]
-fn a_value_that_an_update_also_writes_does_not_confirm_a_transaction() {
+fn reading_a_value_that_an_update_also_writes_does_not_prove_that_a_transaction_committed() {
     let mut script = Script::new();
     script.timed_out(
         1_000,

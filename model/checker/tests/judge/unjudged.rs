@@ -17,15 +17,15 @@ fn verdict_with_backup_after(op: &str, request: serde_json::Value) -> lookback_c
 fn an_unmodelled_write_is_named_in_the_verdict() {
     let put = json!({"TableName": "t", "Item": item("a", 1)});
     let insert = json!({"Statement": "INSERT INTO t VALUE {'pk':'a','v':1}"});
-    let several = json!({"TransactStatements": [{"Statement": "SELECT * FROM t"}, insert]});
-    for (op, request, reported) in [
+    let transaction = json!({"TransactStatements": [{"Statement": "SELECT * FROM t"}, insert]});
+    for (op, request, expected_reason) in [
         ("ExecuteStatement", insert.clone(), "statements"),
         (
             "BatchExecuteStatement",
             json!({"Statements": [insert]}),
             "statements",
         ),
-        ("ExecuteTransaction", several, "statements"),
+        ("ExecuteTransaction", transaction, "statements"),
         ("putItem", put.clone(), "did you mean PutItem?"),
         ("StoreItem", put, "no operation of this name"),
         ("PutItem", json!({"TableName": "t"}), "cannot be read"),
@@ -39,7 +39,7 @@ fn an_unmodelled_write_is_named_in_the_verdict() {
         assert_eq!(verdict.outcome(), Outcome::Unknown, "{op}: {verdict:#?}");
         let unknown = &verdict.unknowns[0];
         assert!(unknown.subject.starts_with(op), "{unknown:?}");
-        assert!(unknown.reason.contains(reported), "{unknown:?}");
+        assert!(unknown.reason.contains(expected_reason), "{unknown:?}");
     }
 }
 
@@ -48,10 +48,10 @@ fn an_anomaly_that_no_unmodelled_write_explains_is_still_a_violation() {
     let mut script = Script::new();
     script.put(10, 20, "a", 1);
     script.get(30, 40, "a", Some(2));
-    let elsewhere = json!({"TableName": "u", "Item": item("a", 1)});
-    script.call(5, 6, "putItem", elsewhere, json!({}));
-    let later = json!({"Statement": "DELETE FROM t WHERE pk = 'a'"});
-    script.call(50, 60, "ExecuteStatement", later, json!({}));
+    let put_into_other_table = json!({"TableName": "u", "Item": item("a", 1)});
+    script.call(5, 6, "putItem", put_into_other_table, json!({}));
+    let later_deletion = json!({"Statement": "DELETE FROM t WHERE pk = 'a'"});
+    script.call(50, 60, "ExecuteStatement", later_deletion, json!({}));
     let verdict = script.judge("dynamodb");
     assert_eq!(verdict.violations.len(), 1, "{verdict:#?}");
     assert_eq!(verdict.unknowns.len(), 2, "{verdict:#?}");

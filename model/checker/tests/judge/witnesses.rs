@@ -17,7 +17,7 @@ fn a_counterexample_is_minimal() {
     let verdict = script.judge("dynamodb");
     assert_eq!(verdict.violations.len(), 1);
     let witness = &verdict.violations[0].witness;
-    // The value shown, one that must have replaced it, and the backup.
+    // The write of the value that the backup holds, a write that must have replaced that value, and the backup.
     assert_eq!(witness.facts.len(), 3, "{witness:#?}");
 }
 
@@ -35,6 +35,7 @@ fn violations_of_one_backup_beyond_the_first_few_are_only_counted() {
     script.backup(100_000, &[]);
     let verdict = script.judge("dynamodb");
     assert_eq!(verdict.violations.len(), 3);
+    // Three of the 20 missing items get a counterexample; `also` counts the rest.
     assert_eq!(verdict.violations[2].also, 17);
 
     let no_witnesses = Options {
@@ -45,6 +46,7 @@ fn violations_of_one_backup_beyond_the_first_few_are_only_counted() {
     assert_eq!(verdict.violations[0].also, 19);
 }
 
+/// A snapshot test of the text of a counterexample: its summary, and one sentence for each event.
 #[test]
 fn a_witness_reads_well() {
     let mut script = Script::new();
@@ -85,6 +87,7 @@ fn a_lost_update_is_reported_with_the_required_updates() {
     insta::assert_snapshot!(witness.summary);
 }
 
+/// The summary gives the time between the two puts.
 #[test]
 fn two_successful_puts_if_absent_are_reported_with_their_distance() {
     let mut script = Script::new();
@@ -115,8 +118,9 @@ fn a_wrong_return_value_is_quoted() {
     insta::assert_snapshot!(script.violations("dynamodb")[0]);
 }
 
-/// 3,000 sequential calls on one item. Every tenth write is a deletion; `stale` replaces the result of one read.
-fn busy_item_verdict(stale: impl Fn(i64) -> Option<i64>) -> lookback_checker::Verdict {
+/// 3,000 sequential calls on one item. Every tenth write is a deletion; `wrong_result` gives the result of the
+/// read in round 1,000.
+fn busy_item_verdict(wrong_result: impl Fn(i64) -> Option<i64>) -> lookback_checker::Verdict {
     let mut script = Script::new();
     for round in 0..1_500 {
         let current_value = (round % 10 != 3).then_some(round);
@@ -125,7 +129,7 @@ fn busy_item_verdict(stale: impl Fn(i64) -> Option<i64>) -> lookback_checker::Ve
             None => script.delete(round * 10, round * 10 + 3, "a"),
         };
         let observed = if round == 1_000 {
-            stale(round)
+            wrong_result(round)
         } else {
             current_value
         };
@@ -142,9 +146,11 @@ fn a_stale_read_of_a_busy_item_needs_three_facts() {
     insta::assert_snapshot!(witness.summary);
 }
 
+/// A long counterexample is truncated, and its summary mentions the truncation.
 #[test]
 fn a_witness_that_is_too_long_is_cut_and_says_so() {
-    // Every earlier deletion is needed: with an unknown time it could explain the read.
+    // The full counterexample needs every earlier deletion: any whose time was left out could explain why the read
+    // found no item.
     let verdict = busy_item_verdict(|_| None);
     let witness = &verdict.violations[0].witness;
     assert!(witness.facts.len() <= 12, "{witness:#?}");

@@ -1,8 +1,8 @@
 //! The highlights and arrows for each kind of contradiction.
 //!
-//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
+//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval.
 //! A *cut* is an instant at which an item may have been read.
-//! A *witness* is a violation's counterexample.
+//! A *witness* is a violation's counterexample, and a *fact* is one of its events.
 
 use lookback_checker::Violation;
 use lookback_checker::picture::{self, Glyphs};
@@ -14,7 +14,8 @@ fn text(violation: &Violation) -> String {
     picture::text(violation, 100, Glyphs::UNICODE)
 }
 
-/// The lost-write sample, reduced to the given facts, each modified by `change`.
+/// The lost-write sample, reduced to the events at `indices`, each modified by `change`. Event 0 is the lost write,
+/// and event 3 is the backup's read that misses it.
 fn lost_write_subset(rule: Rule, indices: &[usize], change: impl Fn(&mut Fact)) -> Violation {
     let mut violation = lost_write();
     let facts = std::mem::take(&mut violation.witness.facts);
@@ -81,7 +82,7 @@ fn no_arrow_is_drawn_if_several_reads_contradict_each_other() {
 }
 
 #[test]
-fn no_call_is_drawn_for_a_backup_whose_interval_is_its_read_interval() {
+fn a_backups_call_is_not_drawn_if_it_coincides_with_the_permitted_read_interval() {
     let draws_call = |spans_read_interval: bool| {
         let violation = lost_write_subset(Rule::ItemOrder, &[0, 3], |fact| {
             if spans_read_interval && fact.role == Role::ArtefactRead {

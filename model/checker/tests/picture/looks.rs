@@ -1,4 +1,4 @@
-//! Snapshots of the three samples.
+//! Snapshot tests of the three sample counterexamples, rendered as terminal text and as HTML pages.
 
 use lookback_checker::picture::{self, Glyphs, Meta};
 

@@ -9,11 +9,12 @@ use lookback_checker::verdict::{Fact, Role, Rule, Source, Violation, Witness};
 /// 2026-01-01T12:00:00Z in microseconds.
 const NOON_US: i64 = 1_767_268_800_000_000;
 
-/// A time after noon, in milliseconds.
+/// The Unix time in microseconds that lies `ms` milliseconds after [`NOON_US`].
 const fn at(ms: i64) -> i64 {
     NOON_US + ms * 1_000
 }
 
+/// An event without times. `lane` is the name of its row in the timeline.
 fn fact(
     role: Role,
     source: Source,
@@ -35,6 +36,7 @@ fn fact(
     }
 }
 
+/// Gives an event the interval of a call, during which it may take effect at any instant.
 fn call(fact: Fact, from_us: i64, to_us: i64) -> Fact {
     Fact {
         shown_us: (from_us, to_us),
@@ -43,15 +45,15 @@ fn call(fact: Fact, from_us: i64, to_us: i64) -> Fact {
     }
 }
 
-/// A is present, B was acknowledged 61.2 s before the backup's creation time and is missing.
+/// A backup holds item A but not item B, whose write was acknowledged 61.2 s before the backup's creation time.
 pub fn lost_write() -> Violation {
-    let backup = |source: u64, item, label, sentence| Fact {
+    let backup = |backup_id: u64, item, label, sentence| Fact {
         shown_us: (at(63_050), at(63_130)),
         allowed_us: vec![(at(3_100), at(123_100))],
         anchor_us: Some(at(63_100)),
         ..fact(
             Role::ArtefactRead,
-            Source::Artefact(source),
+            Source::Artefact(backup_id),
             "on-demand-backup 1",
             Some(item),
             label,
@@ -161,8 +163,8 @@ pub fn torn_transaction() -> Violation {
     }
 }
 
-/// An item comes back that was deleted 75 s before the export; a write that was never answered may explain any other
-/// state. Times are of a clock that starts at zero.
+/// An export holds an item that was deleted 75 s earlier. An unanswered update could have recreated the item, but with
+/// another value. The clock starts at zero.
 pub fn resurrected_item() -> Violation {
     let item = Some("tr-ä 42");
     let second = 1_000_000;

@@ -12,7 +12,7 @@ fn samples() -> [Violation; 3] {
     [lost_write(), torn_transaction(), resurrected_item()]
 }
 
-/// The SVG inside of a page.
+/// The SVG element of an HTML page.
 pub fn svg_of(page: &str) -> &str {
     let from = page.find("<svg").unwrap();
     let to = page.rfind("</svg>").unwrap() + "</svg>".len();
@@ -89,7 +89,7 @@ fn a_timing_contradiction_is_labelled_with_its_duration() {
 }
 
 #[test]
-fn items_without_a_common_instant_are_labelled() {
+fn items_that_cannot_have_been_read_at_one_instant_are_labelled() {
     assert!(picture::svg(&torn_transaction()).contains("no instant is allowed to all of them"));
 }
 
@@ -101,8 +101,8 @@ fn contradictory_facts_have_a_distinct_number_style() {
         let texts = document
             .descendants()
             .filter(|node| node.has_tag_name(("http://www.w3.org/2000/svg", "text")));
-        let marked = texts.filter(|node| node.attribute("class") == Some(class));
-        marked.map(text_of).collect::<Vec<_>>()
+        let with_class = texts.filter(|node| node.attribute("class") == Some(class));
+        with_class.map(text_of).collect::<Vec<_>>()
     };
     assert_eq!(numbers("number culprit"), ["1", "4"]);
     assert_eq!(numbers("number plain"), ["2", "3"]);

@@ -1,4 +1,5 @@
-//! Histories of the simulated store are legal: none is a violation, and small ones are checked completely.
+//! Histories of the simulated store are legal: none is a violation, and small ones get a definite pass, not an
+//! unknown verdict.
 
 use lookback_checker::{Options, Outcome, judge};
 use proptest::prelude::*;
@@ -14,7 +15,7 @@ fn plan(calls: usize) -> impl Strategy<Value = Plan> {
 fn assert_no_violation(
     plan: &Plan,
     store_kind: StoreKind,
-    expects_complete_check: bool,
+    must_pass: bool,
 ) -> Result<(), TestCaseError> {
     let scenario = Scenario::from_plan(plan, store_kind);
     let verdict = judge(
@@ -27,12 +28,13 @@ fn assert_no_violation(
         "{verdict:#?}\n{}",
         scenario.text()
     );
-    if expects_complete_check && !scenario.has_ambiguous_source_table {
+    if must_pass && !scenario.has_ambiguous_source_table {
         prop_assert_eq!(verdict.outcome(), Outcome::Pass, "{}", scenario.text());
     }
     Ok(())
 }
 
+/// Defines two property tests for each kind of store: one with small histories and one with large ones.
 macro_rules! legal {
     ($($store_kind:ident: $small:ident, $large:ident;)*) => {
         proptest! {
@@ -67,7 +69,7 @@ legal! {
 }
 
 #[test]
-fn histories_use_both_notations() {
+fn generated_histories_use_both_legacy_parameters_and_expressions() {
     let scenarios = (0..100).map(|seed| Scenario::generate(seed, StoreKind::Dynamodb).text());
     let text: String = scenarios.collect();
     for member in [

@@ -8,7 +8,9 @@
     missing_docs
 )]
 
+/// Compares the checker with a brute-force oracle.
 mod brute;
+/// Corrupts legal histories, which the checker must then reject.
 mod damage;
 mod legal;
 mod rng;

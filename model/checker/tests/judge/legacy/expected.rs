@@ -1,4 +1,4 @@
-//! Expected and ConditionalOperator.
+//! DynamoDB's legacy condition parameters `Expected` and `ConditionalOperator`.
 
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::script::{Script, item, key};
 
-/// Each conditional operation with this `Expected`.
+/// A put, an update and a deletion with this `Expected` and `ConditionalOperator`, each as operation name and request.
 fn writes(expected: &Value, operator: Option<&str>) -> [(&'static str, Value); 3] {
     let writes = [
         ("PutItem", json!({"TableName": "t", "Item": item("a", 99)})),
@@ -93,7 +93,7 @@ fn conditions_combine_with_and_by_default_or_with_or() {
 
 #[test]
 fn a_failed_condition_that_returns_the_item_is_a_read() {
-    let returning = |value: i64| {
+    let script_returning = |value: i64| {
         let mut script = Script::new();
         script.put(0, 5, "a", 1);
         script.put(10, 15, "a", 2);
@@ -105,13 +105,13 @@ fn a_failed_condition_that_returns_the_item_is_a_read() {
         script.rejected(20, 25, "PutItem", input, CONDITION_FAILED, body);
         script
     };
-    assert_clean_pass(&returning(2));
-    assert_one_violation(&returning(1));
+    assert_clean_pass(&script_returning(2));
+    assert_one_violation(&script_returning(1));
 }
 
 #[test]
 fn a_conditional_deletion_returns_the_deleted_item() {
-    let returning = |observed: i64| {
+    let script_returning = |observed: i64| {
         let mut script = script_with_item(json!({"v": {"N": "1"}}));
         let input = json!({
             "TableName": "t", "Key": key("a"), "Expected": {"v": {"Value": {"N": "1"}}}, "ReturnValues": "ALL_OLD",
@@ -121,6 +121,6 @@ fn a_conditional_deletion_returns_the_deleted_item() {
         add_strong_read(&mut script, 30, None);
         script
     };
-    assert_clean_pass(&returning(1));
-    assert_one_violation(&returning(2));
+    assert_clean_pass(&script_returning(1));
+    assert_one_violation(&script_returning(2));
 }

@@ -18,10 +18,10 @@ fn invalid_requests() -> Vec<(&'static str, Value)> {
     };
     let mut with_update_expression = add_one();
     with_update_expression["UpdateExpression"] = json!("REMOVE v");
-    let mut condition = add_one();
-    condition["ConditionExpression"] = json!("attribute_exists(pk)");
-    let mut operator = add_one();
-    operator["ConditionalOperator"] = json!("OR");
+    let mut with_condition_expression = add_one();
+    with_condition_expression["ConditionExpression"] = json!("attribute_exists(pk)");
+    let mut with_conditional_operator = add_one();
+    with_conditional_operator["ConditionalOperator"] = json!("OR");
     vec![
         ("UpdateItem", update(json!({"v": {"Action": "PUT"}}))),
         (
@@ -33,8 +33,8 @@ fn invalid_requests() -> Vec<(&'static str, Value)> {
             update(json!({"v": {"Action": "DELETE", "Value": {"N": "1"}}})),
         ),
         ("UpdateItem", with_update_expression),
-        ("UpdateItem", condition),
-        ("UpdateItem", operator),
+        ("UpdateItem", with_condition_expression),
+        ("UpdateItem", with_conditional_operator),
         put(json!({"ConditionalOperator": "AND"})),
         put(json!({"ConditionalOperator": "OR", "Expected": {"v": {"Exists": false}}})),
         put(json!({"Expected": {"v": {"Exists": true}}})),
@@ -109,8 +109,8 @@ fn a_rejected_update_of_the_key_leaves_the_item_unchanged() {
 
 #[test]
 fn adding_to_a_string_cannot_succeed() {
-    let mut refused = script_with_item(json!({"v": {"S": "x"}}));
-    refused.rejected(
+    let mut rejected = script_with_item(json!({"v": {"S": "x"}}));
+    rejected.rejected(
         10,
         20,
         "UpdateItem",
@@ -118,8 +118,8 @@ fn adding_to_a_string_cannot_succeed() {
         "ValidationException",
         json!({}),
     );
-    add_strong_read(&mut refused, 30, Some(json!({"v": {"S": "x"}})));
-    assert_clean_pass(&refused);
+    add_strong_read(&mut rejected, 30, Some(json!({"v": {"S": "x"}})));
+    assert_clean_pass(&rejected);
     let mut succeeded = script_with_item(json!({"v": {"S": "x"}}));
     succeeded.call(10, 20, "UpdateItem", add_one(), json!({}));
     assert_one_violation(&succeeded);
@@ -133,12 +133,12 @@ fn an_expression_is_not_confused_with_the_display_text_of_legacy_parameters() {
     legacy["Expected"] = expected.clone();
     let mut expression = put;
     expression["ConditionExpression"] = json!(format!("Expected {expected}"));
-    let history = |second: Value| {
+    let history = |second_put: Value| {
         let mut script = Script::new();
         script.call(10, 20, "PutItem", legacy.clone(), json!({}));
         let delete = json!({"TableName": "t", "Key": key("a")});
         script.call(30, 40, "DeleteItem", delete, json!({}));
-        script.call(50, 60, "PutItem", second, json!({}));
+        script.call(50, 60, "PutItem", second_put, json!({}));
         script
     };
     assert_clean_pass(&history(legacy.clone()));

@@ -1,4 +1,4 @@
-//! AttributesToGet and KeyConditions.
+//! DynamoDB's legacy read parameters `AttributesToGet` and `KeyConditions`.
 
 use serde_json::{Value, json};
 
@@ -61,6 +61,6 @@ fn a_query_with_key_conditions_proves_presence_and_absence() {
 }
 
 #[test]
-fn invalid_key_conditions_prove_no_absence() {
+fn an_empty_result_of_a_query_with_invalid_key_conditions_is_no_violation() {
     assert_clean_pass(&query_script("NE", &[]));
 }

@@ -1,4 +1,4 @@
-//! AttributeUpdates.
+//! DynamoDB's legacy update parameter `AttributeUpdates`.
 
 use serde_json::{Value, json};
 
@@ -16,8 +16,13 @@ fn assert_update(before: Option<Value>, updates: Value, after: Option<Value>) {
         script
     };
     assert_clean_pass(&history(after.clone()));
-    let other = json!({"other": {"S": "x"}});
-    for wrong in [before.clone(), None, Some(json!({})), Some(other)] {
+    let unrelated_attributes = json!({"other": {"S": "x"}});
+    for wrong in [
+        before.clone(),
+        None,
+        Some(json!({})),
+        Some(unrelated_attributes),
+    ] {
         if wrong != after {
             assert_one_violation(&history(wrong));
         }

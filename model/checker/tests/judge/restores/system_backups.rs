@@ -9,7 +9,7 @@ fn pitr_request(enabled: bool) -> Value {
     json!({"TableName": "t", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": enabled}})
 }
 
-fn backup(kind: &str, table_id: &str) -> Value {
+fn backup_summary(kind: &str, table_id: &str) -> Value {
     json!({"BackupArn": table_id, "BackupType": kind, "TableName": "t", "TableId": table_id})
 }
 
@@ -32,7 +32,7 @@ impl CallLog {
         )
     }
 
-    fn list(&mut self, backups: &[Value]) -> &mut Self {
+    fn list_backups(&mut self, backups: &[Value]) -> &mut Self {
         self.call(
             "ListBackups",
             json!({"BackupType": "ALL"}),
@@ -43,9 +43,14 @@ impl CallLog {
 
 #[test]
 fn a_system_backup_that_is_never_listed_is_a_violation() {
-    deleted_with_pitr().list(&[]).assert_outcome(Violation);
     deleted_with_pitr()
-        .list(&[backup("USER", "1"), backup("SYSTEM", "earlier")])
+        .list_backups(&[])
+        .assert_outcome(Violation);
+    deleted_with_pitr()
+        .list_backups(&[
+            backup_summary("USER", "1"),
+            backup_summary("SYSTEM", "earlier"),
+        ])
         .assert_outcome(Violation);
     let status =
         json!({"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "ENABLED"}});
@@ -56,21 +61,21 @@ fn a_system_backup_that_is_never_listed_is_a_violation() {
             json!({"ContinuousBackupsDescription": status}),
         )
         .delete_table()
-        .list(&[])
+        .list_backups(&[])
         .assert_outcome(Violation);
 }
 
 #[test]
 fn a_system_backup_may_be_listed_late_or_without_a_table_id() {
     deleted_with_pitr()
-        .list(&[])
-        .list(&[backup("SYSTEM", "1")])
+        .list_backups(&[])
+        .list_backups(&[backup_summary("SYSTEM", "1")])
         .assert_outcome(Pass);
     deleted_with_pitr()
-        .list(&[json!({"BackupArn": "1", "TableName": "t"})])
+        .list_backups(&[json!({"BackupArn": "1", "TableName": "t"})])
         .assert_outcome(Pass);
     deleted_with_pitr()
-        .list(&[])
+        .list_backups(&[])
         .call(
             "DescribeTable",
             json!({"TableName": "t"}),
@@ -80,7 +85,7 @@ fn a_system_backup_may_be_listed_late_or_without_a_table_id() {
 }
 
 #[test]
-fn only_a_complete_listing_within_the_retention_period_counts() {
+fn only_a_complete_listing_within_the_retention_period_proves_a_system_backup_missing() {
     let second_page = json!({"BackupType": "SYSTEM", "ExclusiveStartBackupArn": "x"});
     for input in [
         json!({}),
@@ -103,31 +108,38 @@ fn only_a_complete_listing_within_the_retention_period_counts() {
         .assert_outcome(Violation);
     for (after_s, outcome) in [(59, Pass), (61, Violation), (36 * 86_400, Pass)] {
         let mut log = deleted_with_pitr();
+        // Shift the time of the latest call, so that the next one comes `after_s` after the deletion, not 600 s.
         log.1 += (after_s - 600) * 1_000;
-        log.list(&[]).assert_outcome(outcome);
+        log.list_backups(&[]).assert_outcome(outcome);
     }
 }
 
 #[test]
 fn no_system_backup_is_due_if_pitr_may_have_been_off() {
-    CallLog::new().delete_table().list(&[]).assert_outcome(Pass);
+    CallLog::new()
+        .delete_table()
+        .list_backups(&[])
+        .assert_outcome(Pass);
     CallLog::new()
         .set_pitr(true)
         .set_pitr(false)
         .delete_table()
-        .list(&[])
+        .list_backups(&[])
         .assert_outcome(Pass);
     deleted_with_pitr()
         .set_pitr(false)
-        .list(&[])
+        .list_backups(&[])
         .assert_outcome(Pass);
     let mut unanswered = deleted_with_pitr();
     unanswered
         .0
         .timed_out(1, 2, "UpdateContinuousBackups", pitr_request(false));
-    unanswered.list(&[]).assert_outcome(Pass);
+    unanswered.list_backups(&[]).assert_outcome(Pass);
     let mut recreated = CallLog::new();
     recreated.set_pitr(true);
     recreated.0.table("t", recreated.1 + 2, &[]);
-    recreated.delete_table().list(&[]).assert_outcome(Pass);
+    recreated
+        .delete_table()
+        .list_backups(&[])
+        .assert_outcome(Pass);
 }

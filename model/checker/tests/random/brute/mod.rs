@@ -6,9 +6,9 @@
 //!
 //! - a legal history is never reported as a violation;
 //! - an illegal history is reported wherever the rules are complete ([`tiny::TinyHistory::checker_is_complete`]).
-//!   They are incomplete for several atomic groups; for one together with counters, conditions, expiry, repeated
-//!   values or a backup that is checked against the writes only; or for an unanswered transaction that only backups
-//!   show.
+//!   They are incomplete for a history with several multi-item atomic operations (transactions or snapshots); with one
+//!   such operation together with counters, conditions, expiry, repeated values or a backup that is checked against
+//!   the writes only; or with an unanswered transaction that only backups show.
 //!
 //! Each counterexample about one item must also be minimal.
 
@@ -27,12 +27,13 @@ use tiny::{ArtefactMode, TinyHistory};
 /// Histories per batch.
 const HISTORIES: u64 = 20_000;
 
+/// A contract with one kind of backup for each [`ArtefactMode`], each read within a second of its nominal time.
 fn contract() -> Contract {
     let mut contract = Contract::snapshot();
     contract.name = "tiny".to_owned();
     contract.artefacts.clear();
     for mode in ArtefactMode::ALL {
-        let promise = Promise {
+        let guarantees = Promise {
             band_us: TimeMargins::both(tiny::SECOND_US),
             tied: if mode.is_atomic() {
                 Scope::Table
@@ -46,7 +47,9 @@ fn contract() -> Contract {
             },
             ..Promise::default()
         };
-        contract.artefacts.insert(mode.kind().to_owned(), promise);
+        contract
+            .artefacts
+            .insert(mode.kind().to_owned(), guarantees);
     }
     contract
 }
@@ -59,11 +62,11 @@ struct Tally {
     /// Other illegal histories that the checker detected, and those that it missed.
     other_illegal_detected: u64,
     other_illegal_missed: u64,
-    /// Histories with legacy write parameters: illegal ones, then legal ones.
+    /// Histories with DynamoDB's legacy write parameters: the number of illegal ones, then of legal ones.
     legacy: [u64; 2],
 }
 
-fn compare(first_seed: u64) -> Tally {
+fn compare_with_oracle(first_seed: u64) -> Tally {
     let contract = contract();
     let mut tally = Tally::default();
     for seed in first_seed..first_seed + HISTORIES {
@@ -120,13 +123,13 @@ fn compare(first_seed: u64) -> Tally {
 
 #[test]
 fn verdicts_on_tiny_histories_match_brute_force() {
-    compare(0);
+    compare_with_oracle(0);
 }
 
 #[test]
 #[ignore = "a long campaign"]
 fn verdicts_on_many_more_tiny_histories_match_brute_force() {
     for batch in 1..5 {
-        compare(batch * HISTORIES);
+        compare_with_oracle(batch * HISTORIES);
     }
 }

@@ -24,6 +24,7 @@ enum ItemEffect {
 struct Step {
     from_s: i64,
     to_s: i64,
+    /// False for an unanswered write, which may never have taken effect.
     is_required: bool,
     /// For an unanswered transaction: the time by which reads prove that it had happened.
     confirmed_by_s: Option<i64>,
@@ -31,7 +32,7 @@ struct Step {
 }
 
 impl Step {
-    fn writes(&self) -> bool {
+    fn is_write(&self) -> bool {
         self.effects.iter().any(|(_, effect)| {
             matches!(
                 effect,
@@ -41,7 +42,7 @@ impl Step {
     }
 
     /// The items after the step; `None` if it is impossible in this state.
-    fn after(&self, items: &[State]) -> Option<Vec<State>> {
+    fn apply(&self, items: &[State]) -> Option<Vec<State>> {
         let mut after = items.to_vec();
         for (item, effect) in &self.effects {
             let state = items[*item];
@@ -69,7 +70,9 @@ impl Step {
 /// Whether the history is linearizable. A backup, restore or export that is checked against the writes only need not
 /// agree with the reads, but a transaction that a read has observed was committed by then.
 pub fn is_legal(tiny: &TinyHistory) -> bool {
-    let mut joint_steps = Vec::new();
+    // The steps that must all fit into one linearization.
+    let mut shared_steps = Vec::new();
+    // The steps of each backup, restore or export that is linearized separately, together with the writes.
     let mut writes_only_artefacts: Vec<Vec<Step>> = Vec::new();
     for op in &tiny.ops {
         let (from_s, to_s) = (op.from_s, op.to_s);
@@ -86,7 +89,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 written,
                 unanswered,
             } => {
-                joint_steps.push(step(
+                shared_steps.push(step(
                     *unanswered,
                     vec![(*item, ItemEffect::Writes(*written))],
                 ));
@@ -96,7 +99,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 unanswered,
                 returned,
             } => {
-                joint_steps.push(step(
+                shared_steps.push(step(
                     *unanswered,
                     vec![(*item, ItemEffect::Adds(*returned))],
                 ));
@@ -107,7 +110,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 put_outcome: PutOutcome::Rejected,
                 ..
             } => {
-                joint_steps.push(step(
+                shared_steps.push(step(
                     false,
                     vec![(*item, ItemEffect::Fails(*put_condition))],
                 ));
@@ -119,7 +122,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 put_outcome,
             } => {
                 let conditional_put = ItemEffect::PutsIf(*put_condition, *written);
-                joint_steps.push(step(
+                shared_steps.push(step(
                     *put_outcome == PutOutcome::Unanswered,
                     vec![(*item, conditional_put)],
                 ));
@@ -128,7 +131,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 let effects = writes
                     .iter()
                     .map(|(item, written)| (*item, ItemEffect::Writes(*written)));
-                joint_steps.push(Step {
+                shared_steps.push(Step {
                     confirmed_by_s: confirmed_by_s(tiny, writes).filter(|_| *unanswered),
                     ..step(*unanswered, effects.collect())
                 });
@@ -137,7 +140,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 item,
                 observed,
                 strong,
-            } => joint_steps.push(Step {
+            } => shared_steps.push(Step {
                 from_s: if *strong { from_s } else { 0 },
                 ..step(false, vec![(*item, ItemEffect::Reads(*observed))])
             }),
@@ -145,7 +148,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 let effects = observed
                     .iter()
                     .map(|(item, observed)| (*item, ItemEffect::Reads(*observed)));
-                joint_steps.push(step(false, effects.collect()));
+                shared_steps.push(step(false, effects.collect()));
             }
             Operation::Artefact { mode, observed } => {
                 let accesses = observed
@@ -165,21 +168,21 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                 };
                 match mode.is_writes_only() {
                     true => writes_only_artefacts.push(steps),
-                    false => joint_steps.extend(steps),
+                    false => shared_steps.extend(steps),
                 }
             }
         }
     }
-    let writes: Vec<Step> = joint_steps
+    let writes: Vec<Step> = shared_steps
         .iter()
-        .filter(|step| step.writes())
+        .filter(|step| step.is_write())
         .map(|step| Step {
             to_s: step.confirmed_by_s.unwrap_or(step.to_s),
             is_required: step.is_required || step.confirmed_by_s.is_some(),
             ..step.clone()
         })
         .collect();
-    is_linearizable(tiny, &joint_steps)
+    is_linearizable(tiny, &shared_steps)
         && writes_only_artefacts.into_iter().all(|artefact| {
             let steps: Vec<Step> = writes.iter().cloned().chain(artefact).collect();
             is_linearizable(tiny, &steps)
@@ -227,6 +230,7 @@ fn confirmed_by_s(tiny: &TinyHistory, writes: &[(usize, State)]) -> Option<i64> 
 
 fn is_linearizable(tiny: &TinyHistory, steps: &[Step]) -> bool {
     let mut visited = BTreeSet::new();
+    // Each search state holds a bit set of the applied steps, the items and the current time.
     let mut stack = vec![(0_u32, tiny.initial.clone(), i64::MIN)];
     while let Some((applied_steps, items, now_s)) = stack.pop() {
         let is_pending = |index: usize| applied_steps & (1 << index) == 0;
@@ -244,7 +248,7 @@ fn is_linearizable(tiny: &TinyHistory, steps: &[Step]) -> bool {
             let at_s = now_s.max(step.from_s);
             if is_pending(index)
                 && at_s <= step.to_s
-                && let Some(after) = step.after(&items)
+                && let Some(after) = step.apply(&items)
             {
                 stack.push((applied_steps | 1 << index, after, at_s));
             }
@@ -252,6 +256,7 @@ fn is_linearizable(tiny: &TinyHistory, steps: &[Step]) -> bool {
         if !tiny.expires {
             continue;
         }
+        // An item may also expire. The 50 values from `EXPIRING` on encode expiry times.
         for (item, state) in items.iter().enumerate() {
             if let Some(value) = state.filter(|it| (EXPIRING..EXPIRING + 50).contains(it)) {
                 let mut after = items.clone();

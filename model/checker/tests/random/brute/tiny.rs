@@ -1,4 +1,4 @@
-//! Histories of two or three items and up to seven operations at small times.
+//! Histories of two or three items and up to seven operations within a few whole seconds.
 //!
 //! An *artefact* is the recorded content of a backup, restore or export.
 
@@ -16,10 +16,11 @@ pub use lookback_protocol::time::SECOND_US;
 /// A value of an item, or its absence.
 pub type State = Option<u8>;
 
-/// A value of `EXPIRING + s` denotes an item that expires at second `s`.
+/// A value of `EXPIRING + s`, with `s` below 50, denotes an item that expires at second `s`.
 pub const EXPIRING: u8 = 100;
 
 const ITEMS_MAX: usize = 3;
+/// The latest expiry time, in seconds. Operations start at least three seconds earlier.
 const LAST_S: i64 = 12;
 
 /// The outcome of a conditional put.
@@ -100,6 +101,7 @@ pub enum Operation {
     Add {
         item: usize,
         unanswered: bool,
+        /// The new value, if the response returned it.
         returned: Option<u8>,
     },
     /// A put under a condition.
@@ -117,12 +119,13 @@ pub enum Operation {
     Get {
         item: usize,
         observed: State,
+        /// Whether the read is strongly consistent.
         strong: bool,
     },
     TransactGet {
         observed: Vec<(usize, State)>,
     },
-    /// A backup, restore or export at the operation's first second, one state for each item.
+    /// A backup, restore or export whose nominal time is the operation's start. It holds one state for each item.
     Artefact {
         mode: ArtefactMode,
         observed: Vec<State>,
@@ -134,7 +137,7 @@ pub enum Operation {
 pub struct TinyOp {
     pub from_s: i64,
     pub to_s: i64,
-    /// Whether its request uses legacy parameters.
+    /// Whether its request uses DynamoDB's legacy parameters instead of expressions.
     pub legacy: bool,
     pub operation: Operation,
 }
@@ -153,7 +156,7 @@ impl TinyHistory {
     pub fn generate(rng: &mut Rng) -> Self {
         let mut generator = Generator {
             items: 2 + rng.below(ITEMS_MAX - 1),
-            unique: !rng.one_in(3),
+            unique_values: !rng.one_in(3),
             counters: rng.one_in(3),
             atomic_groups: !rng.one_in(3),
             expires: false,
@@ -190,15 +193,17 @@ impl TinyHistory {
     /// Whether the checker's rules detect every violation in this history. The parent module lists the exceptions.
     pub fn checker_is_complete(&self) -> bool {
         let operations = || self.ops.iter().map(|op| &op.operation);
-        let atomic_groups = operations().filter(|operation| match operation {
+        let atomic_operations = operations().filter(|operation| match operation {
             Operation::TransactWrite { .. } | Operation::TransactGet { .. } => true,
             Operation::Artefact { mode, .. } => mode.is_atomic(),
             _ => false,
         });
-        let atomic_groups = atomic_groups.count();
-        let has_inexact_writes_only_artefact = operations().any(|operation| match operation {
+        let atomic_operations = atomic_operations.count();
+        // A backup, restore or export that is checked against the writes only is not checked completely if another
+        // operation is atomic over several items.
+        let has_partly_checked_artefact = operations().any(|operation| match operation {
             Operation::Artefact { mode, .. } => {
-                mode.is_writes_only() && (!mode.is_atomic() || atomic_groups > 1)
+                mode.is_writes_only() && (!mode.is_atomic() || atomic_operations > 1)
             }
             _ => false,
         });
@@ -208,11 +213,11 @@ impl TinyHistory {
                 Operation::Add { .. } | Operation::ConditionalPut { .. }
             )
         });
-        atomic_groups == 0
-            || atomic_groups == 1
+        atomic_operations == 0
+            || atomic_operations == 1
                 && only_plain_writes
                 && !self.expires
-                && !has_inexact_writes_only_artefact
+                && !has_partly_checked_artefact
                 && self.values_have_one_source()
                 && !self.has_artefact_and_unanswered_transaction()
     }
@@ -228,6 +233,7 @@ impl TinyHistory {
         self.ops.iter().any(|op| op.legacy && has_legacy_form(op))
     }
 
+    /// Whether no item gets the same state from two of: its initial state, a plain write, a transaction.
     fn values_have_one_source(&self) -> bool {
         let mut sources: Vec<(usize, State)> = self.initial.iter().copied().enumerate().collect();
         for op in &self.ops {
@@ -245,7 +251,7 @@ impl TinyHistory {
 
     /// Whether the history has both a backup, restore or export and a transaction with an unknown outcome.
     fn has_artefact_and_unanswered_transaction(&self) -> bool {
-        let artefacts = self
+        let has_artefact = self
             .ops
             .iter()
             .any(|op| matches!(op.operation, Operation::Artefact { .. }));
@@ -258,6 +264,6 @@ impl TinyHistory {
                 }
             )
         };
-        artefacts && self.ops.iter().any(unanswered)
+        has_artefact && self.ops.iter().any(unanswered)
     }
 }

@@ -1,7 +1,7 @@
 //! Corruptions of the content of backups, restores and exports.
 //!
 //! An *artefact* is a backup, restore or export; its *anchor* is the point in time that it represents. Each public
-//! function applies one corruption, or returns `None` if the scenario offers no place for it.
+//! function applies one corruption, or returns `None` if it cannot be applied to the scenario.
 
 use super::facts::{
     ended_before, is_fully_checkable, is_impossible, is_never_replaced, item_writes, keys, sources,
@@ -194,6 +194,7 @@ pub fn creation_time_outside_call(scenario: &mut Scenario, rng: &mut Rng) -> Opt
         .calls
         .iter()
         .find(|call| Some(call.id) == artefact.call)?;
+    // Large enough that neither the permitted tolerance, nor clock uncertainty, nor drift can explain it.
     let deviation_us = 2 * SECOND_US
         + 4 * scenario.clocks.uncertainty_us
         + scenario.clocks.estimate_period_us / 500
@@ -330,6 +331,7 @@ pub fn torn_statement(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     Some(())
 }
 
+/// Changes a value in the first non-empty global (or local) index that has caught up with its table.
 fn corrupt_index(scenario: &mut Scenario, global: bool) -> Option<()> {
     let indexes = scenario
         .artefacts
@@ -378,6 +380,8 @@ fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, State)>> {
     is_certain.then_some(log)
 }
 
+/// Gives an item of a snapshot the state of another write: one after the snapshot's log position if
+/// `use_later_write`, otherwise one up to that position.
 fn replace_from_log(scenario: &mut Scenario, rng: &mut Rng, use_later_write: bool) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, artefact) in scenario.artefacts.iter().enumerate() {
@@ -393,9 +397,9 @@ fn replace_from_log(scenario: &mut Scenario, rng: &mut Rng, use_later_write: boo
         {
             let observed = artefact.items.get(&key).copied();
             let log = log_of(scenario, key).unwrap_or_default();
-            let alternatives = log
-                .iter()
-                .filter(|(at, state)| (*at > position) == use_later_write && *state != observed);
+            let alternatives = log.iter().filter(|(write_position, state)| {
+                (*write_position > position) == use_later_write && *state != observed
+            });
             candidates.extend(alternatives.map(|(_, state)| (index, key, *state)));
         }
     }
@@ -405,11 +409,11 @@ fn replace_from_log(scenario: &mut Scenario, rng: &mut Rng, use_later_write: boo
 }
 
 /// An item has a value from after the snapshot's log position.
-pub fn beyond_its_position(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+pub fn write_after_log_position(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_from_log(scenario, rng, true)
 }
 
-/// An item lacks a write from before the snapshot's log position.
-pub fn gap_before_its_position(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
+/// An item is missing a write from before the snapshot's log position.
+pub fn missing_write_before_log_position(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_from_log(scenario, rng, false)
 }

@@ -13,7 +13,7 @@ pub struct Writer {
     pub hi_us: i64,
     /// Whether it certainly happened.
     pub is_certain: bool,
-    /// The resulting state; `None` for a counter with an unknown value.
+    /// The resulting state: `Some(None)` for a deletion, and `None` for an increment, whose result is unknown.
     pub value: Option<State>,
 }
 
@@ -30,6 +30,7 @@ pub fn item_writes(call: &RecordedCall) -> &[ItemWrite] {
 /// the history.
 pub fn writers(scenario: &Scenario, key: Key) -> &[Writer] {
     let all = scenario.writers.get_or_init(|| {
+        // The two counters of the workload, which `keys` leaves out.
         let counters = [0, 1].map(|index| Key {
             table: index,
             pk: index,
@@ -88,6 +89,7 @@ fn collect_writers(scenario: &Scenario, key: Key) -> Vec<Writer> {
         .iter()
         .any(|call| call.operation == Operation::EnableTtl)
     {
+        // Each value with a time to live may be deleted at any time from its expiry on, allowing for clock error.
         let expiring: Vec<i64> = writers.iter().filter_map(|it| it.value??.ttl_s).collect();
         for ttl_s in expiring {
             let slack_us =
@@ -150,8 +152,8 @@ pub fn sources(scenario: &Scenario, key: Key, state: State) -> Vec<Writer> {
     writers
 }
 
-/// Whether an item cannot have had this state between `lo_us` and `hi_us`: no write of it had begun, or it had certainly
-/// been overwritten. There may be false negatives, but no false positives.
+/// Whether an item cannot have had this state between `lo_us` and `hi_us`: no write of the state had begun, or the
+/// state had certainly been overwritten. There may be false negatives, but no false positives.
 pub fn is_impossible(scenario: &Scenario, key: Key, state: State, lo_us: i64, hi_us: i64) -> bool {
     let sources = sources(scenario, key, state);
     if sources.iter().all(|it| it.lo_us > hi_us) {
@@ -167,7 +169,7 @@ pub fn is_impossible(scenario: &Scenario, key: Key, state: State, lo_us: i64, hi
     })
 }
 
-/// Whether every possible source of this state ended before an instant.
+/// Whether every write that can have produced this state ended before `at_us`.
 pub fn ended_before(scenario: &Scenario, key: Key, state: State, at_us: i64) -> bool {
     sources(scenario, key, state)
         .iter()
@@ -196,7 +198,7 @@ pub fn keys(scenario: &Scenario) -> Vec<Key> {
     keys.into_iter().filter(|key| key.sk < 90).collect()
 }
 
-/// Whether a table is never recreated or restored in place.
+/// Whether a table is never recreated or restored in place. Only table 0 ever is.
 pub fn is_never_replaced(scenario: &Scenario, table: u8) -> bool {
     table != 0
         || !scenario.calls.iter().any(|call| {
@@ -211,28 +213,30 @@ pub fn is_never_replaced(scenario: &Scenario, table: u8) -> bool {
         })
 }
 
-/// Whether the checker's cross-item rules are complete (miss no violation) for an item: all its writes are plain, nothing
-/// expires, and the observed state has one source.
+/// Whether the checker's cross-item rules are complete (miss no violation) for an item: all its writes are
+/// unconditional puts or deletions, nothing expires, and only one write can have produced the observed state.
 pub fn is_fully_checkable(scenario: &Scenario, key: Key, observed: State) -> bool {
-    let plain = |item_write: &ItemWrite| {
+    let is_unconditional_put_or_delete = |item_write: &ItemWrite| {
         item_write.condition.is_none()
             && matches!(item_write.action, Action::Put(_) | Action::Delete)
     };
-    has_one_source(scenario, key, observed, plain)
+    has_one_source(scenario, key, observed, is_unconditional_put_or_delete)
 }
 
 /// Like [`is_fully_checkable`], but allows conditional writes.
 pub fn is_fully_checkable_with_conditions(scenario: &Scenario, key: Key, observed: State) -> bool {
-    let no_update =
+    let is_put_or_delete =
         |item_write: &ItemWrite| matches!(item_write.action, Action::Put(_) | Action::Delete);
-    has_one_source(scenario, key, observed, no_update)
+    has_one_source(scenario, key, observed, is_put_or_delete)
 }
 
+/// Whether exactly one write can have produced `observed`, the item never expires, and all its writes satisfy
+/// `is_allowed`.
 fn has_one_source(
     scenario: &Scenario,
     key: Key,
     observed: State,
-    is_selected: impl Fn(&ItemWrite) -> bool,
+    is_allowed: impl Fn(&ItemWrite) -> bool,
 ) -> bool {
     let mut writes = scenario
         .calls
@@ -242,5 +246,5 @@ fn has_one_source(
     let may_expire = writers(scenario, key)
         .iter()
         .any(|it| it.value.flatten().is_some_and(|body| body.ttl_s.is_some()));
-    !may_expire && sources(scenario, key, observed).len() == 1 && writes.all(is_selected)
+    !may_expire && sources(scenario, key, observed).len() == 1 && writes.all(is_allowed)
 }

@@ -1,11 +1,10 @@
 //! Corrupts legal histories in named ways. Each corruption is applied at a random point where the calls alone prove it
 //! illegal ([`facts`]), and must then be reported as a violation.
 //!
-//! The rules across items are necessary but not always sufficient, so corruptions that only they detect are applied
-//! where they miss nothing ([`facts::is_fully_checkable`]).
+//! The checker's rules that span several items can miss violations. Corruptions that only those rules detect are
+//! therefore applied to items for which the rules are complete ([`facts::is_fully_checkable`]).
 //!
-//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time. A backup's *band* is the interval in
-//! which it may read its items.
+//! An *artefact* is a backup, restore or export.
 
 /// Corruptions of backups, restores and exports.
 mod artefacts;
@@ -27,50 +26,67 @@ use crate::witness::check_all_minimal;
 /// Corrupts a history; `None` if it has no suitable point.
 type Corruption = fn(&mut Scenario, &mut Rng) -> Option<()>;
 
-/// Each corruption with its name and the kinds of store that it applies to.
+/// Each corruption with its name for failure messages and the kinds of store that it applies to. The tests select
+/// them by index: 16 of backups, restores and exports, then 10 of reads, then the rest.
 const CORRUPTIONS: &[(&str, &[StoreKind], Corruption)] = &[
-    ("a value from before the band", ALL, artefacts::too_old),
-    ("a value from after the band", ALL, artefacts::too_new),
-    ("an item dropped from an artefact", ALL, artefacts::dropped),
     (
-        "an item long deleted in an artefact",
-        ALL,
+        "a value from before the permitted read interval",
+        TIME_BASED,
+        artefacts::too_old,
+    ),
+    (
+        "a value from after the permitted read interval",
+        TIME_BASED,
+        artefacts::too_new,
+    ),
+    (
+        "an item dropped from a backup",
+        TIME_BASED,
+        artefacts::dropped,
+    ),
+    (
+        "a deleted item in a backup",
+        TIME_BASED,
         artefacts::resurrected,
     ),
     (
-        "a value never written in an artefact",
-        ALL,
+        "a value never written in a backup",
+        TIME_BASED,
         artefacts::never_written,
     ),
-    ("a mixture of two versions", ALL, artefacts::mixed_versions),
+    (
+        "a mixture of two versions",
+        TIME_BASED,
+        artefacts::mixed_versions,
+    ),
     (
         "two versions swapped between items",
-        ALL,
+        TIME_BASED,
         artefacts::swapped_items,
     ),
     (
         "an item that expired too early",
-        ALL,
+        TIME_BASED,
         artefacts::expired_too_early,
     ),
     (
-        "a counter in an artefact above its sum",
-        ALL,
+        "a counter in a backup above the sum of its increments",
+        TIME_BASED,
         artefacts::counter_too_high,
     ),
     (
-        "an anchor outside of its call",
+        "a creation time outside its call",
         DYNAMODB,
         artefacts::creation_time_outside_call,
     ),
     (
-        "two artefacts legal alone that contradict each other",
+        "two snapshots legal alone that contradict each other",
         SNAPSHOT,
         artefacts::contradicting_snapshots,
     ),
     (
-        "two cuts in one statement",
-        STATEMENT,
+        "an SQL statement that reads at two instants",
+        SQL_STATEMENT,
         artefacts::torn_statement,
     ),
     (
@@ -79,99 +95,107 @@ const CORRUPTIONS: &[(&str, &[StoreKind], Corruption)] = &[
         artefacts::stale_local_index,
     ),
     (
-        "a settled global index behind its table",
+        "a global index behind its table after it had time to catch up",
         DYNAMODB,
         artefacts::stale_global_index,
     ),
     (
-        "a position beyond that of the artefact",
-        POSITION,
-        artefacts::beyond_its_position,
+        "a write from after the snapshot's log position",
+        LOG_POSITION,
+        artefacts::write_after_log_position,
     ),
     (
         "a gap in the log up to a position",
-        POSITION,
-        artefacts::gap_before_its_position,
+        LOG_POSITION,
+        artefacts::missing_write_before_log_position,
     ),
-    ("a stale strong read", ALL, reads::stale),
-    ("a strong read from the future", ALL, reads::future),
-    ("a strong read of nothing", ALL, reads::missing_item),
+    ("a stale strong read", TIME_BASED, reads::stale),
+    ("a strong read from the future", TIME_BASED, reads::future),
+    (
+        "a strong read that misses an existing item",
+        TIME_BASED,
+        reads::missing_item,
+    ),
     (
         "a value never written in a strong read",
-        ALL,
+        TIME_BASED,
         reads::never_written,
     ),
     (
         "an eventual read from the future",
-        ALL,
+        TIME_BASED,
         reads::eventual_future,
     ),
     (
         "a stale item in a batch or a transaction",
-        ALL,
+        TIME_BASED,
         reads::stale_in_multi_item_read,
     ),
     (
         "a missing item in a complete scan",
-        ALL,
+        TIME_BASED,
         reads::missing_in_scan,
     ),
     (
         "a missing item in a complete query",
-        ALL,
+        TIME_BASED,
         reads::missing_in_query,
     ),
     (
         "a resurrected item in a scan or a query",
-        ALL,
+        TIME_BASED,
         reads::resurrected_in_page,
     ),
     (
         "a stale item in a scan or a query",
-        ALL,
+        TIME_BASED,
         reads::stale_in_page,
     ),
     (
         "a counter below what was acknowledged",
-        ALL,
+        TIME_BASED,
         writes::counter_too_low,
     ),
-    ("a lost update of a counter", ALL, writes::lost_update),
-    ("a wrong ALL_NEW", ALL, writes::wrong_all_new),
-    ("a wrong ALL_OLD", ALL, writes::wrong_all_old),
     (
-        "two winners of one conditional put",
-        ALL,
+        "a lost update of a counter",
+        TIME_BASED,
+        writes::lost_update,
+    ),
+    ("a wrong ALL_NEW", TIME_BASED, writes::wrong_all_new),
+    ("a wrong ALL_OLD", TIME_BASED, writes::wrong_all_old),
+    (
+        "a put-if-absent that overwrites an item",
+        TIME_BASED,
         writes::put_if_absent_overwrites_item,
     ),
     (
         "a condition that failed without reason",
-        ALL,
+        TIME_BASED,
         writes::spurious_condition_failure,
     ),
     (
-        "a refused write that shows",
-        ALL,
+        "a rejected write that is visible",
+        TIME_BASED,
         writes::visible_rejected_write,
     ),
     (
-        "an acknowledged write shown as lost by everyone",
-        ALL,
+        "an acknowledged write that no read sees",
+        TIME_BASED,
         writes::lost_write,
     ),
     (
         "a transaction split in strong reads",
-        ALL,
+        TIME_BASED,
         transactions::split_in_reads,
     ),
     (
         "a transaction split in a reading transaction",
-        ALL,
+        TIME_BASED,
         transactions::split_in_transact_get,
     ),
     (
         "a transaction under conditions split in a reading transaction",
-        ALL,
+        TIME_BASED,
         transactions::split_conditional_transaction,
     ),
     (
@@ -180,34 +204,34 @@ const CORRUPTIONS: &[(&str, &[StoreKind], Corruption)] = &[
         transactions::split_in_snapshot,
     ),
     (
-        "a transaction coupled wrongly in time",
-        ALL,
+        "a transaction whose items commit at different times",
+        TIME_BASED,
         transactions::items_commit_at_different_times,
     ),
     (
         "an unanswered transaction half applied",
-        ALL,
+        TIME_BASED,
         transactions::half_applied,
     ),
     (
-        "an item of the table's previous life",
-        ALL,
+        "an item of the deleted table in its recreated successor",
+        TIME_BASED,
         tables::item_of_deleted_table,
     ),
     (
         "a SYSTEM backup without the last acknowledged write",
-        ALL,
+        TIME_BASED,
         tables::stale_system_backup,
     ),
     (
         "a restore in place that keeps later writes",
-        IN_PLACE,
+        WITH_IN_PLACE_RESTORE,
         tables::in_place_restore_keeps_later_write,
     ),
 ];
 
 /// The kinds of store whose backups are identified by time rather than by log position.
-const ALL: &[StoreKind] = &[
+const TIME_BASED: &[StoreKind] = &[
     StoreKind::Dynamodb,
     StoreKind::DynamodbObserved,
     StoreKind::DynamodbSkewed,
@@ -221,14 +245,16 @@ const DYNAMODB: &[StoreKind] = &[
     StoreKind::DynamodbSkewed,
 ];
 const SNAPSHOT: &[StoreKind] = &[StoreKind::Snapshot];
-const STATEMENT: &[StoreKind] = &[StoreKind::SqlStatement];
-const POSITION: &[StoreKind] = &[StoreKind::LogPosition];
+const SQL_STATEMENT: &[StoreKind] = &[StoreKind::SqlStatement];
+const LOG_POSITION: &[StoreKind] = &[StoreKind::LogPosition];
 /// The kinds of store that can restore a table in place.
-const IN_PLACE: &[StoreKind] = &[StoreKind::Snapshot, StoreKind::LogPrefix];
+const WITH_IN_PLACE_RESTORE: &[StoreKind] = &[StoreKind::Snapshot, StoreKind::LogPrefix];
 
-/// The maximum and minimum number of applications of each corruption, and how many histories are tried.
+/// The test of a corruption stops once it has been applied to this many histories.
 const APPLICATIONS_MAX: usize = 20;
+/// The test fails if a corruption can be applied to fewer histories than this.
 const APPLICATIONS_MIN: usize = 5;
+/// The most histories that are generated for one corruption.
 const HISTORIES: u64 = 3_000;
 
 fn assert_all_are_detected(corruptions: &[(&str, &[StoreKind], Corruption)]) {

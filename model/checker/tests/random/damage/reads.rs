@@ -1,5 +1,5 @@
-//! Corruptions of read results. Each public function applies one, or returns `None` if the scenario offers no place for
-//! it.
+//! Corruptions of read results. Each public function applies one, or returns `None` if it cannot be applied to the
+//! scenario.
 
 use super::facts::{is_impossible, is_never_replaced, keys, sources, states};
 use super::pick;
@@ -113,21 +113,22 @@ pub fn stale_in_multi_item_read(scenario: &mut Scenario, rng: &mut Rng) -> Optio
     replace_result(scenario, rng, is_multi_item_read, older_states)
 }
 
-/// Whether the call is a strongly consistent page of a Query (if `query`) or of a Scan.
-fn is_page(call: &RecordedCall, query: bool) -> bool {
-    matches!(call.operation, Operation::Page { strong: true, pk, .. } if pk.is_some() == query)
+/// Whether the call is a strongly consistent page of a Query (if `is_query`) or of a Scan.
+fn is_strong_page(call: &RecordedCall, is_query: bool) -> bool {
+    matches!(call.operation, Operation::Page { strong: true, pk, .. } if pk.is_some() == is_query)
 }
 
-/// Whether a page is both the first and the last.
-fn is_complete(call: &RecordedCall) -> bool {
+/// Whether a page is both the first and the last of its Scan or Query.
+fn is_only_page(call: &RecordedCall) -> bool {
     matches!(call.operation, Operation::Page { start: None, .. })
         && call.last_evaluated_key.is_none()
 }
 
-fn drop_from_page(scenario: &mut Scenario, rng: &mut Rng, query: bool) -> Option<()> {
+/// Removes an item that must have existed from a single-page Query (if `is_query`) or Scan.
+fn drop_from_page(scenario: &mut Scenario, rng: &mut Rng, is_query: bool) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, call) in scenario.calls.iter().enumerate() {
-        if !call.succeeded() || !is_page(call, query) || !is_complete(call) {
+        if !call.succeeded() || !is_strong_page(call, is_query) || !is_only_page(call) {
             continue;
         }
         for (item_index, (key, _)) in call.observed.iter().enumerate() {
@@ -155,7 +156,7 @@ pub fn stale_in_page(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_result(
         scenario,
         rng,
-        |call| is_page(call, false) || is_page(call, true),
+        |call| is_strong_page(call, false) || is_strong_page(call, true),
         older_states,
     )
 }
@@ -173,7 +174,7 @@ pub fn resurrected_in_page(scenario: &mut Scenario, rng: &mut Rng) -> Option<()>
         else {
             continue;
         };
-        if !call.succeeded() || !is_complete(call) || !is_never_replaced(scenario, table) {
+        if !call.succeeded() || !is_only_page(call) || !is_never_replaced(scenario, table) {
             continue;
         }
         for key in keys(scenario) {

@@ -55,6 +55,7 @@ pub fn stale_system_backup(scenario: &mut Scenario, rng: &mut Rng) -> Option<()>
     Some(())
 }
 
+/// After an in-place restore, a read returns a value that was written before the restore but is not part of it.
 pub fn in_place_restore_keeps_later_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let artefact = scenario
         .artefacts

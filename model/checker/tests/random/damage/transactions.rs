@@ -12,29 +12,31 @@ use super::{add_successful_call, pick};
 use crate::rng::Rng;
 use crate::store::{Action, Body, ItemWrite, Key, Operation, Outcome, Returns, Scenario, State};
 
-/// Two puts of one transaction, and a state that the second item can have had only before it.
+/// Two puts of one transaction, with the interval of its call.
 #[derive(Clone, Debug)]
 struct PutPair {
     from_us: i64,
     to_us: i64,
     first: (Key, Body),
     second: (Key, Body),
-    before: State,
+    /// A state that the second put's item can have had only before the transaction.
+    second_old_state: State,
 }
 
-/// The pairs of puts in transactions that last at least `duration_us` and were acknowledged (`answered`) or not.
-fn put_pairs(scenario: &Scenario, answered: bool, duration_us: i64) -> Vec<PutPair> {
-    put_pairs_with(scenario, answered, duration_us, false)
+/// The pairs of puts in transactions that last at least `duration_us_min` and were acknowledged (`answered`) or not.
+fn put_pairs(scenario: &Scenario, answered: bool, duration_us_min: i64) -> Vec<PutPair> {
+    find_put_pairs(scenario, answered, duration_us_min, false)
 }
 
-/// With `conditions`, selects conditional transactions and allows other conditional writes to their items.
-fn put_pairs_with(
+/// Like [`put_pairs`]. With `with_conditions`, it selects conditional transactions and allows other conditional writes
+/// to their items.
+fn find_put_pairs(
     scenario: &Scenario,
     answered: bool,
-    duration_us: i64,
-    conditions: bool,
+    duration_us_min: i64,
+    with_conditions: bool,
 ) -> Vec<PutPair> {
-    let can_be_fully_checked = match conditions {
+    let can_be_fully_checked = match with_conditions {
         true => is_fully_checkable_with_conditions,
         false => is_fully_checkable,
     };
@@ -51,8 +53,8 @@ fn put_pairs_with(
             .iter()
             .any(|item_write| item_write.condition.is_some());
         if !has_wanted_outcome
-            || call.to_us - call.from_us < duration_us
-            || conditions && !conditional
+            || call.to_us - call.from_us < duration_us_min
+            || with_conditions && !conditional
         {
             continue;
         }
@@ -61,7 +63,7 @@ fn put_pairs_with(
             match (item_write.action, item_write.condition) {
                 (Action::Put(body), condition)
                     if body.ttl_s.is_none()
-                        && (conditions || condition.is_none())
+                        && (with_conditions || condition.is_none())
                         && is_never_replaced(scenario, item_write.key.table) =>
                 {
                     (sources(scenario, item_write.key, Some(body)).len() == 1)
@@ -73,11 +75,11 @@ fn put_pairs_with(
         let puts: Vec<(Key, Body)> = puts.collect();
         for first in &puts {
             for second in puts.iter().filter(|second| second.0 != first.0) {
-                for before in super::facts::states(scenario, second.0) {
-                    if before != Some(second.1)
+                for second_old_state in super::facts::states(scenario, second.0) {
+                    if second_old_state != Some(second.1)
                         && can_be_fully_checked(scenario, first.0, Some(first.1))
-                        && can_be_fully_checked(scenario, second.0, before)
-                        && ended_before(scenario, second.0, before, call.from_us)
+                        && can_be_fully_checked(scenario, second.0, second_old_state)
+                        && ended_before(scenario, second.0, second_old_state, call.from_us)
                     {
                         let (first, second) = (*first, *second);
                         pairs.push(PutPair {
@@ -85,7 +87,7 @@ fn put_pairs_with(
                             to_us: call.to_us,
                             first,
                             second,
-                            before,
+                            second_old_state,
                         });
                     }
                 }
@@ -110,7 +112,7 @@ pub fn split_in_reads(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         pair.from_us + 2,
         pair.from_us + 3,
         pair.second.0,
-        pair.before,
+        pair.second_old_state,
     );
     Some(())
 }
@@ -123,7 +125,7 @@ pub fn split_in_transact_get(scenario: &mut Scenario, rng: &mut Rng) -> Option<(
 
 /// Like [`split_in_transact_get`], for a transaction with conditions.
 pub fn split_conditional_transaction(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
-    let pair = pick(rng, &put_pairs_with(scenario, true, 0, true))?;
+    let pair = pick(rng, &find_put_pairs(scenario, true, 0, true))?;
     add_torn_transact_get(scenario, &pair)
 }
 
@@ -137,7 +139,7 @@ fn add_torn_transact_get(scenario: &mut Scenario, pair: &PutPair) -> Option<()> 
     );
     read.observed = vec![
         (pair.first.0, Some(pair.first.1)),
-        (pair.second.0, pair.before),
+        (pair.second.0, pair.second_old_state),
     ];
     Some(())
 }
@@ -160,11 +162,12 @@ pub fn split_in_snapshot(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let artefact = &mut scenario.artefacts[index];
     artefact.anchor_us = Some(scenario.clocks.target_time_us(at_us));
     set_item(artefact, pair.first.0, Some(pair.first.1));
-    set_item(artefact, pair.second.0, pair.before);
+    set_item(artefact, pair.second.0, pair.second_old_state);
     Some(())
 }
 
-/// The transaction's first item is visible before a put of its second item begins, yet it overwrites that put.
+/// The transaction's write of its first item is visible before a separate put of its second item begins, yet the
+/// transaction overwrites that put.
 pub fn items_commit_at_different_times(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let pair = pick(rng, &put_pairs(scenario, true, 5))?;
     add_strong_read(
@@ -206,6 +209,12 @@ pub fn half_applied(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         Some(pair.first.1),
     );
     let end_us = scenario.end_us;
-    add_strong_read(scenario, end_us, end_us + 1, pair.second.0, pair.before);
+    add_strong_read(
+        scenario,
+        end_us,
+        end_us + 1,
+        pair.second.0,
+        pair.second_old_state,
+    );
     Some(())
 }

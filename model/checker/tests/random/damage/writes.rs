@@ -1,6 +1,6 @@
 //! Corruptions of the responses and effects of writes.
 //!
-//! Each corruption returns `None` if the scenario offers no place for it. Sort keys from 90 on are counters.
+//! Each corruption returns `None` if it cannot be applied to the scenario. Sort keys from 90 on are counters.
 
 use super::facts::{
     ended_before, happened_once, is_impossible, is_never_replaced, item_writes, keys, sources,
@@ -24,7 +24,7 @@ pub fn add_strong_read(scenario: &mut Scenario, from_us: i64, to_us: i64, key: K
 }
 
 /// The sum that was certainly added to a counter before an instant.
-fn surely_added(scenario: &Scenario, key: Key, at_us: i64) -> i64 {
+fn certainly_added_sum(scenario: &Scenario, key: Key, at_us: i64) -> i64 {
     let certain = scenario
         .calls
         .iter()
@@ -55,7 +55,7 @@ pub fn counter_too_low(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         else {
             continue;
         };
-        let added = surely_added(scenario, key, call.from_us);
+        let added = certainly_added_sum(scenario, key, call.from_us);
         if call.succeeded() && key.sk >= 90 && is_never_replaced(scenario, key.table) && added > 0 {
             candidates.push((index, added - 1));
         }
@@ -68,7 +68,7 @@ pub fn counter_too_low(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     Some(())
 }
 
-/// The counter updates that return the new value.
+/// The counter updates that return the new value, each as its index in `scenario.calls` and its key.
 fn additions_returning_new(scenario: &Scenario) -> Vec<(usize, Key)> {
     let returning = scenario
         .calls
@@ -148,7 +148,7 @@ pub fn wrong_all_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     Some(())
 }
 
-/// The puts with the condition that the item does not exist.
+/// The puts with the condition that the item does not exist, each as its index in `scenario.calls`, key and value.
 fn puts_if_absent(scenario: &Scenario) -> Vec<(usize, Key, Body)> {
     let puts = scenario
         .calls
@@ -219,6 +219,7 @@ pub fn spurious_condition_failure(scenario: &mut Scenario, rng: &mut Rng) -> Opt
     Some(())
 }
 
+/// A read returns the value of a put whose condition failed.
 pub fn visible_rejected_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for call in &scenario.calls {
@@ -281,6 +282,7 @@ pub fn lost_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     Some(())
 }
 
+/// Wherever the call read `body` for this key, makes it return `before` instead.
 fn hide_write(call: &mut RecordedCall, key: Key, body: Body, before: State) {
     for (observed_key, state) in &mut call.observed {
         if *observed_key == key && *state == Some(body) {

@@ -190,8 +190,8 @@ pub fn clock_slack_us(run: &Run) -> i64 {
     let clocks = &run.clocks;
     match clocks.estimate_period_us {
         0 => 0,
-        every_us => {
-            2 * clocks.uncertainty_us + 4 * every_us * clocks.drift_ppm.abs() / 1_000_000 + 4
+        period_us => {
+            2 * clocks.uncertainty_us + 4 * period_us * clocks.drift_ppm.abs() / 1_000_000 + 4
         }
     }
 }

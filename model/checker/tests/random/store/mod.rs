@@ -95,7 +95,7 @@ pub struct Body {
     pub w: Option<i64>,
     /// A counter.
     pub n: Option<i64>,
-    /// When it expires, in seconds of the target's clock.
+    /// When the item expires, in seconds on the clock of the service under test.
     pub ttl_s: Option<i64>,
 }
 
@@ -164,6 +164,7 @@ pub enum Operation {
     Write {
         item_write: ItemWrite,
         returns: Returns,
+        /// Whether a failed condition returns the item (`ReturnValuesOnConditionCheckFailure`).
         item_on_failure: bool,
     },
     Batch {
@@ -171,12 +172,15 @@ pub enum Operation {
     },
     Transact {
         item_writes: Vec<ItemWrite>,
+        /// The `ClientRequestToken`, which makes retries idempotent.
         token: Option<u64>,
+        /// Whether a failed condition returns the item (`ReturnValuesOnConditionCheckFailure`).
         item_on_failure: bool,
     },
     Get {
         key: Key,
         strong: bool,
+        /// Whether the read asks only for the attribute `v`.
         projected: bool,
     },
     BatchGet {
@@ -192,8 +196,10 @@ pub enum Operation {
         pk: Option<u8>,
         strong: bool,
         limit: usize,
+        /// The `ExclusiveStartKey`.
         start: Option<Key>,
     },
+    /// A query of a secondary index for the items whose attribute `v` has this value.
     IndexQuery {
         v: i64,
     },
@@ -213,6 +219,7 @@ pub enum Outcome {
     Done,
     /// A condition failed. Holds the previous state of each item, and whether its condition held.
     Cancelled(Vec<(State, bool)>),
+    /// The call failed with this error code.
     Rejected(&'static str),
     Unanswered,
 }
@@ -234,6 +241,7 @@ pub struct RecordedCall {
     pub observed: Vec<(Key, State)>,
     /// The `LastEvaluatedKey` of a page.
     pub last_evaluated_key: Option<Key>,
+    /// The position of its commit in the log, if the store reports one.
     pub position: Option<u64>,
     /// Whether the request was delivered twice.
     pub duplicated: bool,
@@ -252,6 +260,7 @@ pub struct Index {
     pub global: bool,
     /// Whether the index has caught up with its table.
     pub settled: bool,
+    /// Whether the index projects all attributes.
     pub projects_all: bool,
     pub entries: Items,
 }
@@ -268,7 +277,7 @@ pub struct Artefact {
     pub anchor_us: Option<i64>,
     /// The log position that it represents.
     pub position: Option<u64>,
-    /// The same for the tables that were backed up together.
+    /// An id shared by the backups of tables that were backed up together.
     pub group: Option<u64>,
     pub items: Items,
     pub indexes: Vec<Index>,
@@ -276,12 +285,13 @@ pub struct Artefact {
     pub read_interval_us: (i64, i64),
 }
 
-/// The offset and drift of the target's clock relative to the recorder's.
+/// The offset and drift of the clock of the service under test (the target), relative to the clock of the client that
+/// records the history (the recorder).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Clocks {
     pub offset_us: i64,
     pub drift_ppm: i64,
-    /// How far an estimate may be off, on each side.
+    /// How far an estimate of the offset may be off, in either direction.
     pub uncertainty_us: i64,
     /// The time between estimates of the offset; 0 if there are none.
     pub estimate_period_us: i64,

@@ -1,4 +1,5 @@
-//! Plans the calls. Each has its own seed, so that shrinking can remove one without changing the others.
+//! Plans the calls of a random history. Each has its own seed, so that shrinking can remove one without changing
+//! the others.
 
 use super::{Action, Body, Condition, ItemWrite, Key, Operation, Returns, SECOND_US, StoreKind};
 use crate::rng::Rng;
@@ -27,7 +28,7 @@ impl Plan {
 pub struct Workload {
     pub store_kind: StoreKind,
     pub keys: Vec<Key>,
-    /// Keys that only counters use.
+    /// The keys of the items that are only ever incremented. Sort keys from 90 on are reserved for them.
     pub counters: Vec<Key>,
     /// The latest time at which a call starts.
     pub last_us: i64,
@@ -121,6 +122,7 @@ impl Workload {
         }
     }
 
+    /// Generates the write of one item. Only if `conditional` may it have a condition or be an increment.
     fn item_write(&self, rng: &mut Rng, unique_value: i64, conditional: bool) -> ItemWrite {
         if conditional && rng.one_in(5) {
             return ItemWrite {
@@ -151,7 +153,10 @@ impl Workload {
         let mut item_writes: Vec<ItemWrite> = Vec::new();
         for index in 0..2 + rng.below(2) {
             let item_write = self.item_write(rng, unique_value + index as i64, conditional);
-            if item_writes.iter().all(|known| known.key != item_write.key) {
+            if item_writes
+                .iter()
+                .all(|existing| existing.key != item_write.key)
+            {
                 item_writes.push(item_write);
             }
         }

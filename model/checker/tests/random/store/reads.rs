@@ -42,7 +42,8 @@ pub fn answer(run: &mut Run) {
     }
 }
 
-/// Reads one item; `None` if the table does not exist.
+/// Reads one item; `None` if its table does not exist at `at_us`. The read sees the first `log_length` commits, or, if
+/// that is `None`, the state at a random instant that its consistency level allows.
 fn read_item(
     run: &mut Run,
     key: Key,
@@ -74,6 +75,7 @@ fn read_item(
     Some(run.state_at(lifetime_index, key, log_length))
 }
 
+/// Fills in the pages of one Scan or Query, and omits the planned calls that follow its last page.
 fn answer_pages(run: &mut Run, page_calls: &[usize]) {
     let mut cursor = None;
     let mut is_finished = false;
@@ -90,7 +92,7 @@ fn answer_pages(run: &mut Run, page_calls: &[usize]) {
             ..
         } = run.calls[*call].operation
         else {
-            unreachable!("a page");
+            unreachable!("a paginated read consists only of page calls");
         };
         let interval = (run.calls[*call].from_us, run.calls[*call].to_us);
         let at_us = run.rng.between(interval.0, interval.1);

@@ -16,10 +16,12 @@ use crate::rng::Rng;
 /// A change of one item in the log.
 #[derive(Clone, Copy, Debug)]
 pub struct Commit {
+    /// The index of its commit in [`Run::commit_times`]; the changes of one transaction share it.
     pub commit_index: usize,
     /// The index of its table's lifetime in [`Run::lifetimes`].
     pub lifetime_index: usize,
     pub key: Key,
+    /// The state of the item after the change.
     pub after: State,
 }
 
@@ -35,6 +37,7 @@ pub struct TableLifetime {
     pub expires: bool,
 }
 
+/// Something that happens to the store at one instant. Each `call` is an index into [`Run::calls`].
 #[derive(Clone, Debug)]
 enum Event {
     Write {
@@ -43,10 +46,13 @@ enum Event {
         batch_index: Option<usize>,
         is_duplicate: bool,
     },
+    /// Deletes an item whose time to live has passed.
     Expire {
         lifetime_index: usize,
         key: Key,
+        /// The version of the item that expires; the event has no effect if the item has changed since.
         version: usize,
+        /// The earliest time at which the item may be deleted.
         from_us: i64,
     },
     DeleteTable,
@@ -55,6 +61,7 @@ enum Event {
     },
     RestoreInPlace {
         call: usize,
+        /// The time to restore to, as a percentage of the way from the table's creation to the restore.
         percent_of_lifetime: i64,
     },
 }
@@ -75,7 +82,7 @@ pub struct Run {
     pub artefacts: Vec<Artefact>,
     /// Whether a backup, restore or export was requested while its table was being replaced.
     pub has_ambiguous_source_table: bool,
-    /// The calls of each paginated read.
+    /// For each paginated read: the indices of its calls.
     pub paginations: Vec<Vec<usize>>,
     /// Planned pages that were not requested because their read had already ended.
     pub omitted_calls: BTreeSet<usize>,
@@ -88,7 +95,7 @@ pub struct Run {
     /// The client tokens of the transactions that took effect.
     committed_tokens: BTreeSet<u64>,
     last_version: usize,
-    /// For each write of a batch: whether its table existed.
+    /// For each batch, by call index: whether the table of each write executed so far existed.
     batch_tables_existed: BTreeMap<usize, Vec<bool>>,
 }
 
@@ -144,7 +151,7 @@ impl Run {
         for (index, seed) in plan.calls.iter().enumerate() {
             run.plan_call(index, *seed);
         }
-        run.plan_replacement();
+        run.plan_table_recreation();
         run
     }
 

@@ -10,6 +10,8 @@ use crate::rng::Rng;
 /// random, possibly never.
 pub(super) fn execute(initial: &[State], ops: &mut [TinyOp], expires: bool, rng: &mut Rng) {
     let mut items = initial.to_vec();
+    // Each access is its time, a random tie-breaker, the index of its operation, and its index within the operation
+    // (the item, for a backup that reads each item separately).
     let mut accesses: Vec<(i64, u64, usize, usize)> = Vec::new();
     for (index, op) in ops.iter().enumerate() {
         let (mut from_s, mut to_s) = (op.from_s, op.to_s);
@@ -34,6 +36,7 @@ pub(super) fn execute(initial: &[State], ops: &mut [TinyOp], expires: bool, rng:
     accesses.sort_unstable();
     for (at_s, _, index, access_index) in accesses {
         for item in &mut items {
+            // The 50 values from `EXPIRING` on encode expiry times.
             let is_expired = item.is_some_and(|it| {
                 (EXPIRING..EXPIRING + 50).contains(&it) && i64::from(it - EXPIRING) <= at_s
             });
@@ -41,6 +44,7 @@ pub(super) fn execute(initial: &[State], ops: &mut [TinyOp], expires: bool, rng:
                 *item = None;
             }
         }
+        // Whether the request never arrives; this applies only to an unanswered write.
         let is_lost = rng.one_in(2);
         match &mut ops[index].operation {
             Operation::Write {
@@ -99,7 +103,7 @@ pub(super) fn execute(initial: &[State], ops: &mut [TinyOp], expires: bool, rng:
     }
 }
 
-/// Replaces what an operation observed.
+/// Changes the response of an operation: a returned value, or whether a write succeeded.
 pub(super) fn corrupt_response(
     operation: &mut Operation,
     generator: &mut Generator,

@@ -8,14 +8,14 @@ pub(super) struct Generator {
     /// The number of items.
     pub(super) items: usize,
     /// Whether each write has a distinct value.
-    pub(super) unique: bool,
+    pub(super) unique_values: bool,
     /// Whether increments and conditional puts occur.
     pub(super) counters: bool,
     /// Whether transactions and atomic snapshots occur.
     pub(super) atomic_groups: bool,
     /// Whether time to live is enabled.
     pub(super) expires: bool,
-    /// The most recent distinct value.
+    /// The value that was last generated for `unique_values`. Such values are multiples of ten.
     pub(super) last_unique_value: u8,
 }
 
@@ -24,7 +24,7 @@ impl Generator {
         if self.expires && rng.one_in(2) {
             return EXPIRING + rng.between(0, LAST_S) as u8;
         }
-        if self.unique {
+        if self.unique_values {
             self.last_unique_value += 10;
             return self.last_unique_value;
         }
@@ -32,10 +32,11 @@ impl Generator {
     }
 
     fn state(&mut self, rng: &mut Rng) -> State {
-        let deleted = rng.one_in(if self.unique { 8 } else { 3 });
+        let deleted = rng.one_in(if self.unique_values { 8 } else { 3 });
         (!deleted).then(|| self.value(rng))
     }
 
+    /// The items of a transaction: all of them, or all but one if there are three.
     fn transaction_items(&self, rng: &mut Rng) -> Vec<usize> {
         let excluded_item = rng.below(self.items + 1);
         (0..self.items)
@@ -45,7 +46,7 @@ impl Generator {
 
     fn condition(&self, rng: &mut Rng) -> PutCondition {
         // Prefer values that the item has had.
-        let value = match self.unique {
+        let value = match self.unique_values {
             true => 10 * rng.between(1, 1 + i64::from(self.last_unique_value / 10)) as u8,
             false => rng.between(1, 3) as u8,
         };

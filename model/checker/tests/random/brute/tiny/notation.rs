@@ -1,10 +1,11 @@
-//! Request parameters as expressions or in the legacy notation.
+//! Request parameters as expressions or in DynamoDB's legacy notation (`Expected`, `AttributeUpdates`).
 
 use serde_json::{Value, json};
 
 use super::PutCondition;
 
-pub(super) fn set_all(input: &mut Value, members: Value) {
+/// Copies the members of the JSON object `members` into `input`.
+pub(super) fn set_members(input: &mut Value, members: Value) {
     for (name, member) in members.as_object().unwrap() {
         input[name] = member.clone();
     }

@@ -5,7 +5,7 @@
 use lookback_checker::history::{self, History};
 use serde_json::{Value, json};
 
-use super::notation::{addition, condition, set_all};
+use super::notation::{addition, condition, set_members};
 use super::{EXPIRING, Operation, PutOutcome, SECOND_US, State, TinyHistory};
 
 fn key(item: usize) -> Value {
@@ -16,6 +16,7 @@ fn key(item: usize) -> Value {
 fn item_json(item: usize, value: u8) -> Value {
     let mut json = key(item);
     json["v"] = json!({"N": value.to_string()});
+    // The 50 values from `EXPIRING` on encode expiry times; `x` is the time-to-live attribute.
     if (EXPIRING..EXPIRING + 50).contains(&value) {
         json["x"] = json!({"N": (value - EXPIRING).to_string()});
     }
@@ -38,6 +39,7 @@ fn items_json(states: &[State]) -> Vec<Value> {
 
 impl TinyHistory {
     pub fn history(&self) -> History {
+        // Each entry with its time and its rank among simultaneous entries: setup, then calls, then returns.
         let mut lines: Vec<(i64, usize, Value)> = Vec::new();
         let table = json!({"table": {
             "name": "t", "at_us": 0, "items": items_json(&self.initial),
@@ -59,7 +61,7 @@ impl TinyHistory {
                 lines.push((to_us, 1, artefact));
                 continue;
             }
-            let (name, input, mut returned) = op.operation.wire(op.legacy);
+            let (name, input, mut returned) = op.operation.to_json(op.legacy);
             lines.push((from_us, 1, json!({"call": {"id": index, "at_us": from_us, "client": index, "op": name, "in": input}})));
             returned["id"] = json!(index);
             returned["at_us"] = json!(to_us);
@@ -79,7 +81,7 @@ impl TinyHistory {
 
 impl Operation {
     /// The operation's name, its request, and the members of its `return` entry.
-    fn wire(&self, legacy: bool) -> (&'static str, Value, Value) {
+    fn to_json(&self, legacy: bool) -> (&'static str, Value, Value) {
         let return_entry = |unanswered: bool, out: Value| match unanswered {
             true => json!({"uncertain": "timed out"}),
             false => json!({"out": out}),
@@ -109,7 +111,7 @@ impl Operation {
                 returned,
             } => {
                 let mut input = json!({"TableName": "t", "Key": key(*item)});
-                set_all(&mut input, addition(legacy));
+                set_members(&mut input, addition(legacy));
                 let mut out = json!({});
                 if let Some(returned) = returned {
                     input["ReturnValues"] = json!("ALL_NEW");
@@ -124,7 +126,7 @@ impl Operation {
                 put_outcome: outcome,
             } => {
                 let mut input = json!({"TableName": "t", "Item": item_json(*item, *written)});
-                set_all(&mut input, condition(*put_condition, legacy));
+                set_members(&mut input, condition(*put_condition, legacy));
                 let returned = match outcome {
                     PutOutcome::Rejected => {
                         json!({"error": "ConditionalCheckFailedException", "out": {}})

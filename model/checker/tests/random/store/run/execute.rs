@@ -57,8 +57,10 @@ impl Run {
             return;
         };
         let from_us = self.lifetimes[lifetime_index].created_us.1;
-        let anchor_us = from_us + (at_us - from_us) / 100 * percent_of_lifetime;
-        let log_length = self.log_length_at(anchor_us).min(self.commit_times.len());
+        let restore_time_us = from_us + (at_us - from_us) / 100 * percent_of_lifetime;
+        let log_length = self
+            .log_length_at(restore_time_us)
+            .min(self.commit_times.len());
         let items = self.items_at(lifetime_index, log_length);
         let recorded = &self.calls[call];
         let created_us = (recorded.from_us, at_us, recorded.to_us);
@@ -69,26 +71,29 @@ impl Run {
             kind: "in-place-restore",
             table: 0,
             call: Some(id),
-            anchor_us: Some(self.clocks.target_time_us(anchor_us)),
+            anchor_us: Some(self.clocks.target_time_us(restore_time_us)),
             position: None,
             group: None,
             items: items.clone(),
             indexes: Vec::new(),
-            read_interval_us: (anchor_us, anchor_us),
+            read_interval_us: (restore_time_us, restore_time_us),
         });
         self.end_lifetime(0, at_us);
         self.begin_lifetime(0, created_us, items, expires);
     }
 
+    /// Commits the changes atomically. They become visible at `at_us`; their log time may be as early as `from_us`.
     fn commit(&mut self, at_us: i64, from_us: i64, changes: &[(Key, State)]) {
         let commit_index = self.commit_times.len();
-        // The log timestamp may precede visibility.
-        let last_us = self
+        // Log timestamps never decrease, but may precede the time at which the commit becomes visible.
+        let previous_log_us = self
             .commit_times
             .last()
             .map_or(i64::MIN, |(_, log_us)| *log_us);
         let log_us = match self.store_kind {
-            StoreKind::LogPrefix => self.rng.between(last_us.max(from_us).min(at_us), at_us),
+            StoreKind::LogPrefix => self
+                .rng
+                .between(previous_log_us.max(from_us).min(at_us), at_us),
             _ => at_us,
         };
         self.commit_times.push((at_us, log_us));
@@ -118,7 +123,7 @@ impl Run {
                 _,
             ) => (item_writes.clone(), *token),
             (Operation::Write { item_write, .. }, _) => (vec![*item_write], None),
-            _ => unreachable!("a write"),
+            _ => unreachable!("only writes have write events"),
         };
         let has_response = !is_duplicate && self.calls[call].outcome != Outcome::Unanswered;
         let tables_exist = item_writes
@@ -127,10 +132,10 @@ impl Run {
         if matches!(operation, Operation::Batch { .. }) && has_response {
             let existed = self.batch_tables_existed.entry(call).or_default();
             existed.push(tables_exist);
-            let (any, all) = (existed.contains(&true), !existed.contains(&false));
-            if !all {
+            let (any_existed, all_existed) = (existed.contains(&true), !existed.contains(&false));
+            if !all_existed {
                 // A partly applied batch has an unknown outcome.
-                self.calls[call].outcome = match any {
+                self.calls[call].outcome = match any_existed {
                     true => Outcome::Unanswered,
                     false => Outcome::Rejected("ResourceNotFoundException"),
                 };
@@ -144,12 +149,12 @@ impl Run {
         if !tables_exist || token.is_some_and(|token| self.committed_tokens.contains(&token)) {
             return;
         }
-        let before =
+        let current_state =
             |item_write: &ItemWrite| self.live_items.get(&item_write.key).map(|(body, _)| *body);
         let condition_results: Vec<(State, bool)> = item_writes
             .iter()
             .map(|item_write| {
-                let state = before(item_write);
+                let state = current_state(item_write);
                 (
                     state,
                     item_write

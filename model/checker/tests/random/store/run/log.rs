@@ -4,7 +4,7 @@ use super::Run;
 use crate::store::{Items, Key, Scenario, State};
 
 impl Run {
-    /// The length of the log at a log timestamp. It includes a random prefix of the commits with exactly that timestamp.
+    /// The number of commits whose log timestamp is before `at_us`, plus a random number of those exactly at it.
     pub fn log_length_at(&mut self, at_us: i64) -> usize {
         let length_min = self
             .commit_times
@@ -17,8 +17,12 @@ impl Run {
 
     /// Like `log_length_at`, but by the time at which commits became visible.
     pub fn visible_length_at(&mut self, at_us: i64) -> usize {
-        let length_min = self.commit_times.partition_point(|(it, _)| *it < at_us);
-        let length_max = self.commit_times.partition_point(|(it, _)| *it <= at_us);
+        let length_min = self
+            .commit_times
+            .partition_point(|(visible_us, _)| *visible_us < at_us);
+        let length_max = self
+            .commit_times
+            .partition_point(|(visible_us, _)| *visible_us <= at_us);
         self.rng.between(length_min as i64, length_max as i64) as usize
     }
 
@@ -52,14 +56,14 @@ impl Run {
     }
 
     pub fn into_scenario(self) -> Scenario {
-        let mut kept = self.calls;
+        let mut calls_made = self.calls;
         let omitted_calls = self.omitted_calls;
         let mut index = 0;
-        kept.retain(|_| {
+        calls_made.retain(|_| {
             index += 1;
             !omitted_calls.contains(&(index - 1))
         });
-        let ends = kept.iter().map(|call| call.to_us);
+        let ends = calls_made.iter().map(|call| call.to_us);
         let end_us = ends.max().unwrap_or(0).max(self.workload.last_us) + 1;
         let mut estimates = Vec::new();
         let mut rng = self.rng.clone();
@@ -83,7 +87,7 @@ impl Run {
         Scenario {
             store_kind: self.store_kind,
             clocks: self.clocks,
-            calls: kept,
+            calls: calls_made,
             artefacts: self.artefacts,
             initial: initial.collect(),
             end_us: end_us + 2 * self.clocks.estimate_period_us,

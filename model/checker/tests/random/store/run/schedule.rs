@@ -5,6 +5,7 @@ use crate::rng::Rng;
 use crate::store::{Operation, Outcome};
 
 impl Run {
+    /// Generates one operation from `seed`, and adds its calls (with any retry or further pages) and their events.
     pub(super) fn plan_call(&mut self, index: usize, seed: u64) {
         let mut rng = Rng::new(seed);
         let interval = self.workload.interval(&mut rng);
@@ -98,14 +99,14 @@ impl Run {
         self.calls[call].duplicated = self.workload.faults && rng.one_in(12);
         let latest_effect_us = self.workload.last_us.max(interval.1);
         for batch_index in &batch_indices {
-            let happens = !unanswered || !rng.one_in(3);
+            let takes_effect = !unanswered || !rng.one_in(3);
             let last_us = if unanswered {
                 latest_effect_us
             } else {
                 interval.1
             };
             let at_us = rng.between(interval.0, last_us);
-            if happens {
+            if takes_effect {
                 self.schedule(
                     at_us,
                     Event::Write {
@@ -130,14 +131,17 @@ impl Run {
         call
     }
 
-    /// Schedules the deletion and recreation of the table.
-    pub(super) fn plan_replacement(&mut self) {
+    /// Schedules the deletion and recreation of table 0, if the workload asks for it.
+    pub(super) fn plan_table_recreation(&mut self) {
         if !self.workload.recreates_table {
             return;
         }
         let mut rng = self.rng.clone();
-        let step = self.workload.last_us / 10;
-        let mut times: Vec<i64> = (0..4).map(|_| rng.between(4 * step, 7 * step)).collect();
+        let tenth_of_run_us = self.workload.last_us / 10;
+        // The start and end of DeleteTable, then those of CreateTable.
+        let mut times: Vec<i64> = (0..4)
+            .map(|_| rng.between(4 * tenth_of_run_us, 7 * tenth_of_run_us))
+            .collect();
         times.sort_unstable();
         // The creation starts only after the deletion was acknowledged.
         times[2] = times[2].max(times[1] + 1);
