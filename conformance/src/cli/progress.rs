@@ -39,7 +39,7 @@ impl Progress {
         self.failed += usize::from(run.verdict == Verdict::Fail);
         self.bar
             .advance(1, format!("{} fail, last {}", self.failed, run.id));
-        // A verdict that the expectations file already lists needs no hint.
+        // A result that needs no rerun, such as an expected verdict, needs no hint either.
         if self
             .options
             .expecting
