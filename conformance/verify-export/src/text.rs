@@ -12,7 +12,7 @@ use super::report::{Comparison, ExportReport, Report};
 /// How much of a value is shown, in characters.
 const VALUE_CHARACTERS_MAX: usize = 60;
 
-/// The report as a text.
+/// Formats the report as plain text.
 pub fn text(report: &Report) -> String {
     let mut text = String::new();
     for export in &report.exports {
@@ -49,22 +49,22 @@ pub fn text(report: &Report) -> String {
 
 fn write_export(text: &mut String, export: &ExportReport) {
     let _ = writeln!(text, "{}", export.place);
-    let Some(read) = &export.read else {
+    let Some(stats) = &export.read else {
         let _ = writeln!(text, "            its manifests cannot be used");
         return;
     };
     if export.place.starts_with(crate::table::SCHEME) {
-        let _ = writeln!(text, "            table, {}", plural(read.records, "item"));
+        let _ = writeln!(text, "            table, {}", plural(stats.records, "item"));
         return;
     }
-    let _ = writeln!(text, "            {}, {}", read.kind, read.format);
+    let _ = writeln!(text, "            {}, {}", stats.kind, stats.format);
     let _ = writeln!(
         text,
         "            {}, {}, {} bytes, {} bytes decompressed",
-        plural(read.files, "data file"),
-        plural(read.records, "record"),
-        read.stored_bytes,
-        read.plain_bytes
+        plural(stats.files, "data file"),
+        plural(stats.records, "record"),
+        stats.stored_bytes,
+        stats.plain_bytes
     );
 }
 
@@ -84,20 +84,21 @@ fn write_finding(text: &mut String, finding: &Finding) {
     );
 }
 
+/// Says how many entries were left out of a list, and which command-line `option` shows them.
 fn write_omitted_count(text: &mut String, total: u64, shown: usize, option: &str) {
-    let left = total.saturating_sub(shown as u64);
-    if left > 0 {
-        let _ = writeln!(text, "            and {left} more: see them by {option}");
+    let omitted = total.saturating_sub(shown as u64);
+    if omitted > 0 {
+        let _ = writeln!(text, "            and {omitted} more: see them by {option}");
     }
 }
 
 fn write_comparison(text: &mut String, comparison: &Comparison) {
-    let outcome = match (comparison.holds, comparison.difference_counts.is_empty()) {
+    let invariant_prefix = match (comparison.holds, comparison.difference_counts.is_empty()) {
         (true, _) => "",
         (false, true) => "it is not known whether ",
         (false, false) => "it is NOT true that ",
     };
-    let _ = writeln!(text, "\ncompared    {outcome}{}", comparison.law);
+    let _ = writeln!(text, "\ncompared    {invariant_prefix}{}", comparison.law);
     for difference in &comparison.differences {
         write_difference(text, difference);
     }
@@ -129,13 +130,14 @@ fn write_difference(text: &mut String, difference: &Difference) {
             text,
             "            {}: {} expected, {} found",
             attribute.name,
-            value(attribute.expected.as_ref()),
-            value(attribute.found.as_ref())
+            format_value(attribute.expected.as_ref()),
+            format_value(attribute.found.as_ref())
         );
     }
 }
 
-fn value(value: Option<&Value>) -> String {
+/// A value as JSON, truncated; `nothing` if the attribute is absent.
+fn format_value(value: Option<&Value>) -> String {
     let Some(value) = value else {
         return "nothing".to_owned();
     };
@@ -147,6 +149,7 @@ fn value(value: Option<&Value>) -> String {
     shown
 }
 
+/// The last line: whether the verification passed, with the numbers of findings and differences.
 fn verdict(report: &Report, finding_count: u64) -> String {
     if !report.sound && !report.is_damaged() {
         return "not fully verified: no damage was found; the notes say what could not be checked"
@@ -169,11 +172,11 @@ fn verdict(report: &Report, finding_count: u64) -> String {
             _ => plural(total, "difference"),
         });
     }
-    let word = if report.sound { "sound" } else { "NOT SOUND" };
+    let outcome = if report.sound { "sound" } else { "NOT SOUND" };
     if parts.is_empty() {
-        word.to_owned()
+        outcome.to_owned()
     } else {
-        format!("{word}: {}", parts.join(", "))
+        format!("{outcome}: {}", parts.join(", "))
     }
 }
 

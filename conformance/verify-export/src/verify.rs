@@ -28,7 +28,7 @@ use run::Run;
 pub struct Options {
     /// The location of the export to verify: a folder, an `s3://` URL, or a live table in [`Extras::tables`].
     pub export: String,
-    /// The locations of incremental exports to apply to it, in any order.
+    /// The locations of incremental exports to apply to `export`, in any order.
     pub incrementals: Vec<String>,
     /// The location of the export or live table to compare the result with.
     pub against: Option<String>,
@@ -88,7 +88,7 @@ impl Extras {
 
 /// A finished verification.
 pub struct Verified {
-    /// Its result.
+    /// The findings and the result of the comparison.
     pub report: Report,
     /// The exports and live tables that were read.
     pub(crate) sides: Sides,
@@ -185,6 +185,7 @@ pub fn verify_with(
         findings,
         progress_bar,
     };
+    // A comparison needs the digests of the item images; validating exports on their own needs only smaller records.
     let mut verified = match relation {
         Some(_) => run.execute::<IMAGES_BYTES>(),
         None => run.execute::<PLAIN_BYTES>(),
@@ -198,12 +199,13 @@ pub fn verify_with(
 /// Checks that the exports exist and that their manifests are intact, without reading data. This blocks.
 ///
 /// # Errors
-/// They cannot be found or read, or are damaged.
+/// An export cannot be found or read, or its manifests are damaged.
 pub fn check_manifests(
     options: &Options,
     extras: &Extras,
     runtime: &Handle,
 ) -> Result<(), CommandError> {
+    // Only the first defect is reported.
     let findings = Findings::new(1);
     let sides = Loader {
         options,

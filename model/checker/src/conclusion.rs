@@ -1,4 +1,4 @@
-//! The one outcome of a command, which its exit status, text, JSON and page all report.
+//! The overall outcome of a command. Its exit status and its text, JSON and HTML reports all derive from it.
 
 use crate::contract::Grade;
 use crate::{Outcome, Verdict};
@@ -22,18 +22,21 @@ impl Conclusion {
     /// Summarises the checker's verdict.
     pub fn of(verdict: &Verdict) -> Self {
         let mut conclusion = Self::default();
-        let (violation_count, unknowns) = (verdict.violations.len(), verdict.unknowns.len());
+        let (violation_count, unknown_count) = (verdict.violations.len(), verdict.unknowns.len());
         if violation_count > 0 {
-            let grades = verdict.violations.iter().map(|violation| violation.grade);
-            let documented = grades.filter(|grade| *grade == Grade::Documented).count();
-            let found =
-                format!("{violation_count} found, {documented} of them of a documented bound");
-            conclusion.violated.push(found);
+            let evidence_levels = verdict.violations.iter().map(|violation| violation.grade);
+            let documented_count = evidence_levels
+                .filter(|grade| *grade == Grade::Documented)
+                .count();
+            let phrase = format!(
+                "{violation_count} found, {documented_count} of them of a documented bound"
+            );
+            conclusion.violated.push(phrase);
         }
-        if unknowns > 0 {
+        if unknown_count > 0 {
             conclusion
                 .unjudged
-                .push(format!("{unknowns} could not be judged"));
+                .push(format!("{unknown_count} could not be judged"));
         } else if verdict.rules.is_empty() {
             conclusion
                 .unjudged

@@ -39,6 +39,7 @@ pub struct Contract {
     pub artefacts: BTreeMap<String, Promise>,
 }
 
+/// The default limit on clock uncertainty.
 fn uncertainty_us_max() -> i64 {
     30 * SECOND_US
 }
@@ -182,10 +183,10 @@ impl Promise {
     /// `anchor_us` is the nominal time of the backup, restore or export, which may have been truncated to its
     /// resolution.
     pub fn interval_us(&self, anchor_us: i64) -> (i64, i64) {
-        let last = anchor_us.saturating_add(self.resolution_us - 1);
+        let latest_nominal_us = anchor_us.saturating_add(self.resolution_us - 1);
         (
             anchor_us.saturating_sub(self.band_us.before),
-            last.saturating_add(self.band_us.after),
+            latest_nominal_us.saturating_add(self.band_us.after),
         )
     }
 }
@@ -201,7 +202,7 @@ impl Contract {
         let in_place = self
             .artefacts
             .iter()
-            .filter(|(_, promise)| promise.in_place);
+            .filter(|(_, guarantee)| guarantee.in_place);
         in_place.map(|(kind, _)| kind.clone()).collect()
     }
 
@@ -211,13 +212,17 @@ impl Contract {
     /// The JSON is malformed (with line and column), or a duration is negative.
     pub fn from_json(text: &str) -> Result<Self, ContractError> {
         let contract: Self = lookback_files::read(text, VERSION)?;
-        for (kind, promise) in &contract.artefacts {
-            let durations = [Some(promise.band_us), promise.sure_us, promise.margin_us];
-            let negative = durations
+        for (kind, guarantee) in &contract.artefacts {
+            let durations = [
+                Some(guarantee.band_us),
+                guarantee.sure_us,
+                guarantee.margin_us,
+            ];
+            let has_negative_duration = durations
                 .iter()
                 .flatten()
                 .any(|margins| margins.before < 0 || margins.after < 0);
-            if negative || promise.resolution_us < 1 {
+            if has_negative_duration || guarantee.resolution_us < 1 {
                 return Err(ContractError::Length { kind: kind.clone() });
             }
         }

@@ -86,9 +86,9 @@ mod tests {
 
     use crate::{Contract, Options, history, judge};
 
-    /// The counts for a backup with these keys and values. Keys 0 to 6 were put and key 6 was deleted long before the
+    /// The difference counts of a backup with these items. Keys 0 to 6 were put and key 6 was deleted long before the
     /// backup. Key 7 was put within its last minute, so it may be absent.
-    fn counts(items: &[(u32, &str)]) -> Option<String> {
+    fn backup_differences(items: &[(u32, &str)]) -> Option<String> {
         let item =
             |key: u32, value: &str| json!({ "pk": { "S": key.to_string() }, "v": { "S": value } });
         let mut lines = vec![
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn every_wrong_item_is_counted_by_kind() {
-        let wrong = [
+        let backup_items = [
             (0, "a"),
             (1, "altered"),
             (7, "altered"),
@@ -125,7 +125,13 @@ mod tests {
             (8, "a"),
             (9, "a"),
         ];
-        assert_eq!(counts(&wrong).unwrap(), "4 missing, 3 extra, 2 changed");
-        assert_eq!(counts(&[0, 1, 2, 3, 4, 5].map(|key| (key, "a"))), None);
+        assert_eq!(
+            backup_differences(&backup_items).unwrap(),
+            "4 missing, 3 extra, 2 changed"
+        );
+        assert_eq!(
+            backup_differences(&[0, 1, 2, 3, 4, 5].map(|key| (key, "a"))),
+            None
+        );
     }
 }

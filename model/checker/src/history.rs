@@ -12,7 +12,7 @@
 //! {"end":{"at_us":90000000}}
 //! ```
 //!
-//! Times are microseconds on the recorder's clock, which advances too when the recorder advances the target's clock.
+//! Times are microseconds on the recorder's clock, which also jumps when the recorder advances the target's clock.
 //! Anchors (the times that artefacts represent) are microseconds since the Unix epoch on the target's clock. [`Estimate`]s
 //! relate the two clocks.
 

@@ -39,13 +39,15 @@ impl Verdict {
 /// Checks the observed state of one item. `history` lists its states in commit order; the item is absent before the first.
 /// Commits with equal timestamps all count, since the item may have been read between them. Use [`crate::judge()`] if only
 /// the start and end of each call are known.
+///
+/// `anchor_us` is the nominal time of the backup, restore or export; `guarantee` gives the read interval around it.
 pub fn judge_item(
     history: &[State],
     observed: Option<&Item>,
     anchor_us: i64,
-    promise: &Promise,
+    guarantee: &Promise,
 ) -> Verdict {
-    let (first_us, last_us) = promise.interval_us(anchor_us);
+    let (first_us, last_us) = guarantee.interval_us(anchor_us);
     let mut legal: Vec<Option<Item>> = Vec::new();
     let mut allow = |item: Option<&Item>| {
         if !legal.iter().any(|known| known.as_ref() == item) {
@@ -53,14 +55,14 @@ pub fn judge_item(
         }
     };
     let mut current: Option<&Item> = None;
-    let mut since_us = i64::MIN;
+    let mut current_since_us = i64::MIN;
     for state in history {
-        if since_us <= last_us && state.committed_us >= first_us {
+        if current_since_us <= last_us && state.committed_us >= first_us {
             allow(current);
         }
-        (current, since_us) = (state.item.as_ref(), state.committed_us);
+        (current, current_since_us) = (state.item.as_ref(), state.committed_us);
     }
-    if since_us <= last_us {
+    if current_since_us <= last_us {
         allow(current);
     }
     if legal.iter().any(|item| item.as_ref() == observed) {
@@ -83,32 +85,33 @@ mod tests {
             .collect()
     }
 
-    fn put(second: i64, version: i64) -> State {
+    fn put(commit_time_s: i64, version: i64) -> State {
         State {
-            committed_us: second * SECOND_US,
+            committed_us: commit_time_s * SECOND_US,
             item: Some(item(version)),
         }
     }
 
-    fn delete(second: i64) -> State {
+    fn delete(commit_time_s: i64) -> State {
         State {
-            committed_us: second * SECOND_US,
+            committed_us: commit_time_s * SECOND_US,
             item: None,
         }
     }
 
-    fn on_demand_backup() -> Promise {
+    fn on_demand_backup_guarantee() -> Promise {
         let contract = Contract::dynamodb();
         contract.promise("on-demand-backup").unwrap().clone()
     }
 
-    fn check_backup_item(history: &[State], observed: Option<i64>, anchor: i64) -> Verdict {
+    /// Checks that a backup may hold version `observed` of the item; `None` means that the item is absent.
+    fn check_backup_item(history: &[State], observed: Option<i64>, backup_time_s: i64) -> Verdict {
         let observed = observed.map(item);
         judge_item(
             history,
             observed.as_ref(),
-            anchor * SECOND_US,
-            &on_demand_backup(),
+            backup_time_s * SECOND_US,
+            &on_demand_backup_guarantee(),
         )
     }
 
@@ -148,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn an_item_never_written_is_a_violation() {
+    fn a_version_that_was_never_written_is_a_violation() {
         assert!(!check_backup_item(&[put(0, 1)], Some(9), 10).is_pass());
     }
 
@@ -156,24 +159,25 @@ mod tests {
         #[test]
         fn a_state_is_legal_exactly_if_it_existed_during_the_read_interval(
             writes in prop::collection::vec((0_i64..300, prop::option::of(0_i64..4)), 0..8),
-            anchor in 0_i64..300,
+            backup_time_s in 0_i64..300,
             observed in prop::option::of(0_i64..4),
         ) {
             let mut writes = writes;
-            writes.sort_by_key(|(second, _)| *second);
+            writes.sort_by_key(|(commit_time_s, _)| *commit_time_s);
             let history: Vec<State> = writes
                 .iter()
-                .map(|(second, version)| State { committed_us: second * SECOND_US, item: version.map(item) })
+                .map(|(commit_time_s, version)| State { committed_us: commit_time_s * SECOND_US, item: version.map(item) })
                 .collect();
             // The brute-force oracle tries every position between commits, including commits with equal timestamps.
             let mut expected = false;
             for prefix_length in 0..=writes.len() {
-                let begins = prefix_length.checked_sub(1).map_or(i64::MIN, |last| writes[last].0);
-                let ends = writes.get(prefix_length).map_or(i64::MAX, |next| next.0);
+                let valid_from_s = prefix_length.checked_sub(1).map_or(i64::MIN, |last| writes[last].0);
+                let valid_until_s = writes.get(prefix_length).map_or(i64::MAX, |next| next.0);
                 let state = prefix_length.checked_sub(1).and_then(|last| writes[last].1);
-                expected |= state == observed && begins <= anchor + 60 && ends >= anchor - 60;
+                // An on-demand backup may read within 60 s of its time.
+                expected |= state == observed && valid_from_s <= backup_time_s + 60 && valid_until_s >= backup_time_s - 60;
             }
-            prop_assert_eq!(check_backup_item(&history, observed, anchor).is_pass(), expected);
+            prop_assert_eq!(check_backup_item(&history, observed, backup_time_s).is_pass(), expected);
         }
     }
 }

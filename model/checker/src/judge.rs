@@ -34,7 +34,8 @@ use crate::verdict::{Remark, Rule, RuleCount, Unknown, Verdict, Violation};
 pub struct Options {
     /// How many threads check items; the verdict does not depend on it.
     pub threads: usize,
-    /// The step limit of one search. An item is reported as unknown if none of four such searches decides it.
+    /// The step limit of one linearizability search. An item is reported as unknown if neither the exhaustive search nor
+    /// the three heuristic ones decide it.
     pub steps_max: u64,
     /// How many violations with the same cause get a counterexample, at least one; the others are only counted.
     pub witnesses_max: usize,
@@ -59,10 +60,10 @@ pub fn judge(history: &History, contract: &Contract, options: &Options) -> Verdi
 /// Checks a history that has already been converted to a [`Trace`].
 pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Verdict {
     let mut findings = Findings::default();
-    let bands = bands::compute_all(trace, contract, &mut findings);
+    let read_intervals = bands::compute_all(trace, contract, &mut findings);
     let context = CheckContext {
         trace,
-        bands: &bands,
+        read_intervals: &read_intervals,
         options,
     };
     let results = items::judge(&context);
@@ -70,7 +71,7 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
     findings.exhausted_searches = results.unknown.len();
     findings.unknowns.extend(results.unknown);
     findings.count_applications(Rule::ItemOrder, trace.items.len() as u64);
-    findings.remark_on_undocumented_instants(&context, &results.outside_documented);
+    findings.note_reads_outside_documented_interval(&context, &results.outside_documented);
     shared_instants::judge(&context, results.member_instants, &mut findings);
     atomicity::judge(&context, &mut findings);
     positions::judge(&context, &mut findings);
@@ -83,7 +84,7 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
 struct CheckContext<'a> {
     trace: &'a Trace,
     /// The permitted read interval of each backup, restore or export; `None` if it is not checked by time.
-    bands: &'a [Option<Band<'a>>],
+    read_intervals: &'a [Option<Band<'a>>],
     options: &'a Options,
 }
 
@@ -106,14 +107,15 @@ struct Findings {
     /// The counts of wrong items, by the id of their backup, restore or export.
     differences: BTreeMap<u64, Differences>,
     /// How often each rule was applied.
-    applied: BTreeMap<Rule, u64>,
+    application_counts: BTreeMap<Rule, u64>,
 }
 
 impl Findings {
     fn count_applications(&mut self, rule: Rule, times: u64) {
-        *self.applied.entry(rule).or_default() += times;
+        *self.application_counts.entry(rule).or_default() += times;
     }
 
+    /// Records that `rule` could not be checked for `subject`, the name of an item, a backup or some calls.
     fn add_unknown(&mut self, rule: Rule, subject: String, reason: String) {
         self.unknowns.push(Unknown {
             rule,
@@ -125,24 +127,25 @@ impl Findings {
     /// Adds a note, which is not a violation, for items that were read outside the interval that the service documents
     /// but inside the wider one that the contract tolerates. `outside_documented` counts them by the index of their
     /// backup, restore or export.
-    fn remark_on_undocumented_instants(
+    fn note_reads_outside_documented_interval(
         &mut self,
         context: &CheckContext<'_>,
         outside_documented: &BTreeMap<u32, u64>,
     ) {
-        for (artefact, items) in outside_documented {
-            if let Some(traced_artefact) = context.trace.artefacts.get(*artefact as usize) {
+        for (artefact_index, item_count) in outside_documented {
+            if let Some(traced_artefact) = context.trace.artefacts.get(*artefact_index as usize) {
                 self.remarks.push(Remark {
                     rule: Rule::ItemOrder,
                     subject: crate::witness::artefact_name(traced_artefact),
                     text: format!(
-                        "{items} of its items were read outside the documented interval, but within the tolerance"
+                        "{item_count} of its items were read outside the documented interval, but within the tolerance"
                     ),
                 });
             }
         }
     }
 
+    /// Drops the violations that an unknown write may explain, applies the rules that need no search, and builds the verdict.
     fn into_verdict(mut self, trace: &Trace, contract: &Contract) -> Verdict {
         self.violations
             .retain(|violation| !trace.may_explain(violation));
@@ -172,7 +175,7 @@ impl Findings {
             remarks: self.remarks,
             differences: self.differences,
             rules: self
-                .applied
+                .application_counts
                 .into_iter()
                 .filter(|(_, times)| *times > 0)
                 .map(|(rule, times)| RuleCount { rule, times })

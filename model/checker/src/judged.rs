@@ -11,13 +11,13 @@ pub use crate::compat::{Expected, Judged, Promise};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedVerdict {
-    /// What the history shows, in a sentence.
+    /// A one-sentence description of the history.
     pub about: String,
-    /// The contract that it was checked against.
+    /// The contract to check the history against.
     pub contract: ContractRef,
-    /// The verdict.
+    /// Whether the check passes, fails or is inconclusive.
     pub outcome: ExpectedOutcome,
-    /// The rules that are broken, or could not be applied, each once.
+    /// The names of the rules that are violated or cannot be checked, sorted and without duplicates.
     #[serde(default)]
     pub rules: Vec<String>,
 }
@@ -33,7 +33,7 @@ pub enum ContractRef {
 }
 
 impl ContractRef {
-    /// The contract.
+    /// Resolves the reference to a contract.
     ///
     /// # Errors
     /// Returns the name if no built-in contract has it.

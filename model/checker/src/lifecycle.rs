@@ -60,7 +60,7 @@ enum Outcome {
     Succeeded(Value),
     Throttled,
     BackupNotFound,
-    /// An error that a backup in use, or a malformed request, explains.
+    /// Refused without effect, because the backup is in use or the request is malformed.
     Rejected,
     /// No response, or an error after which the call may have taken effect.
     Unknown,
@@ -103,6 +103,7 @@ impl ControlCalls {
     }
 }
 
+/// Whether the retention and rate-limit rules need the calls of this operation.
 fn is_relevant(operation: &str) -> bool {
     matches!(
         operation,
@@ -172,8 +173,8 @@ impl ControlCall {
 
     /// How many times the call may have taken effect.
     fn effects_max(&self) -> usize {
-        let first = matches!(self.outcome, Outcome::Succeeded(_) | Outcome::Unknown);
-        usize::from(first) + usize::from(self.duplicated)
+        let original_may_apply = matches!(self.outcome, Outcome::Succeeded(_) | Outcome::Unknown);
+        usize::from(original_may_apply) + usize::from(self.duplicated)
     }
 
     /// The `BackupDetails` or `BackupSummaries` of the response, which share the members that are read here.
@@ -207,7 +208,8 @@ impl ControlCall {
     }
 }
 
-/// Adding a variant to [`Rule`] would break the API, so these violations are distinguished by their requirement id (clause).
+/// A violation of the requirement with the id `clause`. All are filed under [`Rule::ItemOrder`], because adding a variant
+/// to [`Rule`] would break the API.
 fn violation(clause: &str, grade: Grade, summary: String, facts: Vec<Fact>) -> Violation {
     Violation {
         rule: Rule::ItemOrder,
@@ -224,8 +226,10 @@ fn violation(clause: &str, grade: Grade, summary: String, facts: Vec<Fact>) -> V
 
 /// The first violation of each requirement. Only DynamoDB's contracts give these guarantees.
 pub(crate) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
-    let promise = contract.promise("system-backup");
-    let mut clauses = promise.iter().flat_map(|promise| &promise.clauses);
+    let system_backup_guarantee = contract.promise("system-backup");
+    let mut clauses = system_backup_guarantee
+        .iter()
+        .flat_map(|guarantee| &guarantee.clauses);
     if !clauses.any(|clause| clause.starts_with("SYSTEM-BACKUP-")) {
         return Vec::new();
     }

@@ -2,8 +2,8 @@
 //!
 //! Each client and each backup, restore or export has a horizontal strip (a *lane*) on a timeline. Calls are bars. The
 //! interval in which a backup may read its items (its *band*) is shaded, and its nominal time (its *anchor*) is a line.
-//! Below it are the instants at which each item can have been read. Long idle periods are compressed. The facts are
-//! numbered and described below the timeline.
+//! Further rows show the instants at which each item can have been read. Long idle periods are compressed. The events
+//! are numbered and described below the timeline.
 //!
 //! The output is self-contained: no network, script or font. Names come from users, and are escaped.
 
@@ -28,7 +28,7 @@ pub struct Meta {
     pub title: String,
     /// The name and version of the tested service.
     pub target: Option<String>,
-    /// The name of the contract that it was checked against.
+    /// The name of the contract that the history was checked against.
     pub contract: Option<String>,
     /// The command that reproduces the violation.
     pub command: Option<String>,

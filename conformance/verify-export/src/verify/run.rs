@@ -36,7 +36,7 @@ pub struct Run<'r> {
 }
 
 impl Run<'_> {
-    /// Reads all sides concurrently.
+    /// Reads all inputs concurrently, adds the digests of their records to `spill`, and returns the statistics of each.
     fn read<const N: usize>(
         &mut self,
         spill: &Spill<N>,
@@ -61,14 +61,15 @@ impl Run<'_> {
             .parts
             .as_deref()
             .filter(|_| extras.stores_part().is_none());
+        // One job per live table, and one (`None`) for all exports. A final run loads the saved digests instead.
         let read_jobs = sides
             .tables()
             .map(Some)
             .chain([None])
             .filter(|_| saved_results_folder.is_none());
         extras.cancel.in_parallel(read_jobs, |table| match table {
-            Some((number, table)) => {
-                table.read_into(spill, number, options.temp_dir.as_deref(), extras)
+            Some((input_index, table)) => {
+                table.read_into(spill, input_index, options.temp_dir.as_deref(), extras)
             }
             None => pool::run(&scan, scan.files(), options.threads.get()),
         })?;
@@ -89,14 +90,14 @@ impl Run<'_> {
                 }),
             });
         let mut reports: Vec<ExportReport> = reports.collect();
-        for (number, table) in sides.tables() {
+        for (input_index, table) in sides.tables() {
             let read = ExportRead {
                 kind: "table".to_owned(),
                 records: table.scan.items_read.load(Ordering::Relaxed),
                 ..ExportRead::default()
             };
             reports.insert(
-                usize::from(number),
+                usize::from(input_index),
                 ExportReport {
                     place: table.scan.location(),
                     read: Some(read),
@@ -125,13 +126,13 @@ impl Run<'_> {
         spill: &Spill<N>,
         exports: Vec<ExportReport>,
     ) -> Result<Verified, CommandError> {
-        let remarks = self.findings.take_remarks();
+        let collected_notes = self.findings.take_remarks();
         let (finding_counts, findings) = self.findings.finish();
         let (sound, shard) = (
-            finding_counts.is_empty() && !remarks.is_incomplete,
+            finding_counts.is_empty() && !collected_notes.is_incomplete,
             self.extras.shard,
         );
-        let mut notes = Vec::from_iter(remarks.notes);
+        let mut notes = Vec::from_iter(collected_notes.notes);
         if sound {
             ShardResults {
                 folder,
@@ -204,13 +205,13 @@ impl Run<'_> {
                     .to_owned(),
             );
         }
-        let remarks = self.findings.take_remarks();
-        self.notes.extend(remarks.notes);
+        let collected_notes = self.findings.take_remarks();
+        self.notes.extend(collected_notes.notes);
         let (finding_counts, findings) = self.findings.finish();
         let holds = comparison
             .as_ref()
             .is_none_or(|comparison| comparison.holds);
-        let is_intact = finding_counts.is_empty() && !remarks.is_incomplete;
+        let is_intact = finding_counts.is_empty() && !collected_notes.is_incomplete;
         if let (Some(path), Some(differing)) = (&self.extras.repair, &differing) {
             // A record that could not be read would turn into the deletion of a good item.
             let is_safe = is_intact && !differences.counts.contains_key(&DifferenceKind::OldImage);
@@ -247,12 +248,12 @@ impl Run<'_> {
             return Ok(projected);
         };
         let names = key.iter().collect::<Vec<_>>().join(",");
-        for (number, export) in self.sides.exports.iter().enumerate() {
+        for (export_index, export) in self.sides.exports.iter().enumerate() {
             let location = export.objects.shown(&export.folder);
             if !keys::is_projected(export, &key)? {
                 continue;
             }
-            projected.push(number);
+            projected.push(export_index);
             let cause = format!(
                 "no item of {location} has the key {names:?}, as after a ProjectionExpression without it"
             );
@@ -282,7 +283,7 @@ impl Run<'_> {
         Ok(projected)
     }
 
-    /// Notes what the comparison could not decide.
+    /// Adds a note to the report for each kind of item that the comparison could neither accept nor report as a difference.
     fn note_undecided(&self, differences: &Differences) -> Result<(), CommandError> {
         let Differences {
             repeated,
@@ -301,8 +302,8 @@ impl Run<'_> {
                 "{uncompared} equal items are too many to compare without a key"
             ));
         }
-        let first = differences.undecided_first.into_iter().collect();
-        for example in lookup::describe(&self.sides, self.key.as_ref(), &first)? {
+        let first_undecided = differences.undecided_first.into_iter().collect();
+        for example in lookup::describe(&self.sides, self.key.as_ref(), &first_undecided)? {
             self.findings.unverified(&format!(
                 "items that vanish without a record: {undecided}, such as {}. They are lost, or were created where periods \
                  overlap and then deleted; periods that adjoin exactly would show which",
@@ -312,11 +313,13 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// The comparison section of the report: the invariant in words, and the differences that violate it.
     fn comparison(
         &self,
         relation: Relation,
         differences: &Differences,
     ) -> Result<Comparison, CommandError> {
+        // The first and the last input are the two that are compared.
         let incremental_count = self.sides.kinds().len().saturating_sub(2);
         let description = match (relation, incremental_count) {
             _ if self.sides.ends_with_incremental_export => {

@@ -1,6 +1,8 @@
 //! The contracts that come with the checker.
 //!
-//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
+//! A [`Promise`] holds the guarantees for one kind of backup, restore or export (an *artefact*): its nominal time (`anchor`),
+//! the interval around that time in which items may be read (`band_us`), which items must be read at one instant (`tied`), and
+//! whether it must be consistent with ordinary reads (`joint`).
 
 mod sql;
 
@@ -20,7 +22,7 @@ impl Contract {
         "yugabytedb",
     ];
 
-    /// The contract of this name.
+    /// The built-in contract with this name, if there is one.
     pub fn builtin(name: &str) -> Option<Self> {
         match name {
             "dynamodb" => Some(Self::dynamodb()),
@@ -37,12 +39,12 @@ impl Contract {
 
     /// DynamoDB as documented (CONSISTENCY-001, -002, -005, PITR-RESTORE-011, SYSTEM-BACKUP-007).
     pub fn dynamodb() -> Self {
-        let minute = TimeMargins::both(60 * SECOND_US);
+        let one_minute_each_side = TimeMargins::both(60 * SECOND_US);
         // The creation time is documented as "the time of the request"; allow one second on either side.
         let creation_time_margin = Some(TimeMargins::both(SECOND_US));
         let at_creation_time = Promise {
             margin_us: creation_time_margin,
-            band_us: minute,
+            band_us: one_minute_each_side,
             resolution_us: 1_000,
             clauses: clauses(&["CONSISTENCY-001", "CONSISTENCY-002"]),
             ..Promise::default()
@@ -51,7 +53,7 @@ impl Contract {
         let requested_time_tolerance_us = Some(SECOND_US);
         let at_requested_time = Promise {
             echo_us_max: requested_time_tolerance_us,
-            band_us: minute,
+            band_us: one_minute_each_side,
             sure_us: Some(TimeMargins::both(SECOND_US)),
             resolution_us: 1_000,
             clauses: clauses(&["CONSISTENCY-005"]),
@@ -67,7 +69,7 @@ impl Contract {
             clauses: clauses(&["PITR-RESTORE-011", "CONSISTENCY-006"]),
             ..Promise::default()
         };
-        let at_the_deletion = Promise {
+        let during_table_deletion = Promise {
             anchor: Anchor::Call,
             clauses: clauses(&["SYSTEM-BACKUP-007"]),
             ..Promise::default()
@@ -82,7 +84,7 @@ impl Contract {
                 ("export".to_owned(), at_creation_time),
                 ("export-at".to_owned(), at_requested_time),
                 ("point-in-time-restore".to_owned(), point_in_time),
-                ("system-backup".to_owned(), at_the_deletion),
+                ("system-backup".to_owned(), during_table_deletion),
             ]),
         }
     }
@@ -95,8 +97,8 @@ impl Contract {
         contract.about =
             "DynamoDB as it was seen to behave, tighter than its documentation".to_owned();
         for kind in ["on-demand-backup", "export"] {
-            if let Some(promise) = contract.artefacts.get_mut(kind) {
-                promise.band_us = TimeMargins::both(SECOND_US);
+            if let Some(guarantee) = contract.artefacts.get_mut(kind) {
+                guarantee.band_us = TimeMargins::both(SECOND_US);
             }
         }
         contract
@@ -147,7 +149,7 @@ impl Contract {
     }
 
     /// A contract with the same guarantees for every kind of backup, restore or export.
-    fn uniform(name: &str, about: &str, promise: &Promise) -> Self {
+    fn uniform(name: &str, about: &str, guarantee: &Promise) -> Self {
         let kinds = [
             "on-demand-backup",
             "export",
@@ -157,20 +159,20 @@ impl Contract {
         ];
         let mut artefacts: BTreeMap<String, Promise> = kinds
             .iter()
-            .map(|kind| ((*kind).to_owned(), promise.clone()))
+            .map(|kind| ((*kind).to_owned(), guarantee.clone()))
             .collect();
         artefacts.insert(
             "in-place-restore".to_owned(),
             Promise {
                 in_place: true,
-                ..promise.clone()
+                ..guarantee.clone()
             },
         );
         artefacts.insert(
             "system-backup".to_owned(),
             Promise {
                 anchor: Anchor::Call,
-                ..promise.clone()
+                ..guarantee.clone()
             },
         );
         Self {
@@ -202,6 +204,7 @@ impl Default for Promise {
     }
 }
 
+/// The ids of the requirements that a guarantee rests on.
 fn clauses(ids: &[&str]) -> Vec<String> {
     ids.iter().map(|id| (*id).to_owned()).collect()
 }

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::{Artefact, Call, Entry, Return};
 
-/// Selects the entries that name a table and contain given attributes, and the faults of those calls.
+/// Selects the entries that refer to a table and contain given attributes, and the faults injected into the selected calls.
 #[derive(Debug)]
 pub struct Filter<'a> {
     table: Option<&'a str>,
@@ -37,7 +37,7 @@ impl<'a> Filter<'a> {
         let mut calls_on_table = BTreeSet::new();
         for entry in entries {
             match entry {
-                Entry::Call(call) if filter.names_table(call) => {
+                Entry::Call(call) if filter.call_matches_table(call) => {
                     calls_on_table.insert(call.id);
                     if filter.contains_attributes(&call.input) {
                         filter.calls.insert(call.id);
@@ -63,7 +63,7 @@ impl<'a> Filter<'a> {
             Entry::Call(Call { id, .. }) => self.calls.contains(id),
             Entry::Fault(fault) => fault.call.is_none_or(|id| self.calls.contains(&id)),
             Entry::Table(table) => {
-                self.is_table(&table.name)
+                self.matches_table(&table.name)
                     && (self.key.is_none()
                         || table
                             .items
@@ -71,7 +71,7 @@ impl<'a> Filter<'a> {
                             .any(|item| self.contains_attributes(item)))
             }
             // The absence of the item from a backup, restore or export is relevant too.
-            Entry::Artefact(Artefact { table, .. }) => self.is_table(table),
+            Entry::Artefact(Artefact { table, .. }) => self.matches_table(table),
             Entry::Estimate(_) => false,
             Entry::History(_) | Entry::Return(_) | Entry::Clock(_) | Entry::End(_) => true,
         }
@@ -92,11 +92,11 @@ impl<'a> Filter<'a> {
         self.table.is_none() && self.key.is_none()
     }
 
-    fn names_table(&self, call: &Call) -> bool {
-        self.table.is_none() || call.tables().iter().any(|name| self.is_table(name))
+    fn call_matches_table(&self, call: &Call) -> bool {
+        self.table.is_none() || call.tables().iter().any(|name| self.matches_table(name))
     }
 
-    fn is_table(&self, name: &str) -> bool {
+    fn matches_table(&self, name: &str) -> bool {
         self.table.is_none_or(|table| table == name)
     }
 

@@ -68,20 +68,20 @@ impl Reader {
         mut emit: impl FnMut(Entry),
     ) -> Result<(), HistoryError> {
         if !self.partial_line.is_empty()
-            && let Some((rest, after)) = split_first_line(chunk)
+            && let Some((line_end, remaining)) = split_first_line(chunk)
         {
             let mut line = std::mem::take(&mut self.partial_line);
-            line.extend_from_slice(rest);
+            line.extend_from_slice(line_end);
             self.parse_line(&line, &mut emit)?;
             line.clear();
             self.partial_line = line;
-            chunk = after;
+            chunk = remaining;
         }
         let complete_lines_end = memrchr(b'\n', chunk).map_or(0, |last| last + 1);
         let (mut lines, partial_line) = chunk.split_at(complete_lines_end);
-        while let Some((line, after)) = split_first_line(lines) {
+        while let Some((line, remaining)) = split_first_line(lines) {
             self.parse_line(line, &mut emit)?;
-            lines = after;
+            lines = remaining;
         }
         self.partial_line.extend_from_slice(partial_line);
         Ok(())
@@ -118,21 +118,22 @@ impl Reader {
         raw_line: &[u8],
         emit: &mut impl FnMut(Entry),
     ) -> Result<(), HistoryError> {
-        let begin = match self.offset {
+        // Skips a byte order mark at the start of the file.
+        let text_start = match self.offset {
             0 => lookback_files::text_begin(raw_line).map_err(|error| {
                 let reason = error.to_string();
                 self.error_at(1, Problem::NoHistory { reason })
             })?,
             _ => 0,
         };
-        let line = raw_line.get(begin..).unwrap_or_default();
-        let blank = || line.iter().all(u8::is_ascii_whitespace);
+        let line = raw_line.get(text_start..).unwrap_or_default();
+        let is_blank = || line.iter().all(u8::is_ascii_whitespace);
         match serde_json::from_slice::<Entry>(line) {
             Ok(entry) => {
                 self.validate(&entry)?;
                 emit(entry);
             }
-            Err(_) if blank() => {}
+            Err(_) if is_blank() => {}
             Err(error) => {
                 let (column, problem) = error::classify(line, &error);
                 let problem = self.explain_if_no_header(problem);
@@ -146,9 +147,9 @@ impl Reader {
     }
 
     fn validate(&mut self, entry: &Entry) -> Result<(), HistoryError> {
-        let newer = matches!(entry, Entry::History(header) if header.version > VERSION);
+        let is_newer_format = matches!(entry, Entry::History(header) if header.version > VERSION);
         let validated = match entry {
-            Entry::History(header) if newer => Err(Problem::Newer {
+            Entry::History(header) if is_newer_format => Err(Problem::Newer {
                 version: u64::from(header.version),
             }),
             entry => self.validator.validate(self.lines + 1, entry),
@@ -185,8 +186,8 @@ impl Reader {
 /// The first line without its newline, and what comes after it.
 fn split_first_line(text: &[u8]) -> Option<(&[u8], &[u8])> {
     let newline = memchr(b'\n', text)?;
-    let (line, after) = text.split_at_checked(newline)?;
-    Some((line, after.get(1..)?))
+    let (line, remaining) = text.split_at_checked(newline)?;
+    Some((line, remaining.get(1..)?))
 }
 
 /// Whether a line without a newline is a prefix of a valid entry.

@@ -19,7 +19,7 @@ pub struct Stats {
     pub entries: u64,
     /// How many calls there are.
     pub calls: u64,
-    /// How many clients made them.
+    /// How many distinct clients made calls.
     pub clients: u64,
     /// The time from the first entry to the last, in microseconds, excluding clock moves.
     pub duration_us: u64,
@@ -97,7 +97,7 @@ pub struct Tally {
 struct PendingCall {
     op: String,
     at_us: i64,
-    /// How far the clock had been moved when it was made.
+    /// How far the clock had been moved when the call was made.
     moved_us: u64,
 }
 
@@ -116,9 +116,9 @@ impl Tally {
                 self.clients.insert(call.client);
                 self.stats.calls += 1;
                 for table in call.tables() {
-                    count(&mut self.stats.tables, &table);
+                    increment(&mut self.stats.tables, &table);
                 }
-                self.operation(&call.op).calls += 1;
+                self.operation_stats(&call.op).calls += 1;
                 let pending = PendingCall {
                     op: call.op.clone(),
                     at_us: call.at_us,
@@ -128,12 +128,12 @@ impl Tally {
             }
             Entry::Return(returned) => self.add_return(returned),
             Entry::Artefact(artefact) => {
-                count(&mut self.stats.artefacts, &artefact.kind);
+                increment(&mut self.stats.artefacts, &artefact.kind);
                 self.stats.artefact_items += artefact.items.len() as u64;
             }
             Entry::Fault(fault) => {
                 self.extend_time_span(fault.at_us);
-                count(&mut self.stats.faults, &fault.kind);
+                increment(&mut self.stats.faults, &fault.kind);
             }
             Entry::Clock(clock) => {
                 self.extend_time_span(clock.at_us);
@@ -150,10 +150,10 @@ impl Tally {
     /// Returns the statistics. `truncated` is the result of [`Reader::finish`](super::Reader::finish).
     pub fn finish(mut self, truncated: Option<Truncation>) -> Stats {
         for pending in std::mem::take(&mut self.pending_calls).into_values() {
-            self.operation(&pending.op).unanswered += 1;
+            self.operation_stats(&pending.op).unanswered += 1;
         }
         for (op, latencies) in std::mem::take(&mut self.latencies) {
-            self.operation(&op).latency_us = percentiles(&latencies);
+            self.operation_stats(&op).latency_us = percentiles(&latencies);
         }
         let span_us = match (self.first_us, self.last_us) {
             (Some(first), Some(last)) => last.abs_diff(first),
@@ -175,13 +175,13 @@ impl Tally {
             return;
         };
         self.return_count += 1;
-        let operation = self.operation(&pending.op);
+        let operation = self.operation_stats(&pending.op);
         if returned.uncertain.is_some() {
             operation.uncertain += 1;
             return;
         }
         match &returned.error {
-            Some(error) => count(&mut operation.refused, error),
+            Some(error) => increment(&mut operation.refused, error),
             None => operation.answered += 1,
         }
         let moved_us = self.stats.moved_us - pending.moved_us;
@@ -193,7 +193,7 @@ impl Tally {
         *latencies.entry(latency_us).or_default() += 1;
     }
 
-    fn operation(&mut self, op: &str) -> &mut OperationStats {
+    fn operation_stats(&mut self, op: &str) -> &mut OperationStats {
         self.stats.operations.entry(op.to_owned()).or_default()
     }
 
@@ -203,7 +203,7 @@ impl Tally {
     }
 }
 
-fn count(counts: &mut BTreeMap<String, u64>, name: &str) {
+fn increment(counts: &mut BTreeMap<String, u64>, name: &str) {
     match counts.get_mut(name) {
         Some(count) => *count += 1,
         None => {
@@ -218,8 +218,8 @@ fn percentiles(latencies: &BTreeMap<u64, u64>) -> Latency {
     let percentile = |percent: u64| {
         let rank = (total * percent).div_ceil(100).max(1);
         let mut cumulative = 0;
-        let bucket = latencies.iter().find(|(_, times)| {
-            cumulative += **times;
+        let bucket = latencies.iter().find(|(_, occurrences)| {
+            cumulative += **occurrences;
             cumulative >= rank
         });
         bucket.map_or(0, |(latency_us, _)| *latency_us)

@@ -1,4 +1,4 @@
-//! Which tables a call names.
+//! Extracts the names of the tables that a request refers to.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use serde::de::IgnoredAny;
 
 use super::Call;
 
-/// The members of a request that name tables (API model).
+/// The members of a request that refer to tables, as the DynamoDB API defines them.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct TableReferences<'a> {

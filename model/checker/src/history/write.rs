@@ -30,7 +30,7 @@ pub fn append_line(entry: &Entry, lines: &mut Vec<u8>) {
     lines.push(b'\n');
 }
 
-/// The whole history as lines, as [`read`](super::read) reads them.
+/// Serialises the whole history as JSON Lines; the inverse of [`read`](super::read).
 pub fn to_lines(history: &History) -> Vec<u8> {
     let mut lines = Vec::new();
     append_line(&Entry::History(history.header.clone()), &mut lines);

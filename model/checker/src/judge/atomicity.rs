@@ -37,16 +37,16 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
     for (item_index, item) in (0_u32..).zip(&context.trace.items) {
         index.add_item(context, item_index, item);
     }
-    let mut reported = BTreeSet::new();
+    let mut reported_groups = BTreeSet::new();
     for ((group, transaction), (write, read)) in &index.observed_transactions {
         let writes = index.writes.get(transaction).into_iter().flatten();
         let missed_write = writes.copied().find_map(|other_write| {
             let read = index.reads.get(&(*group, other_write.0))?;
             let read = (other_write.0, *read);
-            is_before(context, read, other_write).then_some((other_write, read))
+            read_precedes_write(context, read, other_write).then_some((other_write, read))
         });
         if let Some((other_write, other_read)) = missed_write
-            && reported.insert(*group)
+            && reported_groups.insert(*group)
         {
             report(
                 context,
@@ -70,6 +70,7 @@ impl TransactionIndex {
         }
         let mut changes = ItemChanges::new(context.trace, item);
         // By value: the only transaction that can have written it; `None` if there are several sources.
+        // The pair is the transaction and the index of its write.
         let mut sole_writer_by_value: BTreeMap<ValueId, Option<(u32, u32)>> = BTreeMap::new();
         for (op_index, candidate) in indexed_ops() {
             let Some(value) = fixed_written_value(context, candidate) else {
@@ -137,7 +138,7 @@ fn may_produce(
 }
 
 /// Whether a read preceded a write: its value was produced before the write began, and never again.
-fn is_before(context: &CheckContext<'_>, read: OpRef, write: OpRef) -> bool {
+fn read_precedes_write(context: &CheckContext<'_>, read: OpRef, write: OpRef) -> bool {
     let resolve = |(item, op_index): OpRef| {
         let item = context.trace.items.get(item as usize)?;
         Some((item, context.trace.ops_of(item).get(op_index as usize)?))
@@ -149,8 +150,8 @@ fn is_before(context: &CheckContext<'_>, read: OpRef, write: OpRef) -> bool {
         unreachable!("only reads are collected as reads");
     };
     let mut changes = ItemChanges::new(context.trace, item);
-    let expires = value == ABSENT && changes.may_expire();
-    !expires
+    let may_have_expired = value == ABSENT && changes.may_expire();
+    !may_have_expired
         && fixed_written_value(context, write) != Some(value)
         && context.trace.ops_of(item).iter().all(|candidate| {
             let ended_before_write = candidate.op.must && candidate.op.hi_us < write.op.lo_us;
@@ -162,20 +163,15 @@ fn is_before(context: &CheckContext<'_>, read: OpRef, write: OpRef) -> bool {
         })
 }
 
-/// Reports a partly visible transaction. `op_indices` holds a write and the read that saw it, then a write and the read
+/// Reports a partly visible transaction. `op_refs` holds a write and the read that saw it, then a write and the read
 /// that missed it.
-fn report(
-    context: &CheckContext<'_>,
-    group: Group,
-    op_indices: [OpRef; 4],
-    findings: &mut Findings,
-) {
-    let resolved_ops = op_indices.iter().filter_map(|(item, op_index)| {
+fn report(context: &CheckContext<'_>, group: Group, op_refs: [OpRef; 4], findings: &mut Findings) {
+    let resolved_ops = op_refs.iter().filter_map(|(item, op_index)| {
         let item = context.trace.items.get(*item as usize)?;
         Some((item, context.trace.ops_of(item).get(*op_index as usize)?))
     });
     let resolved_ops: Vec<(&TracedItem, &TracedOp)> = resolved_ops.collect();
-    let [(first, write), _, (second, _), _] = *resolved_ops else {
+    let [(updated_item, write), _, (stale_item, _), _] = *resolved_ops else {
         unreachable!("the operations of a violation were collected from this trace");
     };
     let (grade, clauses) = evidence_grade_and_clauses(context, group);
@@ -183,12 +179,12 @@ fn report(
     let name = group_name(context, group);
     let summary = format!(
         "A transaction is only partly in {name}. {name}: it shows {} as after {}, and {} as before it.",
-        item_name(context.trace, first),
+        item_name(context.trace, updated_item),
         match write.source {
             source @ OpSource::Call(_) => call_name(context.trace, source),
             OpSource::Artefact(_) => "a transaction".to_owned(),
         },
-        item_name(context.trace, second),
+        item_name(context.trace, stale_item),
     );
     if grade == Grade::Unspecified {
         findings.remarks.push(Remark {
@@ -200,7 +196,7 @@ fn report(
     }
     let mut facts: Vec<_> = resolved_ops
         .iter()
-        .map(|(item, traced)| fact(context.trace, context.bands, item, traced))
+        .map(|(item, traced)| fact(context.trace, context.read_intervals, item, traced))
         .collect();
     facts.sort_by_key(|fact| fact.shown_us);
     findings.violations.push(Violation {

@@ -1,5 +1,5 @@
 //! Backups must be available: one that was acknowledged and not deleted can be restored (SURVIVAL-001), and deleting a
-//! table with point-in-time recovery leaves one (SYSTEM-BACKUP-001).
+//! table with point-in-time recovery leaves a SYSTEM backup (SYSTEM-BACKUP-001).
 
 use crate::contract::{Contract, Grade};
 use crate::trace::{Backup, CallSummary, MissingSystemBackup, Trace};
@@ -69,7 +69,7 @@ fn missing_system_backup_violation(trace: &Trace, missing: &MissingSystemBackup)
     }
 }
 
-/// A violation of a documented requirement that needs no search: the counterexample (`witness`) contradicts it directly.
+/// A violation of a documented requirement that needs no search: the events in `facts` contradict it directly.
 pub(super) fn violation(
     trace: &Trace,
     clause: &str,

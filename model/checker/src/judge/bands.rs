@@ -14,7 +14,7 @@ use crate::witness::{artefact_fact, artefact_name, format_duration};
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Band<'a> {
     /// The contract's guarantee from which the interval is derived.
-    pub promise: &'a Promise,
+    pub guarantee: &'a Promise,
     /// The first instant, in microseconds on the recorder's clock.
     pub lo_us: i64,
     /// The last instant, on the same clock.
@@ -33,15 +33,15 @@ pub(super) fn compute_all<'a>(
     contract: &'a Contract,
     findings: &mut Findings,
 ) -> Vec<Option<Band<'a>>> {
-    let mut bands = Vec::with_capacity(trace.artefacts.len());
+    let mut read_intervals = Vec::with_capacity(trace.artefacts.len());
     for artefact in &trace.artefacts {
-        let band = permitted_read_interval(trace, contract, artefact);
-        if let Some(promise) = contract.promise(&artefact.kind) {
-            check_time_within_call(trace, promise, artefact, findings);
-            requested_time::check_requested_time(trace, promise, artefact, findings);
+        let read_interval = permitted_read_interval(trace, contract, artefact);
+        if let Some(guarantee) = contract.promise(&artefact.kind) {
+            check_time_within_call(trace, guarantee, artefact, findings);
+            requested_time::check_requested_time(trace, guarantee, artefact, findings);
         }
-        bands.push(match band {
-            Ok(band) => band,
+        read_intervals.push(match read_interval {
+            Ok(read_interval) => read_interval,
             Err(reason) => {
                 findings.add_unknown(Rule::ItemOrder, artefact_name(artefact), reason);
                 None
@@ -58,7 +58,7 @@ pub(super) fn compute_all<'a>(
             );
         }
     }
-    bands
+    read_intervals
 }
 
 /// The permitted read interval of one backup, restore or export, or `None` if it is checked by log position. The error
@@ -68,7 +68,7 @@ fn permitted_read_interval<'a>(
     contract: &'a Contract,
     artefact: &TracedArtefact,
 ) -> Result<Option<Band<'a>>, String> {
-    let promise = contract.promise(&artefact.kind).ok_or_else(|| {
+    let guarantee = contract.promise(&artefact.kind).ok_or_else(|| {
         format!(
             "the contract {} promises nothing for this kind",
             contract.name
@@ -77,7 +77,7 @@ fn permitted_read_interval<'a>(
     if artefact.table.is_none() {
         return Err("the history does not say which table it was taken of".to_owned());
     }
-    let ((from_us, to_us), anchor_us) = match promise.anchor {
+    let ((from_us, to_us), anchor_us) = match guarantee.anchor {
         Anchor::Position => return Ok(None),
         Anchor::Call => (
             artefact
@@ -103,20 +103,20 @@ fn permitted_read_interval<'a>(
                     format_duration(contract.uncertainty_us_max)
                 ));
             }
-            let to_us = to_us.saturating_add(promise.resolution_us - 1);
+            let to_us = to_us.saturating_add(guarantee.resolution_us - 1);
             (
                 (from_us, to_us),
                 Some(from_us.saturating_add(uncertainty_us / 2)),
             )
         }
     };
-    let widen = |margins: TimeMargins| {
+    let widen_by_margins_and_skew = |margins: TimeMargins| {
         (
             from_us.saturating_sub(margins.before.saturating_add(contract.skew_us)),
             to_us.saturating_add(margins.after.saturating_add(contract.skew_us)),
         )
     };
-    let (lo_us, hi_us) = widen(promise.band_us);
+    let (lo_us, hi_us) = widen_by_margins_and_skew(guarantee.band_us);
     if hi_us > trace.end_us && hi_us < UNBOUNDED_US {
         return Err(format!(
             "the history ends {} before its permitted interval does, so later writes are unknown",
@@ -124,23 +124,23 @@ fn permitted_read_interval<'a>(
         ));
     }
     Ok(Some(Band {
-        promise,
+        guarantee,
         lo_us,
         hi_us,
-        documented_us: promise.sure_us.map(widen),
+        documented_us: guarantee.sure_us.map(widen_by_margins_and_skew),
         anchor_us,
     }))
 }
 
-/// Checks that a time chosen by the service lies within the call.
+/// Checks that a timestamp which the service chose for a backup, restore or export lies within the call that requested it.
 fn check_time_within_call(
     trace: &Trace,
-    promise: &Promise,
+    guarantee: &Promise,
     artefact: &TracedArtefact,
     findings: &mut Findings,
 ) {
     let (Some(margin), Some(anchor_us), Some((invoked_us, answered_us))) =
-        (promise.margin_us, artefact.anchor_us, artefact.call_us)
+        (guarantee.margin_us, artefact.anchor_us, artefact.call_us)
     else {
         return;
     };
@@ -149,7 +149,7 @@ fn check_time_within_call(
     }
     findings.count_applications(Rule::AnchorInCall, 1);
     let (from_us, to_us) = trace.clock.on_recorder_us(anchor_us);
-    let to_us = to_us.saturating_add(promise.resolution_us - 1);
+    let to_us = to_us.saturating_add(guarantee.resolution_us - 1);
     let first_us = invoked_us.saturating_sub(margin.before);
     let last_us = answered_us.saturating_add(margin.after);
     if from_us <= last_us && to_us >= first_us {
@@ -174,7 +174,7 @@ fn check_time_within_call(
     findings.violations.push(Violation {
         rule: Rule::AnchorInCall,
         grade: crate::contract::Grade::Documented,
-        clauses: promise.clauses.clone(),
+        clauses: guarantee.clauses.clone(),
         also: 0,
         witness: Witness {
             summary: fact.words.clone(),

@@ -1,6 +1,6 @@
 //! Finds the cause and a counterexample for each item that is not linearizable.
 //!
-//! An *artefact* is a backup, restore or export; its *band* is the interval in which it may read its items.
+//! An *artefact* is a backup, restore or export. It counts as one read of each item.
 
 use std::collections::BTreeMap;
 
@@ -35,14 +35,14 @@ pub(super) fn report_violations(
 ) {
     let mut solver = context.solver();
     let mut problem = ItemProblem::default();
-    let mut reported: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
+    let mut violations_by_cause: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
     for item_index in non_linearizable {
         let Some(item) = context.trace.items.get(*item_index as usize) else {
             continue;
         };
         problem.load(context, item);
         for (cause, candidates) in find_causes(context, &mut solver, &problem, item) {
-            let violation_indices = reported.entry(cause).or_default();
+            let violation_indices = violations_by_cause.entry(cause).or_default();
             if violation_indices.len() >= context.options.witnesses_max.max(1) {
                 let last = violation_indices
                     .last()
@@ -163,9 +163,9 @@ fn violation(
     candidates: &[Candidate],
 ) -> Violation {
     let mut changes = ItemChanges::new(context.trace, item);
-    let core = minimise(solver, &mut changes, item.initial, candidates);
+    let minimal = minimise(solver, &mut changes, item.initial, candidates);
     let ops = context.trace.ops_of(item);
-    let read_intervals = core.candidates.iter().filter_map(|candidate| {
+    let read_intervals = minimal.candidates.iter().filter_map(|candidate| {
         match ops
             .get(candidate.op_index)
             .map(|traced_op| traced_op.source)
@@ -175,16 +175,16 @@ fn violation(
         }
     });
     let mut clauses = Vec::new();
-    let mut documented = true;
-    for band in read_intervals {
-        clauses.extend(band.promise.clauses.iter().cloned());
-        documented &= band.promise.joint == Joint::Documented;
+    let mut read_consistency_is_documented = true;
+    for read_interval in read_intervals {
+        clauses.extend(read_interval.guarantee.clauses.iter().cloned());
+        read_consistency_is_documented &= read_interval.guarantee.joint == Joint::Documented;
     }
     clauses.sort();
     clauses.dedup();
     let grade = match cause {
         Cause::Calls | Cause::Artefact(_) | Cause::LogPrefixes => Grade::Documented,
-        Cause::CallsAndArtefacts if documented => Grade::Documented,
+        Cause::CallsAndArtefacts if read_consistency_is_documented => Grade::Documented,
         Cause::CallsAndArtefacts => Grade::Inference,
     };
     Violation {
@@ -192,6 +192,6 @@ fn violation(
         grade,
         clauses,
         also: 0,
-        witness: build_witness(context.trace, context.bands, item, &core),
+        witness: build_witness(context.trace, context.read_intervals, item, &minimal),
     }
 }

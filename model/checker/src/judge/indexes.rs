@@ -28,8 +28,8 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
                 });
                 continue;
             }
-            let at_us = artefact.call_us.unwrap_or_default();
-            let mut fact = artefact_fact(artefact, at_us, None);
+            let call_interval_us = artefact.call_us.unwrap_or_default();
+            let mut fact = artefact_fact(artefact, call_interval_us, None);
             fact.words.clone_from(&summary);
             findings.violations.push(Violation {
                 rule: Rule::IndexEntries,

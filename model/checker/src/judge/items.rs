@@ -24,7 +24,7 @@ pub(super) struct ItemResults {
     /// By index of the backup, restore or export: how many items were read outside the documented interval but inside
     /// the tolerated one.
     pub outside_documented: BTreeMap<u32, u64>,
-    /// The possible instants of the operations that must be simultaneous with others.
+    /// The possible linearization points of each operation in an atomic group: a transaction, an atomic read or a snapshot.
     pub member_instants: Vec<MemberInstants>,
 }
 
@@ -83,7 +83,7 @@ fn judge_chunk(
         let item_index = u32::try_from(first_item_index + index).unwrap_or(u32::MAX);
         changes.select_item(item);
         problem.load(context, item);
-        let order = problem.order(context, &mut solver, &mut changes, item);
+        let order = problem.check_linearizable(context, &mut solver, &mut changes, item);
         match order {
             Order::Possible => {
                 problem.count_reads_outside_documented_interval(
@@ -115,12 +115,12 @@ fn judge_chunk(
     results
 }
 
-/// The operations of one item, prepared for the solver.
+/// The linearizability problem of one item: its operations, prepared for the solver.
 #[derive(Default)]
 pub(super) struct ItemProblem {
     /// The operations that must be linearizable together.
     pub joint_ops: Vec<Op>,
-    /// The index of each of them among the item's operations.
+    /// For each of `joint_ops`, its index among the item's operations in the trace.
     pub op_indices: Vec<usize>,
     /// The reads that are checked against the writes only, each with the index of its backup, restore or export.
     pub separate_reads: Vec<(u32, Op)>,
@@ -139,15 +139,15 @@ impl ItemProblem {
                 self.op_indices.push(op_index);
                 continue;
             };
-            let Some(band) = read_interval_of(context, artefact) else {
+            let Some(read_interval) = read_interval_of(context, artefact) else {
                 continue;
             };
             let op = Op {
-                lo_us: band.lo_us,
-                hi_us: band.hi_us,
+                lo_us: read_interval.lo_us,
+                hi_us: read_interval.hi_us,
                 ..traced.op
             };
-            if band.promise.joint == Joint::No {
+            if read_interval.guarantee.joint == Joint::No {
                 self.separate_reads.push((artefact, op));
             } else {
                 self.joint_ops.push(op);
@@ -173,7 +173,8 @@ impl ItemProblem {
         context: &'a CheckContext<'_>,
     ) -> impl Iterator<Item = (u32, Op)> + 'a {
         let is_log_prefix = |artefact| {
-            let snapshot_scope = read_interval_of(context, artefact).map(|band| band.promise.tied);
+            let snapshot_scope = read_interval_of(context, artefact)
+                .map(|read_interval| read_interval.guarantee.tied);
             matches!(snapshot_scope, Some(Scope::Database | Scope::Cluster))
         };
         let separate_reads = self.separate_reads.iter().copied();
@@ -181,7 +182,7 @@ impl ItemProblem {
     }
 
     /// Whether `joint_ops` are linearizable, and each of `separate_reads` is linearizable with the writes.
-    fn order(
+    fn check_linearizable(
         &self,
         context: &CheckContext<'_>,
         solver: &mut Solver,
@@ -232,8 +233,8 @@ impl ItemProblem {
             else {
                 continue;
             };
-            let documented_us =
-                read_interval_of(context, *artefact).and_then(|band| band.documented_us);
+            let documented_us = read_interval_of(context, *artefact)
+                .and_then(|read_interval| read_interval.documented_us);
             let (Some((lo_us, hi_us)), Some(op)) = (documented_us, self.joint_ops.get(index))
             else {
                 continue;
@@ -252,7 +253,7 @@ impl ItemProblem {
         }
     }
 
-    /// Collects the possible instants of this item's operations that must be simultaneous with others.
+    /// Collects the possible linearization points of this item's operations that belong to an atomic [`Group`].
     fn collect_member_instants(
         &self,
         context: &CheckContext<'_>,
@@ -273,18 +274,19 @@ impl ItemProblem {
             let windows =
                 windows.get_or_insert_with(|| Windows::new(item.initial, &self.joint_ops, changes));
             let instants = match op.effect {
-                Effect::Sees(value) => windows.of_value(|it| it == value),
+                Effect::Sees(value) => windows.of_value(|candidate| candidate == value),
                 Effect::Writes(_) => windows.of_write(index),
                 Effect::Changes(change) if !changes.is_read(change) => windows.of_write(index),
-                // The value that it read is unknown without a search, so any instant of the call is possible.
+                // A partial read or a condition: the value that it saw is unknown without a search, so any instant of the
+                // call is possible.
                 Effect::Changes(_) => continue,
             };
-            let band = (op.lo_us, op.hi_us);
+            let op_interval_us = (op.lo_us, op.hi_us);
             results.member_instants.push(MemberInstants {
                 group,
                 item: item_index,
                 op_index: u32::try_from(*op_index).unwrap_or(u32::MAX),
-                instants: intersection(&instants, &[band]),
+                instants: intersection(&instants, &[op_interval_us]),
             });
         }
         if self.separate_reads.is_empty() {
@@ -311,7 +313,7 @@ impl ItemProblem {
                 item: item_index,
                 op_index: u32::try_from(op_index).unwrap_or(u32::MAX),
                 instants: intersection(
-                    &windows.of_value(|it| it == value),
+                    &windows.of_value(|candidate| candidate == value),
                     &[(read.lo_us, read.hi_us)],
                 ),
             });
@@ -325,7 +327,7 @@ pub(super) fn read_interval_of<'a>(
     context: &CheckContext<'a>,
     artefact: u32,
 ) -> Option<&'a Band<'a>> {
-    context.bands.get(artefact as usize)?.as_ref()
+    context.read_intervals.get(artefact as usize)?.as_ref()
 }
 
 /// The group of operations that must take effect at the same instant as this one.
@@ -334,7 +336,7 @@ pub(super) fn atomic_group_of(context: &CheckContext<'_>, traced: &TracedOp) -> 
         return (traced.tie != 0).then_some(Group::Call(traced.tie));
     };
     let traced_artefact = context.trace.artefacts.get(artefact as usize)?;
-    match read_interval_of(context, artefact)?.promise.tied {
+    match read_interval_of(context, artefact)?.guarantee.tied {
         Scope::Item => None,
         Scope::Statement | Scope::Table => Some(Group::Artefact(artefact)),
         Scope::Tables | Scope::Database | Scope::Cluster => Some(match traced_artefact.group {

@@ -19,17 +19,18 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
             continue;
         };
         findings.count_applications(Rule::LogPosition, 1);
-        let artefact = OpSource::Artefact(u32::try_from(index).unwrap_or(u32::MAX));
+        let artefact_source = OpSource::Artefact(u32::try_from(index).unwrap_or(u32::MAX));
         let mut wrong_item_count = 0_u64;
         for item in &context.trace.items {
             let ops = context.trace.ops_of(item);
-            let Some(artefact_read) = ops.iter().find(|traced| traced.source == artefact) else {
+            let Some(artefact_read) = ops.iter().find(|traced| traced.source == artefact_source)
+            else {
                 continue;
             };
             let Effect::Sees(value) = artefact_read.op.effect else {
                 continue;
             };
-            let Some(legal) = possible_values(context, item, position) else {
+            let Some(legal_values) = possible_values(context, item, position) else {
                 findings.add_unknown(
                     Rule::LogPosition,
                     item_name(context.trace, item),
@@ -37,12 +38,17 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
                 );
                 continue;
             };
-            if legal.contains(&value) {
+            if legal_values.contains(&value) {
                 continue;
             }
             wrong_item_count += 1;
             if wrong_item_count <= context.options.witnesses_max.max(1) as u64 {
-                let facts = vec![fact(context.trace, context.bands, item, artefact_read)];
+                let facts = vec![fact(
+                    context.trace,
+                    context.read_intervals,
+                    item,
+                    artefact_read,
+                )];
                 findings.violations.push(violation(
                     context,
                     traced_artefact,
@@ -104,7 +110,8 @@ fn possible_values(
 }
 
 /// Adds the states reachable through expiries and writes without a position, each used at most once. A state is a value and
-/// a bit set of the writes used. One that reaches a known value with a superset of writes is redundant.
+/// a bit set of the writes used. A state is skipped if a known one has the same value and uses a subset of its writes.
+/// Returns `None` if there are too many writes or states.
 fn add_reachable_states(
     changes: &mut ItemChanges<'_>,
     unpositioned: &[Op],
@@ -127,7 +134,8 @@ fn add_reachable_states(
         }
         successors.extend(changes.expires_us(value).map(|_| (ABSENT, used_writes)));
         for (next, used_writes) in successors {
-            let is_dominating = |it: &(ValueId, u64)| it.0 == next && it.1 & !used_writes == 0;
+            let is_dominating =
+                |known: &(ValueId, u64)| known.0 == next && known.1 & !used_writes == 0;
             if !states.iter().any(is_dominating) {
                 states.push((next, used_writes));
             }

@@ -4,8 +4,7 @@
 //! The possible instants of all members must intersect. This condition is necessary. For a single group it is also
 //! sufficient if each value that was read comes from exactly one write.
 //!
-//! The *band* of a backup, restore or export (an *artefact*) is the interval in which it may read its items.
-//! A *witness* is a violation's counterexample.
+//! An *artefact* is a backup, restore or export. A *witness* is a violation's counterexample.
 
 use super::CheckContext;
 use super::Findings;
@@ -27,7 +26,7 @@ pub(super) enum Group {
     JointArtefacts(u64),
 }
 
-/// The possible instants of one member of a group.
+/// The possible linearization points of one operation in a [`Group`].
 #[derive(Clone, Debug)]
 pub(super) struct MemberInstants {
     pub group: Group,
@@ -38,7 +37,7 @@ pub(super) struct MemberInstants {
     pub instants: Instants,
 }
 
-/// Looks for a common instant of each group.
+/// Reports each group whose members have no possible instant in common.
 pub(super) fn judge(
     context: &CheckContext<'_>,
     mut member_instants: Vec<MemberInstants>,
@@ -71,7 +70,7 @@ pub(super) fn judge(
             .filter_map(|member| {
                 let item = context.trace.items.get(member.item as usize)?;
                 let traced = context.trace.ops_of(item).get(member.op_index as usize)?;
-                let mut fact = fact(context.trace, context.bands, item, traced);
+                let mut fact = fact(context.trace, context.read_intervals, item, traced);
                 fact.allowed_us = member.instants.clone();
                 Some(fact)
             })
@@ -93,15 +92,15 @@ pub(super) fn judge(
 
 /// A minimal set of members without a common instant; empty if all members have one.
 fn disjoint_members(members: &[MemberInstants]) -> Vec<&MemberInstants> {
-    let mut kept: Vec<&MemberInstants> = Vec::new();
+    let mut needed_members: Vec<&MemberInstants> = Vec::new();
     let mut remaining = members;
     loop {
         let mut common: Instants = vec![(i64::MIN, i64::MAX)];
-        for member in &kept {
+        for member in &needed_members {
             common = intersection(&common, &member.instants);
         }
         if common.is_empty() {
-            return kept;
+            return needed_members;
         }
         // The first member that empties the intersection is needed; the other needed members precede it.
         let emptying_index = remaining.iter().position(|member| {
@@ -114,15 +113,15 @@ fn disjoint_members(members: &[MemberInstants]) -> Vec<&MemberInstants> {
         remaining = remaining
             .get(..emptying_index.unwrap_or(0))
             .unwrap_or_default();
-        kept.push(member);
+        needed_members.push(member);
     }
 }
 
 /// The rule that requires the group's operations to be simultaneous.
 pub(super) fn rule_of(context: &CheckContext<'_>, group: Group) -> Rule {
     match group {
-        Group::Call(tie) => match context.trace.ties.get(tie as usize) {
-            Some(tie) => tie.rule,
+        Group::Call(group_index) => match context.trace.ties.get(group_index as usize) {
+            Some(atomic_call) => atomic_call.rule,
             None => Rule::ItemOrder,
         },
         Group::Artefact(_) | Group::JointArtefacts(_) => Rule::CommonCut,
@@ -147,15 +146,18 @@ pub(super) fn evidence_grade_and_clauses(
             .and_then(|index| u32::try_from(index).ok()),
     };
     match artefact.and_then(|artefact| read_interval_of(context, artefact)) {
-        Some(band) => (band.promise.untied_is, band.promise.clauses.clone()),
+        Some(read_interval) => (
+            read_interval.guarantee.untied_is,
+            read_interval.guarantee.clauses.clone(),
+        ),
         None => (Grade::Documented, Vec::new()),
     }
 }
 
 pub(super) fn group_name(context: &CheckContext<'_>, group: Group) -> String {
     match group {
-        Group::Call(tie) => match context.trace.ties.get(tie as usize) {
-            Some(tie) => call_name(context.trace, OpSource::Call(tie.call)),
+        Group::Call(group_index) => match context.trace.ties.get(group_index as usize) {
+            Some(atomic_call) => call_name(context.trace, OpSource::Call(atomic_call.call)),
             None => String::new(),
         },
         Group::Artefact(artefact) => match context.trace.artefacts.get(artefact as usize) {
@@ -163,8 +165,8 @@ pub(super) fn group_name(context: &CheckContext<'_>, group: Group) -> String {
             None => String::new(),
         },
         Group::JointArtefacts(group) => {
-            let traced_artefact = context.trace.artefacts.iter();
-            let mut names: Vec<String> = traced_artefact
+            let artefacts = context.trace.artefacts.iter();
+            let mut names: Vec<String> = artefacts
                 .filter(|traced_artefact| traced_artefact.group == Some(group))
                 .map(artefact_name)
                 .collect();

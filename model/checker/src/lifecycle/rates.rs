@@ -22,7 +22,7 @@ const LIMITS: [(&str, usize, &str); 6] = [
 ];
 
 /// How late an unanswered or duplicated request can count against a limit: its signature expires then.
-const ARRIVAL_US_MAX: i64 = 15 * MINUTE_US;
+const ARRIVAL_DELAY_US_MAX: i64 = 15 * MINUTE_US;
 
 pub(super) fn judge(calls: &ControlCalls) -> impl Iterator<Item = Violation> {
     let limits = LIMITS.into_iter();
@@ -32,31 +32,31 @@ pub(super) fn judge(calls: &ControlCalls) -> impl Iterator<Item = Violation> {
         .chain(throttled_restore_exists(calls))
 }
 
-/// Counts every request that can have arrived in the second before a throttled one, rejected ones included. That bound
-/// holds for token buckets, sliding windows and fixed windows alike.
+/// Finds a call that was throttled below its rate limit. It counts every request that can have arrived in the second before
+/// the throttled one, rejected ones included. That bound holds for token buckets, sliding windows and fixed windows alike.
 fn throttled_below_limit(
     calls: &ControlCalls,
     (operation, limit, clause): (&str, usize, &str),
 ) -> Option<Violation> {
-    let (mut earliest_us, mut latest_us) = (Vec::new(), Vec::new());
+    let (mut earliest_arrivals_us, mut latest_arrivals_us) = (Vec::new(), Vec::new());
     for call in calls.by_operation(operation) {
-        let expires_us = call.sent_us.saturating_add(ARRIVAL_US_MAX);
-        earliest_us.push(call.sent_us);
-        latest_us.push(match call.returned_us {
+        let expires_us = call.sent_us.saturating_add(ARRIVAL_DELAY_US_MAX);
+        earliest_arrivals_us.push(call.sent_us);
+        latest_arrivals_us.push(match call.returned_us {
             i64::MAX => expires_us,
             returned_us => returned_us,
         });
         if call.duplicated {
-            earliest_us.push(call.sent_us);
-            latest_us.push(expires_us);
+            earliest_arrivals_us.push(call.sent_us);
+            latest_arrivals_us.push(expires_us);
         }
     }
-    earliest_us.sort_unstable();
-    latest_us.sort_unstable();
+    earliest_arrivals_us.sort_unstable();
+    latest_arrivals_us.sort_unstable();
     calls.by_operation(operation).filter(is_throttled).find_map(|call| {
-        let from_us = call.sent_us.saturating_sub(SECOND_US);
-        let sent = earliest_us.partition_point(|at_us| *at_us <= call.returned_us);
-        let count = sent.saturating_sub(latest_us.partition_point(|at_us| *at_us < from_us));
+        let window_start_us = call.sent_us.saturating_sub(SECOND_US);
+        let sent_count = earliest_arrivals_us.partition_point(|at_us| *at_us <= call.returned_us);
+        let count = sent_count.saturating_sub(latest_arrivals_us.partition_point(|at_us| *at_us < window_start_us));
         (count <= limit).then(|| {
             let summary = format!(
                 "A call is throttled below its rate limit. {operation} allows {limit} calls per second, and at most \
@@ -71,11 +71,13 @@ fn is_throttled(call: &&ControlCall) -> bool {
     call.outcome == Outcome::Throttled
 }
 
-/// Backup names are not unique, so the backups of a name are counted against the calls that can have created one.
+/// Finds a backup that only a throttled call can have created. Backup names are not unique, so the number of backups with
+/// a name is compared with the number of calls that can have created one.
 fn throttled_backup_exists(calls: &ControlCalls) -> Option<Violation> {
-    let mut requests: BTreeMap<_, (usize, Option<&ControlCall>)> = BTreeMap::new();
+    // By backup name: how many backups can have been created, and the first throttled request.
+    let mut creations_by_name: BTreeMap<_, (usize, Option<&ControlCall>)> = BTreeMap::new();
     for call in calls.by_operation("CreateBackup") {
-        let (created_max, throttled) = requests
+        let (created_max, throttled) = creations_by_name
             .entry(string_member(&call.input, "BackupName"))
             .or_default();
         *created_max += call.effects_max();
@@ -90,7 +92,7 @@ fn throttled_backup_exists(calls: &ControlCalls) -> Option<Violation> {
             let name = string_member(backup, "BackupName");
             let arns = arns.entry(name).or_default();
             arns.extend(string_member(backup, "BackupArn"));
-            if let Some((created_max, Some(throttled))) = requests.get(&name)
+            if let Some((created_max, Some(throttled))) = creations_by_name.get(&name)
                 && arns.len() > *created_max
             {
                 let effect = format!("shows a backup {}", name.unwrap_or_default());
@@ -103,11 +105,11 @@ fn throttled_backup_exists(calls: &ControlCalls) -> Option<Violation> {
 
 /// Finds a listed table that only a throttled call can have created.
 fn throttled_restore_exists(calls: &ControlCalls) -> Option<Violation> {
-    let all = || calls.calls.values();
-    let possibly_applied = all().filter(|call| call.effects_max() > 0);
+    let all_calls = || calls.calls.values();
+    let possibly_applied = all_calls().filter(|call| call.effects_max() > 0);
     let possibly_created_tables: BTreeSet<&str> =
         possibly_applied.filter_map(created_table).collect();
-    let throttled: BTreeMap<&str, &ControlCall> = all()
+    let throttled: BTreeMap<&str, &ControlCall> = all_calls()
         .filter(is_throttled)
         .filter_map(|call| Some((created_table(call)?, call)))
         .filter(|(table, _)| !possibly_created_tables.contains(table))
@@ -132,6 +134,7 @@ fn created_table(call: &ControlCall) -> Option<&str> {
     }
 }
 
+/// The violation for a `throttled` call whose effect the later call `observer` saw; `effect` says what it saw.
 pub(super) fn throttled_call_took_effect(
     throttled: &ControlCall,
     observer: &ControlCall,

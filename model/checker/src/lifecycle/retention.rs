@@ -21,7 +21,7 @@ const DRIFT_US_MAX: i64 = HOUR_US;
 struct Backup<'a> {
     arn: &'a str,
     details: &'a Value,
-    /// The first call that described it.
+    /// The first call whose response described the backup.
     first_description: &'a ControlCall,
     /// The calls that found it.
     found_by: Vec<&'a ControlCall>,
@@ -49,12 +49,12 @@ pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
                     backup.check_not_expired_early(earliest_us.saturating_sub(tolerance_us)),
                 );
             }
-            // Counting from its first description needs only the recorder's clock.
+            // Otherwise the age is measured from the backup's first description, which needs only the recorder's clock.
             (Some("SYSTEM"), _) => {
-                let first_us = backup.first_description.returned_us;
-                violations.extend(
-                    backup.check_not_overdue(first_us.saturating_add(RETENTION_US + DRIFT_US_MAX)),
-                );
+                let first_described_us = backup.first_description.returned_us;
+                violations.extend(backup.check_not_overdue(
+                    first_described_us.saturating_add(RETENTION_US + DRIFT_US_MAX),
+                ));
             }
             _ => {}
         }
@@ -62,11 +62,12 @@ pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     violations
 }
 
-/// DeleteBackup and DescribeBackup ignore the region of an ARN (BACKUP-DELETE-008).
+/// The part of an ARN after its region, which DeleteBackup and DescribeBackup ignore (BACKUP-DELETE-008).
 fn without_region(arn: &str) -> &str {
     arn.splitn(5, ':').last().unwrap_or(arn)
 }
 
+/// Every backup that some response describes, by its ARN without the region.
 fn backups(calls: &ControlCalls, all_clients_recorded: bool) -> BTreeMap<&str, Backup<'_>> {
     let mut backups = BTreeMap::new();
     for call in calls.calls.values() {
@@ -102,7 +103,7 @@ fn backups(calls: &ControlCalls, all_clients_recorded: bool) -> BTreeMap<&str, B
             let listed = call
                 .backups()
                 .iter()
-                .filter_map(|it| string_member(it, "BackupArn"));
+                .filter_map(|listed_backup| string_member(listed_backup, "BackupArn"));
             let listed: BTreeSet<&str> = listed.map(without_region).collect();
             for (id, backup) in &mut backups {
                 if !listed.contains(id) && backup.matches(&call.input) {
@@ -116,7 +117,7 @@ fn backups(calls: &ControlCalls, all_clients_recorded: bool) -> BTreeMap<&str, B
 
 /// Whether the call lists every backup of its table and type on one page.
 fn is_complete_listing(call: &ControlCall) -> bool {
-    let bounds = [
+    let range_parameters = [
         "ExclusiveStartBackupArn",
         "TimeRangeLowerBound",
         "TimeRangeUpperBound",
@@ -124,10 +125,13 @@ fn is_complete_listing(call: &ControlCall) -> bool {
     let is_last_page = |output: &Value| string_member(output, "LastEvaluatedBackupArn").is_none();
     call.operation == "ListBackups"
         && call.output().is_some_and(is_last_page)
-        && bounds.iter().all(|member| call.input.get(member).is_none())
+        && range_parameters
+            .iter()
+            .all(|member| call.input.get(member).is_none())
 }
 
 impl Backup<'_> {
+    /// A timestamp of the description, converted from seconds. `None` if it is missing or too large for microseconds.
     fn time_us(&self, member: &str) -> Option<i64> {
         let seconds = self.details.get(member)?.as_f64()?;
         (seconds.abs() < 1e12).then(|| (seconds * 1e6).round() as i64)
@@ -143,8 +147,8 @@ impl Backup<'_> {
 
     /// A call that did not find the backup between its first description and `until_us`.
     fn missed_before(&self, until_us: i64) -> Option<&ControlCall> {
-        let mut absent = self.missed_by.iter().copied();
-        absent.find(|call| {
+        let mut misses = self.missed_by.iter().copied();
+        misses.find(|call| {
             call.sent_us > self.first_description.returned_us && call.returned_us < until_us
         })
     }
@@ -166,20 +170,20 @@ impl Backup<'_> {
     fn check_not_lost(&self) -> Option<Violation> {
         let possible_deletions = self.deletions.iter().filter(|call| call.effects_max() > 0);
         let deleted_us = possible_deletions.map(|call| call.sent_us).min();
-        let missed = self.missed_before(deleted_us.unwrap_or(i64::MAX))?;
-        let mut earlier = self
+        let first_miss = self.missed_before(deleted_us.unwrap_or(i64::MAX))?;
+        let mut earlier_deletions = self
             .deletions
             .iter()
-            .filter(|call| call.sent_us < missed.returned_us);
+            .filter(|call| call.sent_us < first_miss.returned_us);
         Some(
-            match earlier.find(|call| call.outcome == Outcome::Throttled) {
+            match earlier_deletions.find(|call| call.outcome == Outcome::Throttled) {
                 Some(throttled) => {
-                    throttled_call_took_effect(throttled, missed, "does not find the backup")
+                    throttled_call_took_effect(throttled, first_miss, "does not find the backup")
                 }
                 None => self.missing_backup_violation(
                     "SURVIVAL-001",
                     "A backup that no call deleted is gone",
-                    missed,
+                    first_miss,
                 ),
             },
         )
@@ -206,6 +210,7 @@ impl Backup<'_> {
         })
     }
 
+    /// Reports a call that still found the backup after it should have expired.
     fn check_not_overdue(&self, expires_us: i64) -> Option<Violation> {
         let call = self
             .found_by

@@ -8,7 +8,7 @@ use crate::{Contract, history};
 const ARN: &str = "arn:aws:dynamodb:us-east-1:1:table/music/backup/1";
 const EXPIRY_MS: i64 = 35 * 86_400_000;
 
-/// When it is sent in milliseconds, the operation, the request, and the members of its `return` line.
+/// A call: its send time in milliseconds, its operation, its request, and the members of its `return` entry.
 type Call = (i64, &'static str, Value, Value);
 
 /// The ids of the retention and rate-limit requirements that these calls violate.
@@ -27,9 +27,10 @@ fn violated_clauses(all_clients_recorded: bool, calls: &[Call]) -> Vec<String> {
         Contract::dynamodb()
     };
     let trace = Trace::new(&history::read(text.as_bytes()).unwrap(), &contract);
+    // Contracts other than DynamoDB's have no such rules.
     assert!(super::judge(&trace, &Contract::snapshot()).is_empty());
     let violations = super::judge(&trace, &contract).into_iter();
-    violations.flat_map(|it| it.clauses).collect()
+    violations.flat_map(|violation| violation.clauses).collect()
 }
 
 fn listing_with_backup(at_ms: i64, kind: &str) -> Call {
@@ -111,6 +112,7 @@ fn only_a_complete_matching_listing_proves_that_a_backup_is_gone() {
 
 #[test]
 fn the_sixth_listing_in_a_second_may_be_throttled_and_the_fifth_may_not() {
+    // Sends `count` listings that end with `returned`, then one at `at_ms` that is throttled. The limit is 5 per second.
     let throttle_after = |count, returned: Value, at_ms| {
         let earlier = (0..count).map(|at_ms| (at_ms, "ListBackups", json!({}), returned.clone()));
         let calls: Vec<Call> = earlier.chain([throttled(at_ms, "ListBackups")]).collect();
@@ -124,8 +126,8 @@ fn the_sixth_listing_in_a_second_may_be_throttled_and_the_fifth_may_not() {
 }
 
 #[test]
-fn a_throttled_call_has_no_effect_but_a_failed_retry_may() {
-    let tables = (
+fn an_effect_of_a_throttled_call_is_a_violation_unless_a_failed_retry_explains_it() {
+    let listing_with_restored_table = (
         9,
         "ListTables",
         json!({}),
@@ -137,7 +139,7 @@ fn a_throttled_call_has_no_effect_but_a_failed_retry_may() {
         (
             "RestoreTableFromBackup",
             listing_with_backup(0, "USER"),
-            tables,
+            listing_with_restored_table,
         ),
     ] {
         let reports_effect =

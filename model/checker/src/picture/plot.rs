@@ -153,6 +153,7 @@ impl Plot {
         labels_us: impl IntoIterator<Item = i64>,
     ) -> Markup {
         let y = self.bottom + 4.0;
+        // The x coordinate, text line (0 or 1) and text of each label that fits.
         let mut labels: Vec<(f64, usize, String)> = Vec::new();
         for us in labels_us {
             let x = self
@@ -181,7 +182,8 @@ impl Plot {
         }
     }
 
-    /// The legend, from pairs of a CSS class and its meaning. It adds an entry for gaps if there are any.
+    /// The legend, from pairs of a CSS class and its meaning. An entry for compressed gaps, which has no class, is added
+    /// if there are any.
     pub fn legend<'a>(&self, entries: impl Iterator<Item = (&'a str, &'a str)>) -> Markup {
         let gaps = (!self.scale.breaks().is_empty()).then_some(("", "time left out"));
         let y = self.bottom + AXIS_HEIGHT + LANE_GAP;

@@ -34,9 +34,9 @@ pub struct ScaleExtent {
 pub struct Break {
     /// Its duration in microseconds.
     pub length_us: u64,
-    /// Where it begins.
+    /// The coordinate of its left end.
     pub from: f64,
-    /// Where it ends.
+    /// The coordinate of its right end.
     pub to: f64,
 }
 
@@ -110,9 +110,10 @@ impl Scale {
     }
 }
 
-/// How wide each gap is.
+/// The parameters that map the duration of a gap to its width.
 struct Widths {
     width_min: f64,
+    /// The width beyond which a gap grows only logarithmically.
     widest_linear: f64,
     us_per_unit: f64,
 }
@@ -125,7 +126,7 @@ impl Widths {
             widest_linear: extent * LINEAR_FRACTION_MAX.max(equal_fraction),
             us_per_unit: 1.0,
         };
-        // The total width falls as `us_per_unit` grows: bisect until it fits.
+        // The total width falls as `us_per_unit` grows: bisect on its base-2 logarithm until the gaps fit.
         let (mut low, mut high) = (-60.0_f64, 70.0_f64);
         for _ in 0..56 {
             let middle = f64::midpoint(low, high);

@@ -1,8 +1,7 @@
 //! The content of a picture, independent of the output format. The text and SVG renderers both draw from it.
 //!
 //! A *fact* is one event of a counterexample, and a *lane* is the horizontal strip of one client or artefact. An
-//! *artefact* (a backup, restore or export) represents a point in time (its *anchor*) and has a permitted read interval
-//! (its *band*).
+//! *artefact* is a backup, restore or export.
 
 mod contradiction;
 
@@ -11,12 +10,12 @@ use crate::verdict::{Fact, Role, Rule, Violation};
 use super::wording::TimeFormat;
 pub(super) use contradiction::Arrow;
 
-/// How many marks of faults and clock moves are drawn; the others are counted.
-const MARKS_MAX: usize = 16;
+/// The limit on drawn markers for faults and clock jumps; further ones are only counted.
+const MARKERS_MAX: usize = 16;
 /// Times beyond this magnitude denote an open end.
 const UNBOUNDED_THRESHOLD_US: i64 = i64::MAX / 2;
 
-/// An interval; an open side has no time.
+/// A time interval. `None` means that it is unbounded on that side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Span {
     /// Its beginning.
@@ -55,7 +54,7 @@ impl Span {
         self.to_us.unwrap_or(i64::MAX)
     }
 
-    /// The smallest interval that contains all of them.
+    /// The smallest interval that contains all `spans`; `None` if there are none.
     pub fn hull(spans: impl IntoIterator<Item = Self>) -> Option<Self> {
         let join = |hull: Self, span: Self| Self {
             from_us: hull
@@ -85,12 +84,12 @@ impl Span {
 pub(super) struct Row<'a> {
     /// Its number in the list of facts, from 1.
     pub number: usize,
-    /// The fact.
+    /// The event.
     pub fact: &'a Fact,
     /// The call's interval.
     pub call_span: Span,
-    /// When it may have taken effect.
-    pub allowed: Vec<Span>,
+    /// The intervals in which the event may have taken effect.
+    pub allowed_spans: Vec<Span>,
     /// How to draw the instants at which it can have been read.
     pub instants_style: ReadInstantsStyle,
     /// Whether it is highlighted as part of the contradiction.
@@ -116,20 +115,20 @@ pub(super) struct Lane<'a> {
     /// Its name.
     pub name: &'a str,
     /// Whether it shows a backup, restore or export rather than a client.
-    pub artefact: bool,
-    /// Its facts.
+    pub is_artefact: bool,
+    /// Its events, one per row.
     pub rows: Vec<Row<'a>>,
     /// The calls that requested the backup, restore or export.
     pub calls: Vec<Span>,
     /// The points in time that the backup, restore or export represents.
-    pub anchors_us: Vec<i64>,
+    pub nominal_times_us: Vec<i64>,
     /// The interval in which the items of the backup, restore or export may have been read.
-    pub band: Option<Span>,
+    pub permitted_interval: Option<Span>,
 }
 
 /// A marker on the timeline for an injected fault or a jump of the clock.
 #[derive(Clone, Debug)]
-pub(super) struct Mark<'a> {
+pub(super) struct Marker<'a> {
     /// The label: a letter, or the number of a fact.
     pub name: String,
     /// What happened.
@@ -144,12 +143,12 @@ pub(super) struct Scene<'a> {
     /// The horizontal strips of the picture: clients first, then backups, restores and exports.
     pub lanes: Vec<Lane<'a>>,
     /// Faults and moves of the clock, in the order of time.
-    pub marks: Vec<Mark<'a>>,
-    /// How many marks were omitted.
-    pub omitted_marks: usize,
-    /// The instants common to all reads, if the rule requires one. An empty list is the contradiction.
+    pub markers: Vec<Marker<'a>>,
+    /// How many markers were omitted.
+    pub omitted_marker_count: usize,
+    /// The instants common to all reads, if the rule requires one. An empty list means that the rule is violated.
     pub common_instants: Option<Vec<Span>>,
-    /// The arrows that measure the contradiction.
+    /// The arrows that show by how much time the events miss their permitted intervals.
     pub arrows: Vec<Arrow>,
     /// The times that need distinct coordinates, ascending.
     pub events_us: Vec<i64>,
@@ -161,17 +160,19 @@ impl<'a> Scene<'a> {
     /// Builds the scene of a violation.
     pub fn of(violation: &'a Violation) -> Self {
         let mut lanes: Vec<Lane<'a>> = Vec::new();
-        let mut marks = Vec::new();
+        let mut markers = Vec::new();
         for (number, fact) in (1..).zip(&violation.witness.facts) {
-            if is_mark(fact) {
-                marks.extend(mark(number.to_string(), fact));
+            if is_marker(fact) {
+                markers.extend(marker_of(number.to_string(), fact));
                 continue;
             }
             let row = Row {
                 number,
                 fact,
                 call_span: Span::of(fact.shown_us),
-                allowed: sorted_spans(fact.allowed_us.iter().copied().map(Span::of).collect()),
+                allowed_spans: sorted_spans(
+                    fact.allowed_us.iter().copied().map(Span::of).collect(),
+                ),
                 instants_style: ReadInstantsStyle::Hidden,
                 is_highlighted: false,
             };
@@ -183,30 +184,30 @@ impl<'a> Scene<'a> {
         for lane in &mut lanes {
             lane.collect_artefact_times(violation.rule);
         }
-        lanes.sort_by_key(|lane| lane.artefact);
+        lanes.sort_by_key(|lane| lane.is_artefact);
         let (arrows, common_instants) = contradiction::highlight(violation.rule, &mut lanes);
 
         let letters = ('a'..='z')
             .map(String::from)
             .chain(std::iter::repeat(String::from("*")));
-        let context_marks: Vec<Mark<'a>> = letters
+        let context_markers: Vec<Marker<'a>> = letters
             .zip(&violation.witness.context)
-            .filter_map(|(name, fact)| mark(name, fact))
+            .filter_map(|(name, fact)| marker_of(name, fact))
             .collect();
-        let free_slots = MARKS_MAX.saturating_sub(marks.len());
-        let omitted_marks = context_marks.len().saturating_sub(free_slots);
-        marks.extend(context_marks.into_iter().take(free_slots));
-        marks.sort_by_key(|mark| mark.at_us);
+        let free_slots = MARKERS_MAX.saturating_sub(markers.len());
+        let omitted_marker_count = context_markers.len().saturating_sub(free_slots);
+        markers.extend(context_markers.into_iter().take(free_slots));
+        markers.sort_by_key(|marker| marker.at_us);
 
         let mut events_us: Vec<i64> = lanes.iter().flat_map(Lane::times).collect();
-        events_us.extend(marks.iter().map(|mark| mark.at_us));
+        events_us.extend(markers.iter().map(|marker| marker.at_us));
         events_us.sort_unstable();
         events_us.dedup();
         let time_format = TimeFormat::of(&events_us);
         Self {
             lanes,
-            marks,
-            omitted_marks,
+            markers,
+            omitted_marker_count,
             common_instants,
             arrows,
             events_us,
@@ -215,7 +216,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Whether some event is of this kind, such as a read or a write.
-    pub fn has(&self, role: Role) -> bool {
+    pub fn has_role(&self, role: Role) -> bool {
         self.rows().any(|row| row.fact.role == role)
     }
 
@@ -235,19 +236,19 @@ impl<'a> Scene<'a> {
             .arrows
             .iter()
             .flat_map(|arrow| [arrow.to_us, arrow.from_us]);
-        let anchors = self
+        let nominal_times = self
             .lanes
             .iter()
-            .flat_map(|lane| lane.anchors_us.iter().copied());
+            .flat_map(|lane| lane.nominal_times_us.iter().copied());
         let edges = self
             .lanes
             .iter()
-            .filter_map(|lane| lane.band)
-            .flat_map(|band| [band.from_us, band.to_us])
+            .filter_map(|lane| lane.permitted_interval)
+            .flat_map(|permitted_interval| [permitted_interval.from_us, permitted_interval.to_us])
             .flatten();
         let mut ticks: Vec<i64> = Vec::new();
         for us in arrows
-            .chain(anchors)
+            .chain(nominal_times)
             .chain(edges)
             .chain(self.events_us.iter().copied())
         {
@@ -263,40 +264,44 @@ impl<'a> Lane<'a> {
     fn of(row: Row<'a>) -> Self {
         Self {
             name: &row.fact.lane,
-            artefact: row.fact.role == Role::ArtefactRead,
+            is_artefact: row.fact.role == Role::ArtefactRead,
             rows: vec![row],
             calls: Vec::new(),
-            anchors_us: Vec::new(),
-            band: None,
+            nominal_times_us: Vec::new(),
+            permitted_interval: None,
         }
     }
 
     /// For a backup, restore or export: collects its calls, its nominal times and its permitted read interval.
     fn collect_artefact_times(&mut self, rule: Rule) {
-        self.artefact = self
+        self.is_artefact = self
             .rows
             .iter()
             .any(|row| row.fact.role == Role::ArtefactRead);
-        if !self.artefact {
+        if !self.is_artefact {
             return;
         }
-        self.anchors_us = self
+        self.nominal_times_us = self
             .rows
             .iter()
             .filter_map(|row| row.fact.anchor_us)
             .collect();
-        self.anchors_us
+        self.nominal_times_us
             .retain(|us| (-UNBOUNDED_THRESHOLD_US..=UNBOUNDED_THRESHOLD_US).contains(us));
-        self.anchors_us.sort_unstable();
-        self.anchors_us.dedup();
-        let allowed = Span::hull(self.rows.iter().flat_map(|row| row.allowed.iter().copied()));
+        self.nominal_times_us.sort_unstable();
+        self.nominal_times_us.dedup();
+        let allowed = Span::hull(
+            self.rows
+                .iter()
+                .flat_map(|row| row.allowed_spans.iter().copied()),
+        );
         let call_span = Span::hull(self.rows.iter().map(|row| row.call_span));
         // For a backup, restore or export without a call, the row's interval is the permitted read interval instead.
         let has_no_call = call_span
             .zip(allowed)
             .is_none_or(|(call_span, allowed)| call_span.contains(allowed));
         if rule != Rule::AnchorInCall && has_no_call {
-            self.band = call_span;
+            self.permitted_interval = call_span;
             return;
         }
         for row in &self.rows {
@@ -304,7 +309,7 @@ impl<'a> Lane<'a> {
                 self.calls.push(row.call_span);
             }
         }
-        self.band = allowed.filter(|_| rule != Rule::AnchorInCall);
+        self.permitted_interval = allowed.filter(|_| rule != Rule::AnchorInCall);
     }
 
     /// All times of the lane.
@@ -314,27 +319,28 @@ impl<'a> Lane<'a> {
             let allowed: &[Span] = if row.instants_style == ReadInstantsStyle::Hidden {
                 &[]
             } else {
-                &row.allowed
+                &row.allowed_spans
             };
             allowed.iter().chain([&row.call_span])
         });
         spans
-            .chain(&self.band)
+            .chain(&self.permitted_interval)
             .flat_map(|span| [span.from_us, span.to_us])
             .flatten()
-            .chain(self.anchors_us.iter().copied())
+            .chain(self.nominal_times_us.iter().copied())
     }
 }
 
 /// Whether an event is drawn as a marker (a fault or a clock jump) instead of a row.
-fn is_mark(fact: &Fact) -> bool {
+fn is_marker(fact: &Fact) -> bool {
     matches!(fact.role, Role::Fault | Role::ClockMove)
 }
 
-fn mark(name: String, fact: &Fact) -> Option<Mark<'_>> {
+/// The marker of an event; `None` if the event has no finite time.
+fn marker_of(name: String, fact: &Fact) -> Option<Marker<'_>> {
     let span = Span::of(fact.shown_us);
     let at_us = span.from_us.or(span.to_us)?;
-    Some(Mark { name, fact, at_us })
+    Some(Marker { name, fact, at_us })
 }
 
 fn sorted_spans(mut spans: Vec<Span>) -> Vec<Span> {

@@ -1,6 +1,6 @@
 //! Lays out a counterexample (*witness*) on a [`Plot`], with its permitted intervals and its contradiction.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! Each client and each *artefact* (a backup, restore or export) has a horizontal strip, its *lane*.
 
 /// The instants at which values can have been read.
 mod cuts;
@@ -17,9 +17,9 @@ use super::scene::{Lane, Scene};
 use super::wording::{self, escape_hidden};
 use crate::verdict::Violation;
 
-/// Where the plot begins and ends.
-const PLOT_FROM: f64 = 316.0;
-const PLOT_TO: f64 = 1048.0;
+/// The x coordinates of the left and right edges of the plot.
+const PLOT_LEFT: f64 = 316.0;
+const PLOT_RIGHT: f64 = 1048.0;
 /// The minimum distance between neighbouring events, if they all fit.
 const GAP_MIN: f64 = 26.0;
 
@@ -31,7 +31,7 @@ const ARTEFACT_HEADING_HEIGHT: f64 = 36.0;
 const CALL_HEIGHT: f64 = 22.0;
 const ROW_HEIGHT: f64 = 40.0;
 /// The height of the strip that shows faults and clock jumps.
-const MARKS_HEIGHT: f64 = 48.0;
+const MARKERS_HEIGHT: f64 = 48.0;
 
 /// A lane with its vertical position.
 struct LaneLayout<'a> {
@@ -57,9 +57,9 @@ struct Figure<'a> {
     plot: Plot,
     lanes: Vec<LaneLayout<'a>>,
     /// The y coordinate of the row that shows the instants common to all reads.
-    common_top: f64,
+    common_instants_top: f64,
     /// The y coordinate of the strip that shows faults and clock jumps.
-    marks_top: f64,
+    markers_top: f64,
 }
 
 /// A standalone image with a headline.
@@ -120,7 +120,7 @@ fn draw(violation: &Violation, headline: &[String]) -> Markup {
 }
 
 fn heading_height(lane: &Lane<'_>) -> f64 {
-    match (lane.artefact, lane.calls.is_empty()) {
+    match (lane.is_artefact, lane.calls.is_empty()) {
         (false, _) => CLIENT_HEADING_HEIGHT,
         (true, true) => ARTEFACT_HEADING_HEIGHT,
         (true, false) => ARTEFACT_HEADING_HEIGHT + CALL_HEIGHT,
@@ -130,10 +130,10 @@ fn heading_height(lane: &Lane<'_>) -> f64 {
 impl<'a> Figure<'a> {
     fn new(scene: &'a Scene<'a>, top: f64) -> Self {
         let extent = ScaleExtent {
-            left: PLOT_FROM,
-            from: PLOT_FROM + 14.0,
-            to: PLOT_TO - 40.0,
-            right: PLOT_TO,
+            left: PLOT_LEFT,
+            from: PLOT_LEFT + 14.0,
+            to: PLOT_RIGHT - 40.0,
+            right: PLOT_RIGHT,
             gap_min: GAP_MIN,
         };
         let mut lanes = Vec::with_capacity(scene.lanes.len());
@@ -148,44 +148,44 @@ impl<'a> Figure<'a> {
             });
             y += height + LANE_GAP;
         }
-        let common_top = y;
+        let common_instants_top = y;
         if scene.common_instants.is_some() {
             y += ROW_HEIGHT + LANE_GAP;
         }
-        let marks_top = y;
-        if !scene.marks.is_empty() {
-            y += MARKS_HEIGHT + LANE_GAP;
+        let markers_top = y;
+        if !scene.markers.is_empty() {
+            y += MARKERS_HEIGHT + LANE_GAP;
         }
         Self {
             scene,
             plot: Plot {
                 scale: Scale::new(scene.events_us.iter().copied(), extent),
-                left: PLOT_FROM,
-                right: PLOT_TO,
+                left: PLOT_LEFT,
+                right: PLOT_RIGHT,
                 top,
                 bottom: y,
             },
             lanes,
-            common_top,
-            marks_top,
+            common_instants_top,
+            markers_top,
         }
     }
 
     fn render(&self) -> Markup {
         html! {
             @for layout in &self.lanes { (self.panel(layout)) }
-            (self.common_panel())
-            (self.marks_panel())
+            (self.common_instants_panel())
+            (self.markers_panel())
             @for layout in &self.lanes { (self.shade_read_interval_across_lanes(layout)) }
             @for layout in &self.lanes { (self.shade_read_interval(layout)) }
-            @for mark in &self.scene.marks { (self.plot.marker(mark.at_us, "mark-line")) }
+            @for marker in &self.scene.markers { (self.plot.marker(marker.at_us, "mark-line")) }
             @for layout in &self.lanes { (self.rows(layout)) }
             (self.draw_common_instants())
             (self.plot.gaps())
             @for layout in &self.lanes { (self.draw_nominal_times(layout)) }
             @for layout in &self.lanes { (self.labels(layout)) }
-            (self.common_labels())
-            (self.mark_labels())
+            (self.common_instants_labels())
+            (self.marker_labels())
             @for arrow in &self.scene.arrows { (self.arrow(arrow)) }
             (self.plot.axis(self.scene.time_format, &self.scene.events_us, self.scene.ticks_us()))
             (self.legend())

@@ -1,7 +1,7 @@
-//! The picture for a terminal.
+//! Draws a violation's counterexample (its *witness*) as a timeline for a terminal.
 //!
-//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
-//! A *witness* is a violation's counterexample.
+//! A *fact* is one event of the counterexample. Each client and each *artefact* (a backup, restore or export) has a
+//! horizontal strip, its *lane*.
 
 mod frame;
 mod line;
@@ -53,23 +53,24 @@ pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> Str
             glyphs,
         );
     }
-    for mark in scene
-        .marks
+    // Markers with a number were described above; those with a letter are context.
+    for marker in scene
+        .markers
         .iter()
-        .filter(|mark| mark.name.parse::<usize>().is_err())
+        .filter(|marker| marker.name.parse::<usize>().is_err())
     {
         describe_fact(
             &mut out,
             columns,
-            &format!("{:>indent$}", mark.name),
-            mark.fact,
+            &format!("{:>indent$}", marker.name),
+            marker.fact,
             glyphs,
         );
     }
-    if scene.omitted_marks > 0 {
+    if scene.omitted_marker_count > 0 {
         let more = format!(
             "{} more faults and moves of the clock are not shown",
-            scene.omitted_marks
+            scene.omitted_marker_count
         );
         paragraph(&mut out, columns, &" ".repeat(indent + INDENT), &more);
     }
@@ -102,6 +103,7 @@ struct Drawing<'a> {
     glyphs: Glyphs,
     /// The width of the labels to the left of the plot, in columns.
     gutter: usize,
+    /// The width of the plot, in columns.
     width: usize,
 }
 
@@ -137,48 +139,54 @@ impl<'a> Drawing<'a> {
     }
 
     fn draw(&self, out: &mut String) {
-        if self.scene.lanes.is_empty() && self.scene.marks.is_empty() {
+        if self.scene.lanes.is_empty() && self.scene.markers.is_empty() {
             return;
         }
         out.push('\n');
         for (lane_index, lane) in self.scene.lanes.iter().enumerate() {
-            let arrow = self.find_arrow(|arrow| arrow.lane == lane_index && arrow.number.is_none());
-            self.row(out, lane.name.to_owned(), self.heading(lane, arrow));
+            let arrow = self
+                .find_arrow(|arrow| arrow.lane_index == lane_index && arrow.row_number.is_none());
+            self.write_row(out, lane.name.to_owned(), self.heading(lane, arrow));
             self.draw_arrow_label(out, arrow);
             for row in &lane.rows {
-                let arrow = self.find_arrow(|arrow| arrow.number == Some(row.number));
+                let arrow = self.find_arrow(|arrow| arrow.row_number == Some(row.number));
                 let mut line = self.guide_line();
-                if !lane.artefact {
+                if !lane.is_artefact {
                     let certain = row.fact.role != Role::UncertainWrite;
                     self.bar(&mut line, row.call_span, certain);
                 }
                 self.draw_read_instants(&mut line, row);
                 self.draw_arrow(&mut line, arrow);
-                self.row(out, format!("  {}", label(row, self.glyphs)), line);
+                self.write_row(out, format!("  {}", label(row, self.glyphs)), line);
                 self.draw_arrow_label(out, arrow);
             }
         }
         if let Some(common_instants) = &self.scene.common_instants {
             let mut line = self.guide_line();
-            self.spans(&mut line, common_instants, self.glyphs.allowed);
+            self.fill_spans(&mut line, common_instants, self.glyphs.allowed);
             if common_instants.is_empty() {
                 line.write(1, "no instant is allowed to all of them");
             }
-            self.row(out, "one cut for all".to_owned(), line);
+            self.write_row(out, "one cut for all".to_owned(), line);
         }
-        if !self.scene.marks.is_empty() {
+        if !self.scene.markers.is_empty() {
             let mut line = self.guide_line();
-            for mark in &self.scene.marks {
-                let name = mark.name.chars().next().unwrap_or(self.glyphs.mark);
-                line.put(self.column(mark.at_us), name);
+            for marker in &self.scene.markers {
+                let name = marker
+                    .name
+                    .chars()
+                    .next()
+                    .unwrap_or(self.glyphs.unnamed_marker);
+                line.put(self.column(marker.at_us), name);
             }
-            self.row(out, "faults, clock moves".to_owned(), line);
+            self.write_row(out, "faults, clock moves".to_owned(), line);
         }
         self.axis(out);
         self.legend(out);
     }
 
-    fn row(&self, out: &mut String, label: String, line: Line) {
+    /// Writes one output line: `label` in the gutter, then `line` in the plot.
+    fn write_row(&self, out: &mut String, label: String, line: Line) {
         let label = truncate_to_width(
             &self.glyphs.escape(&label),
             self.gutter - 1,
@@ -211,17 +219,19 @@ impl<'a> Drawing<'a> {
         let mut line = Line::new(self.width);
         for lane in &self.scene.lanes {
             for edge in lane
-                .band
+                .permitted_interval
                 .iter()
-                .flat_map(|band| [band.from_us, band.to_us])
+                .flat_map(|permitted_interval| {
+                    [permitted_interval.from_us, permitted_interval.to_us]
+                })
                 .flatten()
             {
                 line.put(self.column(edge), self.glyphs.guide);
             }
         }
         for lane in &self.scene.lanes {
-            for anchor in &lane.anchors_us {
-                line.put(self.column(*anchor), self.glyphs.anchor);
+            for nominal_us in &lane.nominal_times_us {
+                line.put(self.column(*nominal_us), self.glyphs.nominal_time);
             }
         }
         line
@@ -230,31 +240,32 @@ impl<'a> Drawing<'a> {
     /// The heading of a lane: the permitted interval, the time and the call of its backup, restore or export.
     fn heading(&self, lane: &Lane<'_>, arrow: Option<&Arrow>) -> Line {
         let mut line = self.guide_line();
-        self.band(&mut line, lane);
+        self.shade_read_interval(&mut line, lane);
         for call in &lane.calls {
             self.bar(&mut line, *call, true);
         }
-        for anchor in &lane.anchors_us {
-            line.put(self.column(*anchor), self.glyphs.anchor);
+        for nominal_us in &lane.nominal_times_us {
+            line.put(self.column(*nominal_us), self.glyphs.nominal_time);
         }
         self.draw_arrow(&mut line, arrow);
         line
     }
 
     /// Shades the interval in which a backup, restore or export may have read its items.
-    fn band(&self, line: &mut Line, lane: &Lane<'_>) {
-        if let Some(band) = lane.band {
-            let (from, to) = self.columns(band);
-            line.fill(from, to, self.glyphs.band);
+    fn shade_read_interval(&self, line: &mut Line, lane: &Lane<'_>) {
+        if let Some(permitted_interval) = lane.permitted_interval {
+            let (from, to) = self.columns(permitted_interval);
+            line.fill(from, to, self.glyphs.shade);
         }
         for axis_break in self.scale.breaks() {
             let middle = f64::midpoint(axis_break.from, axis_break.to).round() as usize;
-            if line.get(middle) == Some(self.glyphs.band) {
+            if line.get(middle) == Some(self.glyphs.shade) {
                 line.put(middle, self.glyphs.axis_break);
             }
         }
     }
 
+    /// Draws a call as a bar. `certain` is false for a write with an unknown outcome.
     fn bar(&self, line: &mut Line, span: Span, certain: bool) {
         let (from, to) = self.columns(span);
         line.fill(from, to, if certain { '-' } else { self.glyphs.uncertain });
@@ -273,15 +284,17 @@ impl<'a> Drawing<'a> {
     fn draw_read_instants(&self, line: &mut Line, row: &Row<'_>) {
         match row.instants_style {
             ReadInstantsStyle::Hidden => {}
-            ReadInstantsStyle::Allowed => self.spans(line, &row.allowed, self.glyphs.allowed),
+            ReadInstantsStyle::Allowed => {
+                self.fill_spans(line, &row.allowed_spans, self.glyphs.allowed)
+            }
             ReadInstantsStyle::Contradicted => {
-                self.spans(line, &row.allowed, self.glyphs.contradicted)
+                self.fill_spans(line, &row.allowed_spans, self.glyphs.contradicted)
             }
             ReadInstantsStyle::Impossible => line.write(1, "no instant explains it"),
         }
     }
 
-    fn spans(&self, line: &mut Line, spans: &[Span], glyph: char) {
+    fn fill_spans(&self, line: &mut Line, spans: &[Span], glyph: char) {
         for span in spans {
             let (from, to) = self.columns(*span);
             line.fill(from, to, glyph);
@@ -313,7 +326,7 @@ impl<'a> Drawing<'a> {
         if let Some(plot_column) = start_column.checked_sub(self.gutter) {
             let mut line = self.guide_line();
             line.write(plot_column.saturating_sub(1), &format!(" {} ", arrow.label));
-            self.row(out, String::new(), line);
+            self.write_row(out, String::new(), line);
         } else {
             out.push_str(&" ".repeat(start_column));
             out.push_str(&arrow.label);

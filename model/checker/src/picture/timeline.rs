@@ -40,7 +40,7 @@ pub enum Style {
     Running,
     /// A node becomes a leader.
     Elected,
-    /// A backup, restore or export, from the time of its data to its request.
+    /// A backup, restore or export, drawn from the point in time that it represents to the time it was requested.
     Artefact,
 }
 
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_with_no_or_one_instant_are_drawn() {
+    fn empty_and_single_instant_timelines_render_without_nan() {
         let mut timeline = Timeline::default();
         assert!(!timeline.render("").0.contains("NaN"));
         timeline.count_call(5, Style::Success);

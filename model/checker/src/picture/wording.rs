@@ -137,10 +137,10 @@ pub(super) fn truncate_to_width(text: &str, columns: usize, ellipsis: &str) -> S
     }
     let available_columns = columns.saturating_sub(textwrap::core::display_width(ellipsis));
     let mut out = String::new();
-    let mut used = 0;
+    let mut used_columns = 0;
     for character in text.chars() {
-        used += textwrap::core::display_width(character.encode_utf8(&mut [0; 4]));
-        if used > available_columns {
+        used_columns += textwrap::core::display_width(character.encode_utf8(&mut [0; 4]));
+        if used_columns > available_columns {
             break;
         }
         out.push(character);
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn other_times_become_seconds() {
+    fn non_unix_times_become_seconds() {
         let time_format = TimeFormat::of(&[0, NOON_US]);
         assert_eq!(time_format.time(61_200_999), "+61.200 s");
         assert_eq!(time_format.time(-1_500_000), "-1.500 s");
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_picture_has_microseconds() {
+    fn a_short_time_span_is_formatted_with_microseconds() {
         assert_eq!(TimeFormat::of(&[0, 1_500]).time(1_500), "+0.001500 s");
     }
 

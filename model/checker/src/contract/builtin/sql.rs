@@ -1,6 +1,8 @@
-//! What PostgreSQL and YugabyteDB promise of their backups, restores and dumps.
+//! The guarantees of PostgreSQL and YugabyteDB for their backups, restores and dumps.
 //!
-//! The *anchor* of a backup, restore or export (an *artefact*) is its nominal time.
+//! A [`Promise`] holds the guarantees for one kind of backup, restore or dump (an *artefact*): its nominal time (`anchor`),
+//! which items must be read at one instant (`tied`), whether it must be consistent with ordinary reads (`joint`), and the
+//! settings or commands whose documentation says so (`clauses`).
 
 use std::collections::BTreeMap;
 

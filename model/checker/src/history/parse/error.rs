@@ -96,7 +96,7 @@ pub enum Problem {
         r#"not an entry; an entry is an object with one member that names its kind, such as {{"end":{{"at_us":7}}}}"#
     )]
     NotAnEntry,
-    /// An entry of an unknown kind. It cannot be skipped, since it might change the meaning of the others.
+    /// An entry of an unknown kind. It cannot be skipped, since it might change the meaning of other entries.
     #[error("an entry of the unknown kind `{kind}`; known are {}", KINDS.join(", "))]
     UnknownKind {
         /// The kind.
@@ -152,9 +152,9 @@ pub enum Problem {
     ReturnBeforeCall {
         /// The id.
         id: u64,
-        /// When it returns, in microseconds.
+        /// When the call returned, in microseconds.
         at_us: i64,
-        /// When it was made, in microseconds.
+        /// When the call was made, in microseconds.
         called_us: i64,
     },
     /// A return has no outcome, or conflicting ones.
@@ -177,9 +177,9 @@ pub enum Problem {
     Backwards {
         /// The time of this line, in microseconds.
         at_us: i64,
-        /// The latest time before it, in microseconds.
+        /// The latest time of any earlier line, in microseconds.
         latest_us: i64,
-        /// The line that has it.
+        /// The line with that latest time.
         latest_line: u64,
     },
     /// A time that is out of range.
@@ -189,7 +189,7 @@ pub enum Problem {
         super::order::TIME_US_MAX
     )]
     Range {
-        /// The member that has it.
+        /// The name of the JSON member, such as `at_us`.
         member: &'static str,
         /// The time.
         us: i64,

@@ -28,8 +28,8 @@ impl IdSet {
                 id
             }
         };
-        let after = id.checked_add(1).and_then(|next| self.runs.remove(&next));
-        if let Some(last) = after {
+        let next_run_last = id.checked_add(1).and_then(|next| self.runs.remove(&next));
+        if let Some(last) = next_run_last {
             self.runs.insert(first, last);
         }
         true

@@ -8,8 +8,8 @@ use super::error::Problem;
 use super::ids::IdSet;
 use crate::history::{Artefact, Call, ClockMove, Entry, Estimate, Fault, Return};
 
-/// How late a line may be written. Clients take a timestamp and then wait for the shared recorder, and on a busy machine a
-/// thread may stall for seconds.
+/// How far a timestamp may lie before that of an earlier line. Clients take a timestamp and then wait for the shared
+/// recorder, and on a busy machine a thread may stall for seconds.
 pub(super) const LOGGING_DELAY_US_MAX: i64 = 10_000_000;
 
 /// The largest timestamp: more than 30,000 years, yet small enough that sums of a few do not overflow.
@@ -58,7 +58,7 @@ impl SequenceValidator {
             Entry::Return(returned) => self.check_return(line, returned),
             Entry::Artefact(artefact) => self.check_artefact(artefact),
             Entry::Fault(fault) => self.check_fault(line, fault),
-            Entry::Clock(moved) => self.check_clock_move(line, *moved),
+            Entry::Clock(clock_move) => self.check_clock_move(line, *clock_move),
             Entry::Estimate(estimate) => self.check_estimate(line, *estimate),
             Entry::End(end) => {
                 self.end_line = Some(line);

@@ -1,18 +1,19 @@
 //! Chooses which events of a counterexample (its *facts*) to highlight, and which arrows to draw.
 //!
-//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
+//! An *artefact* is a backup, restore or export. Arrow labels call its nominal time the "anchor", and its permitted read
+//! interval the "band".
 
 use super::{Lane, ReadInstantsStyle, Row, Span};
 use crate::picture::wording::duration;
 use crate::verdict::{Role, Rule};
 
-/// An arrow that shows the duration which makes the facts contradictory.
+/// An arrow that shows by how much time a write or a reported timestamp misses the interval in which it should lie.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::picture) struct Arrow {
     /// In which lane it is drawn, counted from 0.
-    pub lane: usize,
+    pub lane_index: usize,
     /// The number of the row in which it is drawn; `None` for the lane's heading.
-    pub number: Option<usize>,
+    pub row_number: Option<usize>,
     /// Its start: a write, or the time of a backup, restore or export.
     pub from_us: i64,
     /// Its end.
@@ -34,7 +35,7 @@ pub(super) fn highlight(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Arrow>, Opti
         Rule::AnchorAsAsked => (Vec::new(), None),
         Rule::ItemOrder | Rule::LogPosition | Rule::IndexEntries => {
             for row in reads(lanes).filter(|row| row.fact.role == Role::ArtefactRead) {
-                row.is_highlighted = row.allowed.is_empty();
+                row.is_highlighted = row.allowed_spans.is_empty();
                 row.instants_style = if row.is_highlighted {
                     ReadInstantsStyle::Impossible
                 } else {
@@ -67,14 +68,14 @@ fn highlight_reads(lanes: &mut [Lane<'_>]) -> Option<Vec<Span>> {
     for row in reads(lanes) {
         count += 1;
         row.is_highlighted = true;
-        row.instants_style = if row.allowed.is_empty() {
+        row.instants_style = if row.allowed_spans.is_empty() {
             ReadInstantsStyle::Impossible
         } else {
             ReadInstantsStyle::Allowed
         };
         common_instants = Some(match common_instants {
-            None => row.allowed.clone(),
-            Some(left) => intersect_all(&left, &row.allowed),
+            None => row.allowed_spans.clone(),
+            Some(left) => intersect_all(&left, &row.allowed_spans),
         });
     }
     common_instants.filter(|_| count > 1)
@@ -103,18 +104,22 @@ fn arrows_to_read_interval(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
         if row.fact.item.is_none() || same_item().filter(|(_, other)| is_read(other)).count() > 1 {
             continue;
         }
-        let artefact = row.fact.role == Role::ArtefactRead;
-        let allowed = row.allowed.iter().copied();
-        let Some(read_interval) = Span::hull(allowed.chain((!artefact).then_some(row.call_span)))
+        let is_artefact_read = row.fact.role == Role::ArtefactRead;
+        let allowed = row.allowed_spans.iter().copied();
+        let Some(read_interval) =
+            Span::hull(allowed.chain((!is_artefact_read).then_some(row.call_span)))
         else {
             continue;
         };
         let found = arrow_from_earlier_write(row, read_interval, same_item())
             .or_else(|| arrow_from_later_write(row, read_interval, same_item()));
-        if let Some((arrow, write)) = found {
-            highlighted_rows.extend([row.number, write]);
+        if let Some((arrow, write_row_number)) = found {
+            highlighted_rows.extend([row.number, write_row_number]);
             // A second arrow in the same row would cover the first.
-            if arrows.iter().all(|other| other.number != arrow.number) {
+            if arrows
+                .iter()
+                .all(|other| other.row_number != arrow.row_number)
+            {
                 arrows.push(arrow);
             }
         }
@@ -132,7 +137,8 @@ fn arrows_to_read_interval(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
     arrows
 }
 
-/// The time at which an arrow to this read ends, and its name in the label.
+/// The time at which an arrow to this read ends, and its name in the label. That is the nominal time of a backup, restore
+/// or export if it has one, and otherwise `edge_us`, the nearer end of the read's interval.
 fn arrow_target(read: &Row<'_>, edge_us: i64) -> (i64, &'static str) {
     match (read.fact.anchor_us, read.fact.role) {
         (Some(anchor_us), Role::ArtefactRead) => (anchor_us, "the anchor"),
@@ -141,7 +147,7 @@ fn arrow_target(read: &Row<'_>, edge_us: i64) -> (i64, &'static str) {
     }
 }
 
-/// The last write that was acknowledged before the read's interval.
+/// An arrow from the last write that was acknowledged before the read's interval, and the row number of that write.
 fn arrow_from_earlier_write<'a>(
     read: &Row<'_>,
     read_interval: Span,
@@ -149,7 +155,7 @@ fn arrow_from_earlier_write<'a>(
 ) -> Option<(Arrow, usize)> {
     let read_start_us = read_interval.from_us?;
     let (to_us, target_name) = arrow_target(read, read_start_us);
-    let acknowledged = |write: &Row<'_>| {
+    let acknowledged_before_read_us = |write: &Row<'_>| {
         let end = write
             .call_span
             .to_us
@@ -157,15 +163,17 @@ fn arrow_from_earlier_write<'a>(
         end.filter(|end| *end < read_start_us && *end <= to_us)
     };
     let (lane, write, end) = writes
-        .filter_map(|(lane, write)| acknowledged(write).map(|end| (lane, write, end)))
+        .filter_map(|(lane, write)| {
+            acknowledged_before_read_us(write).map(|end| (lane, write, end))
+        })
         .max_by_key(|(_, _, end)| *end)?;
     let label = format!(
         "acknowledged {} before {target_name}",
         duration(to_us.abs_diff(end))
     );
     let arrow = Arrow {
-        lane,
-        number: Some(write.number),
+        lane_index: lane,
+        row_number: Some(write.number),
         from_us: end,
         to_us,
         label,
@@ -173,7 +181,7 @@ fn arrow_from_earlier_write<'a>(
     Some((arrow, write.number))
 }
 
-/// The first write that began after the read's interval.
+/// An arrow from the first write that began after the read's interval, and the row number of that write.
 fn arrow_from_later_write<'a>(
     read: &Row<'_>,
     read_interval: Span,
@@ -191,8 +199,8 @@ fn arrow_from_later_write<'a>(
         duration(begin.abs_diff(to_us))
     );
     let arrow = Arrow {
-        lane,
-        number: Some(write.number),
+        lane_index: lane,
+        row_number: Some(write.number),
         from_us: begin,
         to_us,
         label,
@@ -206,27 +214,28 @@ fn arrows_to_call(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
     for (lane_index, lane) in lanes
         .iter_mut()
         .enumerate()
-        .filter(|(_, lane)| lane.artefact)
+        .filter(|(_, lane)| lane.is_artefact)
     {
-        let (Some(anchor), Some(call)) = (lane.anchors_us.first(), lane.calls.first()) else {
+        let (Some(nominal_us), Some(call)) = (lane.nominal_times_us.first(), lane.calls.first())
+        else {
             continue;
         };
-        let edge = if *anchor < call.low() {
+        let edge = if *nominal_us < call.low() {
             call.from_us.map(|us| (us, "before the call began"))
         } else {
             call.to_us
-                .filter(|us| anchor > us)
+                .filter(|us| nominal_us > us)
                 .map(|us| (us, "after the call ended"))
         };
         let Some((to_us, relation)) = edge else {
             continue;
         };
         arrows.push(Arrow {
-            lane: lane_index,
-            number: None,
-            from_us: *anchor,
+            lane_index,
+            row_number: None,
+            from_us: *nominal_us,
             to_us,
-            label: format!("{} {relation}", duration(to_us.abs_diff(*anchor))),
+            label: format!("{} {relation}", duration(to_us.abs_diff(*nominal_us))),
         });
         lane.rows
             .iter_mut()

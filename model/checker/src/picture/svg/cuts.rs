@@ -1,10 +1,10 @@
-//! Draws the *cuts* of a counterexample: the instants at which each read, or all together, could have seen their values.
+//! Draws the instants at which each read of a counterexample can have seen its value, and the instants common to all reads.
 //!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! Labels and CSS classes call such an instant a "cut".
 
 use maud::{Markup, html};
 
-use super::{Figure, LABEL_X, LaneLayout, PLOT_FROM, PLOT_TO, Px, ROW_HEIGHT};
+use super::{Figure, LABEL_X, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT};
 use crate::picture::scene::{ReadInstantsStyle, Row, Span};
 
 impl Figure<'_> {
@@ -17,14 +17,16 @@ impl Figure<'_> {
     ) -> Markup {
         let class = match row.instants_style {
             ReadInstantsStyle::Hidden => return html!(),
-            ReadInstantsStyle::Impossible => return self.empty_interval(layout.lane.band, y),
+            ReadInstantsStyle::Impossible => {
+                return self.empty_interval(layout.lane.permitted_interval, y);
+            }
             ReadInstantsStyle::Allowed => "allowed",
             ReadInstantsStyle::Contradicted => "contradicted",
         };
-        html! { @for span in &row.allowed { (self.draw_instant_range(*span, y, class)) } }
+        html! { @for span in &row.allowed_spans { (self.draw_instant_range(*span, y, class)) } }
     }
 
-    /// Draws one interval of such instants. Closed ends have caps.
+    /// Draws one interval of possible read instants. Closed ends have caps.
     fn draw_instant_range(&self, span: Span, y: f64, class: &str) -> Markup {
         let (from, to) = self.plot.ends(span);
         html! {
@@ -45,50 +47,54 @@ impl Figure<'_> {
         }
     }
 
-    /// The label of that line, drawn last so that it stays on top.
+    /// The label of the line from [`Self::empty_interval`], drawn last so that it stays on top.
     pub(super) fn empty_interval_label(&self, within: Option<Span>, y: f64, label: &str) -> Markup {
         let (from, to) = self.plot.ends(within.unwrap_or(Span::ALL));
-        let middle = f64::midpoint(from, to).clamp(PLOT_FROM + 140.0, PLOT_TO - 140.0);
+        let middle = f64::midpoint(from, to).clamp(PLOT_LEFT + 140.0, PLOT_RIGHT - 140.0);
         html! {
             text class="verdict halo" text-anchor="middle" x=(Px(middle)) y=(Px(y + 4.5)) { (label) }
         }
     }
 
     /// The smallest interval that contains every lane's permitted interval.
-    fn hull(&self) -> Option<Span> {
-        Span::hull(self.lanes.iter().filter_map(|layout| layout.lane.band))
+    fn read_intervals_hull(&self) -> Option<Span> {
+        Span::hull(
+            self.lanes
+                .iter()
+                .filter_map(|layout| layout.lane.permitted_interval),
+        )
     }
 
     /// The background of the row that shows the instants common to all reads.
-    pub(super) fn common_panel(&self) -> Markup {
+    pub(super) fn common_instants_panel(&self) -> Markup {
         html! {
             @if self.scene.common_instants.is_some() {
-                (self.plot.panel(self.common_top, ROW_HEIGHT))
+                (self.plot.panel(self.common_instants_top, ROW_HEIGHT))
             }
         }
     }
 
     /// Draws the instants that all reads allow.
     pub(super) fn draw_common_instants(&self) -> Markup {
-        let y = self.common_top + ROW_HEIGHT / 2.0;
+        let y = self.common_instants_top + ROW_HEIGHT / 2.0;
         html! {
             @if let Some(common_instants) = &self.scene.common_instants {
                 @for span in common_instants { (self.draw_instant_range(*span, y, "allowed")) }
-                @if common_instants.is_empty() { (self.empty_interval(self.hull(), y)) }
+                @if common_instants.is_empty() { (self.empty_interval(self.read_intervals_hull(), y)) }
             }
         }
     }
 
     /// The labels of the row that shows the instants common to all reads.
-    pub(super) fn common_labels(&self) -> Markup {
-        let y = self.common_top + ROW_HEIGHT / 2.0;
+    pub(super) fn common_instants_labels(&self) -> Markup {
+        let y = self.common_instants_top + ROW_HEIGHT / 2.0;
         html! {
             @if let Some(common_instants) = &self.scene.common_instants {
                 text class="what" x=(Px(LABEL_X + 28.0)) y=(Px(y + 5.0)) {
                     (if common_instants.is_empty() { "one cut for all: none" } else { "one cut for all" })
                 }
                 @if common_instants.is_empty() {
-                    (self.empty_interval_label(self.hull(), y, "no instant is allowed to all of them"))
+                    (self.empty_interval_label(self.read_intervals_hull(), y, "no instant is allowed to all of them"))
                 }
             }
         }

@@ -1,25 +1,26 @@
 //! Draws the context of a counterexample: faults, clock moves and the legend.
 //!
-//! A backup's *band* is the interval in which it may read its items. A *cut* is an instant at which an item may have been read.
+//! The legend calls the interval in which a backup may read its items the "band", and an instant at which an item may have
+//! been read a "cut".
 
 use maud::{Markup, html};
 
-use super::{Figure, LABEL_X, MARKS_HEIGHT, PLOT_TO, Px};
+use super::{Figure, LABEL_X, MARKERS_HEIGHT, PLOT_RIGHT, Px};
 use crate::picture::scene::ReadInstantsStyle;
 use crate::picture::wording::{escape_hidden, truncate_to_width};
 use crate::verdict::Role;
 
 impl Figure<'_> {
     /// The background and title of the strip that shows faults and clock jumps.
-    pub(super) fn marks_panel(&self) -> Markup {
-        if self.scene.marks.is_empty() {
+    pub(super) fn markers_panel(&self) -> Markup {
+        if self.scene.markers.is_empty() {
             return html!();
         }
-        let omitted = self.scene.omitted_marks;
+        let omitted = self.scene.omitted_marker_count;
         html! {
-            (self.plot.panel(self.marks_top, MARKS_HEIGHT))
-            text class="lane" x=(Px(LABEL_X)) y=(Px(self.marks_top + 20.0)) { "faults, moves of the clock" }
-            text class="item" x=(Px(LABEL_X)) y=(Px(self.marks_top + 36.0)) {
+            (self.plot.panel(self.markers_top, MARKERS_HEIGHT))
+            text class="lane" x=(Px(LABEL_X)) y=(Px(self.markers_top + 20.0)) { "faults, moves of the clock" }
+            text class="item" x=(Px(LABEL_X)) y=(Px(self.markers_top + 36.0)) {
                 "around it, no part of the contradiction"
                 @if omitted > 0 { "; " (omitted) " more" }
             }
@@ -27,30 +28,30 @@ impl Figure<'_> {
     }
 
     /// The symbol and label of each fault and clock jump.
-    pub(super) fn mark_labels(&self) -> Markup {
-        let y = self.marks_top + MARKS_HEIGHT / 2.0;
-        // Each label is shortened so that it ends before the next mark.
-        let next = self
+    pub(super) fn marker_labels(&self) -> Markup {
+        let y = self.markers_top + MARKERS_HEIGHT / 2.0;
+        // Each label is shortened so that it ends before the next marker.
+        let label_ends = self
             .scene
-            .marks
+            .markers
             .iter()
             .skip(1)
-            .map(|mark| self.x(mark.at_us))
-            .chain([PLOT_TO + 8.0]);
+            .map(|marker| self.x(marker.at_us))
+            .chain([PLOT_RIGHT + 8.0]);
         html! {
-            @for (mark, end) in self.scene.marks.iter().zip(next) {
-                @let x = self.x(mark.at_us);
+            @for (marker, end) in self.scene.markers.iter().zip(label_ends) {
+                @let x = self.x(marker.at_us);
                 @let columns = ((end - x - 24.0) / 7.0).max(0.0) as usize;
                 g {
-                    title { (escape_hidden(&mark.fact.words)) }
-                    @if mark.fact.role == Role::ClockMove {
+                    title { (escape_hidden(&marker.fact.words)) }
+                    @if marker.fact.role == Role::ClockMove {
                         path class="mark" d={ "M" (Px(x - 9.0)) " " (Px(y - 9.0)) "l9 9l-9 9zm9 0l9 9l-9 9z" } {}
                     } @else {
                         path class="mark" d={ "M" (Px(x)) " " (Px(y - 9.0)) "l10 18h-20z" } {}
                     }
                     @if columns > 4 {
                         text class="note halo" x=(Px(x + 14.0)) y=(Px(y + 4.0)) {
-                            (mark.name) " " (truncate_to_width(&escape_hidden(&mark.fact.what), columns - 2, "…"))
+                            (marker.name) " " (truncate_to_width(&escape_hidden(&marker.fact.what), columns - 2, "…"))
                         }
                     }
                 }
@@ -62,15 +63,17 @@ impl Figure<'_> {
     pub(super) fn legend(&self) -> Markup {
         let scene = self.scene;
         let symbols = [
-            (scene.has(Role::Write), "bar write", "write"),
+            (scene.has_role(Role::Write), "bar write", "write"),
             (
-                scene.has(Role::UncertainWrite),
+                scene.has_role(Role::UncertainWrite),
                 "bar uncertain",
                 "write, effect unknown",
             ),
-            (scene.has(Role::Read), "bar read", "read"),
+            (scene.has_role(Role::Read), "bar read", "read"),
             (
-                self.lanes.iter().any(|layout| layout.lane.band.is_some()),
+                self.lanes
+                    .iter()
+                    .any(|layout| layout.lane.permitted_interval.is_some()),
                 "band-sign",
                 "band",
             ),

@@ -1,11 +1,12 @@
 //! Draws the *lanes* of a counterexample's timeline: one horizontal strip for each client, backup, restore or export.
-//! They show calls, bands (the intervals in which a backup may read), and the contradiction.
+//! They show the calls, the intervals in which a backup may read, and the contradiction.
 //!
-//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
+//! An *artefact* is a backup, restore or export. Labels and CSS classes call its nominal time the "anchor", and its
+//! permitted read interval the "band".
 
 use maud::{Markup, html};
 
-use super::{Figure, LABEL_X, LaneLayout, PLOT_FROM, PLOT_TO, Px, ROW_HEIGHT};
+use super::{Figure, LABEL_X, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT};
 use crate::picture::plot::MONOSPACE_WIDTH;
 use crate::picture::scene::{Arrow, ReadInstantsStyle, Row, Span};
 use crate::picture::wording::{escape_hidden, truncate_to_width};
@@ -17,9 +18,10 @@ const FULL_HEIGHT_INTERVALS_MAX: usize = 2;
 const LABEL_CHAR_WIDTH: f64 = 7.0;
 
 impl Figure<'_> {
+    /// The background and name of a lane.
     pub(super) fn panel(&self, layout: &LaneLayout<'_>) -> Markup {
         let lane = layout.lane;
-        let baseline = layout.top + if lane.artefact { 24.0 } else { 17.0 };
+        let baseline = layout.top + if lane.is_artefact { 24.0 } else { 17.0 };
         html! {
             (self.plot.panel(layout.top, layout.height))
             (self.plot.lane_label(lane.name, baseline))
@@ -28,26 +30,26 @@ impl Figure<'_> {
 
     /// Shades the permitted read interval across all lanes, to show which calls lie outside it.
     pub(super) fn shade_read_interval_across_lanes(&self, layout: &LaneLayout<'_>) -> Markup {
-        let artefacts = self
+        let artefact_count = self
             .lanes
             .iter()
-            .filter(|other| other.lane.artefact)
+            .filter(|other| other.lane.is_artefact)
             .count();
-        let Some(band) = layout
+        let Some(permitted_interval) = layout
             .lane
-            .band
-            .filter(|_| artefacts <= FULL_HEIGHT_INTERVALS_MAX)
+            .permitted_interval
+            .filter(|_| artefact_count <= FULL_HEIGHT_INTERVALS_MAX)
         else {
             return html!();
         };
-        let (from, to) = self.plot.ends(band);
+        let (from, to) = self.plot.ends(permitted_interval);
         let (top, bottom) = (
             self.lanes.first().map_or(self.plot.top, |first| first.top),
             self.plot.bottom,
         );
         html! {
             rect class="behind" x=(Px(from)) y=(Px(top)) width=(Px(to - from)) height=(Px(bottom - top)) {}
-            @for edge in [band.from_us, band.to_us].into_iter().flatten() {
+            @for edge in [permitted_interval.from_us, permitted_interval.to_us].into_iter().flatten() {
                 line class="edge" x1=(Px(self.x(edge))) x2=(Px(self.x(edge))) y1=(Px(top)) y2=(Px(bottom)) {}
             }
         }
@@ -56,8 +58,8 @@ impl Figure<'_> {
     /// Shades the permitted read interval of a backup, restore or export in its own lane.
     pub(super) fn shade_read_interval(&self, layout: &LaneLayout<'_>) -> Markup {
         html! {
-            @if let Some(band) = layout.lane.band {
-                @let (from, to) = self.plot.ends(band);
+            @if let Some(permitted_interval) = layout.lane.permitted_interval {
+                @let (from, to) = self.plot.ends(permitted_interval);
                 rect class="band" x=(Px(from)) y=(Px(layout.top)) width=(Px(to - from))
                     height=(Px(layout.height)) {}
             }
@@ -71,38 +73,40 @@ impl Figure<'_> {
         let bottom = layout.bottom();
         let top = self.lanes.first().map_or(self.plot.top, |first| first.top);
         html! {
-            @for anchor in &lane.anchors_us {
-                @let x = self.x(*anchor);
+            @for nominal_us in &lane.nominal_times_us {
+                @let x = self.x(*nominal_us);
                 line class="anchor" x1=(Px(x)) x2=(Px(x)) y1=(Px(layout.top)) y2=(Px(bottom)) {}
                 line class="anchor-behind" x1=(Px(x)) x2=(Px(x)) y1=(Px(top)) y2=(Px(layout.top)) {}
                 path class="anchor-head" d={ "M" (Px(x)) " " (Px(y - 6.0)) "l6 6l-6 6l-6-6z" } {}
             }
-            @if let (Some(band), first) = (lane.band, lane.anchors_us.first()) {
-                @let (from, to) = self.plot.ends(band);
-                @let available_width = first.map_or(to, |us| self.x(*us)) - from;
+            @if let (Some(permitted_interval), first_nominal_us) = (lane.permitted_interval, lane.nominal_times_us.first()) {
+                @let (from, to) = self.plot.ends(permitted_interval);
+                @let available_width = first_nominal_us.map_or(to, |us| self.x(*us)) - from;
                 @if available_width > 250.0 {
-                    text class="note halo" x=(Px(from + 8.0)) y=(Px(y + 4.0)) { "band: " (self.interval(band)) }
+                    text class="note halo" x=(Px(from + 8.0)) y=(Px(y + 4.0)) {
+                        "band: " (self.format_interval(permitted_interval))
+                    }
                 }
             }
-            @if let [anchor] = lane.anchors_us.as_slice() {
-                @let x = self.x(*anchor);
-                @let label_on_left = x + 160.0 > PLOT_TO;
+            @if let [nominal_us] = lane.nominal_times_us.as_slice() {
+                @let x = self.x(*nominal_us);
+                @let label_on_left = x + 160.0 > PLOT_RIGHT;
                 text class="note anchor-note halo" text-anchor=(if label_on_left { "end" } else { "start" })
                     x=(Px(if label_on_left { x - 11.0 } else { x + 11.0 })) y=(Px(y + 4.0)) {
-                    "anchor " (self.scene.time_format.time(*anchor))
+                    "anchor " (self.scene.time_format.time(*nominal_us))
                 }
             }
             @for call in &lane.calls {
                 (self.plot.bar(*call, layout.top + 42.0, "call"))
                 @let (from, to) = self.plot.ends(*call);
-                @let label_on_left = to + 52.0 > PLOT_TO;
+                @let label_on_left = to + 52.0 > PLOT_RIGHT;
                 text class="note halo" text-anchor=(if label_on_left { "end" } else { "start" })
                     x=(Px(if label_on_left { from - 8.0 } else { to + 8.0 })) y=(Px(layout.top + 46.0)) { "its call" }
             }
         }
     }
 
-    fn interval(&self, span: Span) -> String {
+    fn format_interval(&self, span: Span) -> String {
         let end = |us: Option<i64>| {
             us.map_or_else(|| "open".to_owned(), |us| self.scene.time_format.time(us))
         };
@@ -115,12 +119,13 @@ impl Figure<'_> {
         html! {
             @for (index, row) in lane.rows.iter().enumerate() {
                 @let y = layout.row_top(index) + ROW_HEIGHT / 2.0;
-                @if index > 0 || lane.artefact {
-                    line class="rule" x1=(Px(LABEL_X)) x2=(Px(PLOT_TO)) y1=(Px(y - ROW_HEIGHT / 2.0)) y2=(Px(y - ROW_HEIGHT / 2.0)) {}
+                @if index > 0 || lane.is_artefact {
+                    line class="rule" x1=(Px(LABEL_X)) x2=(Px(PLOT_RIGHT))
+                        y1=(Px(y - ROW_HEIGHT / 2.0)) y2=(Px(y - ROW_HEIGHT / 2.0)) {}
                 }
                 g {
                     title { (escape_hidden(&row.fact.words)) }
-                    @if !lane.artefact { (self.plot.bar(row.call_span, y, class(row))) }
+                    @if !lane.is_artefact { (self.plot.bar(row.call_span, y, class(row))) }
                     (self.draw_read_instants(layout, row, y))
                 }
             }
@@ -129,16 +134,16 @@ impl Figure<'_> {
 
     /// Draws each row's number, description and item to the left of the plot.
     pub(super) fn labels(&self, layout: &LaneLayout<'_>) -> Markup {
-        let label_width = PLOT_FROM - LABEL_X - 34.0;
+        let label_width = PLOT_LEFT - LABEL_X - 34.0;
         html! {
             @for (index, row) in layout.lane.rows.iter().enumerate() {
                 @let y = layout.row_top(index) + ROW_HEIGHT / 2.0;
                 @let item = row.fact.item.as_deref().map(escape_hidden);
                 @if row.instants_style == ReadInstantsStyle::Impossible {
-                    (self.empty_interval_label(layout.lane.band, y, "no instant explains it"))
+                    (self.empty_interval_label(layout.lane.permitted_interval, y, "no instant explains it"))
                 }
-                @if !layout.lane.artefact && row.call_span.to_us.is_none() {
-                    text class="note halo" text-anchor="end" x=(Px(PLOT_TO - 16.0)) y=(Px(y - 11.0)) { "never answered" }
+                @if !layout.lane.is_artefact && row.call_span.to_us.is_none() {
+                    text class="note halo" text-anchor="end" x=(Px(PLOT_RIGHT - 16.0)) y=(Px(y - 11.0)) { "never answered" }
                 }
                 g {
                     title { (escape_hidden(&row.fact.words)) }
@@ -156,16 +161,20 @@ impl Figure<'_> {
         }
     }
 
-    /// The arrow that measures the contradiction, with its label.
+    /// Draws an arrow that shows by how much time an event misses its permitted interval, with its label.
     pub(super) fn arrow(&self, arrow: &Arrow) -> Markup {
-        let Some(layout) = self.lanes.iter().find(|layout| layout.index == arrow.lane) else {
+        let Some(layout) = self
+            .lanes
+            .iter()
+            .find(|layout| layout.index == arrow.lane_index)
+        else {
             return html!();
         };
         let row = layout
             .lane
             .rows
             .iter()
-            .position(|row| Some(row.number) == arrow.number);
+            .position(|row| Some(row.number) == arrow.row_number);
         let y = row.map_or(layout.top + 42.0, |row| {
             layout.row_top(row) + ROW_HEIGHT / 2.0
         });
@@ -173,7 +182,7 @@ impl Figure<'_> {
         let direction = (to - from).signum();
         let length = arrow.label.len() as f64 * 7.2;
         let middle =
-            f64::midpoint(from, to).clamp(PLOT_FROM + length / 2.0, PLOT_TO - length / 2.0);
+            f64::midpoint(from, to).clamp(PLOT_LEFT + length / 2.0, PLOT_RIGHT - length / 2.0);
         html! {
             line class="distance" x1=(Px(from)) x2=(Px(to - direction * 7.0)) y1=(Px(y)) y2=(Px(y)) {}
             line class="distance" x1=(Px(from)) x2=(Px(from)) y1=(Px(y - 7.0)) y2=(Px(y + 7.0)) {}

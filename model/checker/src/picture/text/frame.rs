@@ -1,6 +1,7 @@
-//! The axis and the legend below the lanes.
+//! Draws the time axis and the legend below a terminal timeline.
 //!
-//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
+//! An *artefact* is a backup, restore or export. The legend calls its nominal time the "anchor", its permitted read interval
+//! the "band", and an instant at which it may have read an item a "cut".
 
 use super::line::Line;
 use super::{Drawing, paragraph};
@@ -9,7 +10,7 @@ use crate::picture::wording;
 use crate::verdict::Role;
 
 impl Drawing<'_> {
-    /// Ticks at all events, labels where there is room: the important ones first.
+    /// Draws the axis with a tick at each event. Time labels are placed in order of priority, as long as they fit.
     pub(super) fn axis(&self, out: &mut String) {
         let mut axis = Line::new(self.width);
         axis.fill(0, self.width - 1, '-');
@@ -40,27 +41,27 @@ impl Drawing<'_> {
                 labels.write(start_column, &text);
             }
         }
-        self.row(out, String::new(), axis);
-        self.row(out, self.scene.time_format.axis_title().to_owned(), labels);
+        self.write_row(out, String::new(), axis);
+        self.write_row(out, self.scene.time_format.axis_title().to_owned(), labels);
     }
 
     /// Explains the symbols that occur in the picture.
     pub(super) fn legend(&self, out: &mut String) {
         let (scene, glyphs) = (self.scene, self.glyphs);
-        let artefact = scene.lanes.iter().any(|lane| lane.artefact);
-        let calls = scene
+        let has_artefact_lane = scene.lanes.iter().any(|lane| lane.is_artefact);
+        let has_calls = scene
             .lanes
             .iter()
-            .any(|lane| !lane.artefact || !lane.calls.is_empty());
-        let uncertain = format!(
+            .any(|lane| !lane.is_artefact || !lane.calls.is_empty());
+        let uncertain_write_entry = format!(
             "[{0}] {0}> it may have taken effect or not",
             glyphs.uncertain
         );
         let entries = [
-            (calls, "[-] call".to_owned()),
-            (scene.has(Role::UncertainWrite), uncertain),
-            (artefact, format!("{} band", glyphs.band)),
-            (artefact, format!("{} anchor", glyphs.anchor)),
+            (has_calls, "[-] call".to_owned()),
+            (scene.has_role(Role::UncertainWrite), uncertain_write_entry),
+            (has_artefact_lane, format!("{} band", glyphs.shade)),
+            (has_artefact_lane, format!("{} anchor", glyphs.nominal_time)),
             (
                 scene.uses_style(ReadInstantsStyle::Allowed),
                 format!("{} allowed cuts", glyphs.allowed),

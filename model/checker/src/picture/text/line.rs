@@ -1,6 +1,4 @@
-//! One line of characters, and the characters that lines are drawn with.
-//!
-//! A backup, restore or export has a nominal time (its *anchor*) and an interval in which it may read items (its *band*).
+//! A fixed-width line buffer for terminal timelines, and the character sets that they are drawn with.
 
 use textwrap::core::display_width;
 
@@ -10,9 +8,9 @@ use crate::picture::wording::{escape_hidden, escape_non_ascii};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Glyphs {
     /// Shades the interval in which a backup, restore or export may have read its items.
-    pub(super) band: char,
+    pub(super) shade: char,
     /// Marks the point in time that a backup, restore or export represents.
-    pub(super) anchor: char,
+    pub(super) nominal_time: char,
     /// Extends the edges of the shaded interval through the other rows.
     pub(super) guide: char,
     /// Marks the instants at which a value can have been read.
@@ -26,16 +24,16 @@ pub struct Glyphs {
     pub(super) arrow: char,
     pub(super) axis_break: char,
     /// Stands for a fault or clock jump that has no label.
-    pub(super) mark: char,
+    pub(super) unnamed_marker: char,
     pub(super) ellipsis: &'static str,
     ascii: bool,
 }
 
 impl Glyphs {
-    /// Shades and box lines.
+    /// Unicode shading and box-drawing characters.
     pub const UNICODE: Self = Self {
-        band: '░',
-        anchor: '│',
+        shade: '░',
+        nominal_time: '│',
         guide: '┊',
         allowed: '━',
         contradicted: '╳',
@@ -43,15 +41,15 @@ impl Glyphs {
         instant: '▪',
         arrow: '─',
         axis_break: '≈',
-        mark: '▼',
+        unnamed_marker: '▼',
         ellipsis: "…",
         ascii: false,
     };
 
     /// ASCII only. Other characters in names are escaped, as in `\u{e9}`.
     pub const ASCII: Self = Self {
-        band: '.',
-        anchor: '|',
+        shade: '.',
+        nominal_time: '|',
         guide: ':',
         allowed: '=',
         contradicted: 'X',
@@ -59,7 +57,7 @@ impl Glyphs {
         instant: '#',
         arrow: '-',
         axis_break: '%',
-        mark: 'v',
+        unnamed_marker: 'v',
         ellipsis: "..",
         ascii: true,
     };
