@@ -1,15 +1,15 @@
 //! Checks the linearizability of one item, modelled as a register.
 //!
 //! Unlike in the usual definition, the interval in which an operation takes effect need not be that of its call. A backup
-//! reads within the interval that the contract permits, an eventually consistent read may reach back to the table's
-//! creation, and an unanswered write has no end. There are two algorithms:
+//! reads within the interval that the service's guarantees permit, an eventually consistent read may return any value since
+//! the table's creation, and the interval of an unanswered write has no end. There are two algorithms:
 //!
-//! - [`zones`]: where each value that was read identifies its write, interval arithmetic, n log n (Gibbons and
-//!   Korach);
+//! - [`zones`]: an O(n log n) comparison of intervals, which applies if each value that was read identifies its write
+//!   (Gibbons and Korach);
 //! - [`search`]: for counters, conditions, repeated values and expiry, a bounded search over concurrent operations that
 //!   memoises visited states (Wing and Gong, Lowe).
 //!
-//! [`windows`] computes when an item can have had a value. Snapshots and transactions are checked with that.
+//! [`windows`] computes when an item can have had a value. The checks of snapshots and transactions use those times.
 
 pub mod search;
 pub mod windows;
@@ -27,13 +27,13 @@ pub const OPEN: i64 = i64::MAX;
 /// One operation on one item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Op {
-    /// The earliest instant at which it can have taken effect, in microseconds.
+    /// The earliest instant at which the operation can have taken effect, in microseconds.
     pub lo_us: i64,
     /// The latest such instant; [`OPEN`] if there is no upper bound.
     pub hi_us: i64,
-    /// What it writes or reads.
+    /// What the operation writes or reads.
     pub effect: Effect,
-    /// Whether every linearization must include it: true for acknowledged writes and all reads. Other operations are
+    /// Whether every linearization must include the operation: true for acknowledged writes and all reads. Other operations are
     /// optional: they took effect once or not at all.
     pub must: bool,
 }
@@ -51,19 +51,21 @@ pub enum Effect {
 
 /// Evaluates the operations that are neither plain reads nor plain writes.
 pub trait Changes {
-    /// The value after applying operation `change` to `value`; `None` if that contradicts its observed outcome.
+    /// The value after applying operation `change` to `value`; `None` if the operation's observed outcome is impossible
+    /// with that value.
     fn apply(&mut self, change: u32, value: ValueId) -> Option<ValueId>;
 
     /// Whether operation `change` never modifies the item.
     fn is_read(&self, change: u32) -> bool;
 
-    /// The value after operation `change` if it takes effect; `None` if that depends on the previous value.
+    /// The value after operation `change` if it takes effect; `None` if the result depends on the previous value.
     fn writes(&self, change: u32) -> Option<ValueId> {
         let _ = change;
         None
     }
 
-    /// A similarity score. The search first tries values that are similar to the one that a read requires.
+    /// How similar two values are; higher is more similar. The search first tries values that are similar to the one that
+    /// a read requires.
     fn likeness(&mut self, value: ValueId, other: ValueId) -> u32 {
         u32::from(value == other)
     }
@@ -142,8 +144,8 @@ impl Solver {
         result.order
     }
 
-    /// The latest instant that any partial linearization reaches, in microseconds. Reads that begin later play no part in
-    /// the contradiction.
+    /// The latest instant that any partial linearization reaches, in microseconds. If the operations are not linearizable,
+    /// reads that begin later are not the cause.
     pub fn farthest_us(&mut self, initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> i64 {
         let result = search::search(initial, ops, changes, self.steps_max);
         self.steps += result.steps;

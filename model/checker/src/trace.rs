@@ -54,7 +54,8 @@ use crate::verdict::Rule;
 #[allow(deprecated)]
 pub use crate::compat::{CallOf, IndexTaken, ItemOf, Placed, SourceOf, Taken};
 
-/// The only reason in [`Trace::unread`] that does not make the verdict unknown: such a read may show either table.
+/// The only reason in [`Trace::unread`] that does not make the verdict unknown: such a read may show the old
+/// table or the new one.
 pub(crate) const READ_DURING_REPLACEMENT: &str = "a read while its table was replaced";
 
 /// A history whose operations are grouped by item.
@@ -78,7 +79,7 @@ pub struct Trace {
     pub artefacts: Vec<TracedArtefact>,
     /// How the target's clock relates to the recorder's.
     pub clock: Clock,
-    /// Faults and moves of the clock, as context.
+    /// Injected faults and jumps of the target's clock, which reports show as context.
     pub faults: Vec<Fault>,
     /// When the history ends; [`crate::register::OPEN`] after a regular end, since no unrecorded write can follow.
     pub end_us: i64,
@@ -86,8 +87,9 @@ pub struct Trace {
     pub unread: BTreeMap<String, u64>,
     /// Whether any call requested a restore or an export.
     requests_restore_or_export: bool,
-    /// The items that were returned twice, by item index.
+    /// The items that one backup, restore, export, Scan or Query returned twice, by item index.
     pub(crate) duplicate_items: BTreeMap<u32, DuplicateSource>,
+    /// The table deletions that had to leave a SYSTEM backup and did not.
     pub(crate) missing_system_backups: Vec<MissingSystemBackup>,
     /// Acknowledged, undeleted backups that the service failed to restore.
     pub(crate) unrestorable_backups: Vec<Backup>,
@@ -110,7 +112,7 @@ pub struct TracedItem {
     pub initial: ValueId,
     /// Where its operations begin in [`Trace::ops`].
     pub ops_from: u32,
-    /// Where they end, exclusive.
+    /// Where its operations end, exclusive.
     pub ops_to: u32,
 }
 
@@ -154,9 +156,9 @@ pub struct TracedCall {
 /// An atomic group: the operations of one call, such as a transaction, that must take effect at one instant.
 #[derive(Clone, Copy, Debug)]
 pub struct Tie {
-    /// The rule that requires it.
+    /// The rule that requires the group to be atomic.
     pub rule: Rule,
-    /// The call that they come from, in [`Trace::calls`].
+    /// The call that the operations come from, in [`Trace::calls`].
     pub call: u32,
 }
 
@@ -177,7 +179,7 @@ impl Trace {
         builder.finish()
     }
 
-    /// Whether the history requests restores or exports but shows the content of none. Such a history must not pass.
+    /// Whether the history requests restores or exports but records the content of none. Such a history must not pass.
     pub fn has_only_unread_artefacts(&self) -> bool {
         self.requests_restore_or_export && self.artefacts.is_empty()
     }

@@ -33,7 +33,7 @@ pub struct Verdict {
 pub enum Outcome {
     /// No violation was found, and everything was checked.
     Pass,
-    /// The contract is broken.
+    /// The service violated one of its guarantees.
     Violation,
     /// No violation was found, but part of the history could not be checked.
     Unknown,
@@ -130,7 +130,7 @@ impl Rule {
     }
 }
 
-/// A violation of the contract.
+/// A violation of the contract: the guarantees that the service is checked against.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Violation {
     /// The rule that is broken.
@@ -145,7 +145,7 @@ pub struct Violation {
     pub witness: Witness,
 }
 
-/// A minimal counterexample: a set of events that is contradictory, but not after removing any one of them. A removed
+/// A minimal counterexample: a set of events that contradict each other, and no longer do if any one is removed. A removed
 /// write is treated as having happened at any time, or never. If the search cannot prove minimality, the summary names no
 /// cause.
 #[derive(Clone, Debug, Default, PartialEq)]

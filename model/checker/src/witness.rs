@@ -1,6 +1,7 @@
 //! Builds and describes witnesses (counterexamples): minimal sets of operations that are not linearizable.
 //!
-//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval (its *band*).
+//! In names, an *artefact* is a backup, restore or export, `anchor_us` is the point in time that it represents, and its
+//! [`Band`] is the interval in which it may read its items.
 
 mod altered;
 mod core;
@@ -18,11 +19,11 @@ use crate::trace::{
 };
 use crate::verdict::{Fact, Role, Source};
 
-/// Longer values are truncated.
+/// How many characters of a value a report shows.
 const VALUE_CHARS_MAX: usize = 72;
 
-/// Faults and clock moves within this distance of a contradiction are reported as context.
-const CONTEXT_US: i64 = 5_000_000;
+/// Faults and clock jumps within this time of a contradiction are reported as context.
+const FAULT_CONTEXT_DISTANCE_US: i64 = 5_000_000;
 
 /// Whether an operation leaves the item as it is.
 pub(crate) fn is_read(changes: &dyn Changes, op: &Op) -> bool {
@@ -52,7 +53,7 @@ pub(crate) fn artefact_name(artefact: &TracedArtefact) -> String {
     }
 }
 
-/// The name of a call in reports.
+/// The name in reports of the call, backup, restore or export that an operation comes from.
 pub(crate) fn call_name(trace: &Trace, source: OpSource) -> String {
     match source {
         OpSource::Call(call) => match trace.calls.get(call as usize) {
@@ -100,7 +101,7 @@ pub(crate) fn item_name(trace: &Trace, item: &TracedItem) -> String {
     }
 }
 
-/// A value of an item without its key, shortened.
+/// Formats a value of an item for reports: as JSON without the key attributes, truncated if it is long.
 pub(crate) fn value_name(trace: &Trace, item: &TracedItem, value: ValueId) -> String {
     let Some(item_json) = trace.values.text(value) else {
         return "no item".to_owned();
@@ -132,10 +133,11 @@ fn to_json(item: &Item) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Describes an operation on an item as an event of a counterexample.
+/// Describes an operation on an item as an event of a counterexample. `read_intervals` has one entry per backup, restore
+/// or export.
 pub(crate) fn fact(
     trace: &Trace,
-    bands: &[Option<Band<'_>>],
+    read_intervals: &[Option<Band<'_>>],
     item: &TracedItem,
     traced: &TracedOp,
 ) -> Fact {
@@ -143,11 +145,19 @@ pub(crate) fn fact(
     let is_read_op = is_read(&changes, &traced.op);
     let mut fact = match traced.source {
         OpSource::Artefact(artefact) => {
-            let band = bands.get(artefact as usize).and_then(Option::as_ref);
+            let read_interval = read_intervals
+                .get(artefact as usize)
+                .and_then(Option::as_ref);
             match trace.artefacts.get(artefact as usize) {
                 Some(artefact) => {
-                    let band_us = band.map_or((0, 0), |band| (band.lo_us, band.hi_us));
-                    artefact_fact(artefact, band_us, band.and_then(|band| band.anchor_us))
+                    let allowed_us = read_interval.map_or((0, 0), |read_interval| {
+                        (read_interval.lo_us, read_interval.hi_us)
+                    });
+                    artefact_fact(
+                        artefact,
+                        allowed_us,
+                        read_interval.and_then(|read_interval| read_interval.anchor_us),
+                    )
                 }
                 None => Fact::of(Role::ArtefactRead, Source::Other),
             }
@@ -189,8 +199,8 @@ pub(crate) fn fact(
         Effect::Writes(value) if value == crate::register::ABSENT => format!("{operation} deletes"),
         Effect::Writes(value) => format!("{operation} {}", value_name(trace, item, value)),
         Effect::Changes(change) => {
-            let name_of = |value| value_name(trace, item, value);
-            format!("{operation} {}", changes.describe(change, &name_of))
+            let format_value = |value| value_name(trace, item, value);
+            format!("{operation} {}", changes.describe(change, &format_value))
         }
     };
     fact.words = summary::describe_fact(&fact);
@@ -229,8 +239,8 @@ pub(crate) fn surrounding_faults(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
         return Vec::new();
     };
     let nearby_faults = trace.faults.iter().filter(|fault| {
-        fault.at_us >= from_us.saturating_sub(CONTEXT_US)
-            && fault.at_us <= to_us.saturating_add(CONTEXT_US)
+        fault.at_us >= from_us.saturating_sub(FAULT_CONTEXT_DISTANCE_US)
+            && fault.at_us <= to_us.saturating_add(FAULT_CONTEXT_DISTANCE_US)
     });
     nearby_faults
         .map(|fault| {
@@ -256,7 +266,7 @@ pub(crate) fn surrounding_faults(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
 }
 
 impl Fact {
-    /// A fact with all other fields empty.
+    /// An event with this role and source, and all other fields empty.
     pub(crate) fn of(role: Role, source: Source) -> Self {
         Self {
             role,

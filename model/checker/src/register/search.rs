@@ -13,7 +13,7 @@
 //! - `visited` prunes a state if an earlier one had the same position, value and required writes, a superset of its reads
 //!   and a subset of its optional writes.
 //!
-//! A guided search also uses `lookahead`, which prunes a state as soon as a later operation can no longer be satisfied.
+//! `search_with_strategy` also uses `lookahead`, which prunes a state as soon as a later operation can no longer be satisfied.
 
 mod layout;
 mod lookahead;
@@ -39,7 +39,7 @@ pub struct SearchResult {
     /// The latest instant that any partial linearization reached, in microseconds. Later operations did not affect the
     /// result.
     pub farthest_us: i64,
-    /// How many steps it took.
+    /// How many steps the search took.
     pub steps: u64,
 }
 

@@ -6,15 +6,20 @@ use proptest::prelude::*;
 use super::windows::{Windows, intersection};
 use super::*;
 
-/// An evaluator for counters and conditions over small values, by operation id. Operation 0 puts 5 if the item is
-/// absent; 1 is the failure of that condition; 2 replaces 5 by 4; 3 reads a value of at most 2; 4 adds one; each n from
-/// 10 on adds n - 8.
-struct Arithmetic {
+/// An evaluator for counters and conditions over small values. The operations, by id:
+///
+/// - 0 writes 5 if the item is absent;
+/// - 1 is a failed attempt at operation 0, so it shows that the item exists;
+/// - 2 writes 4 if the value is 5;
+/// - 3 is a partial read that shows that the value is at most 2;
+/// - 4 adds one;
+/// - each n from 10 on adds n - 8.
+struct ArithmeticEvaluator {
     /// A value that may expire, and the time from which it may.
     expires: Option<(ValueId, i64)>,
 }
 
-impl Changes for Arithmetic {
+impl Changes for ArithmeticEvaluator {
     fn apply(&mut self, change: u32, value: ValueId) -> Option<ValueId> {
         match change {
             0 => (value == ABSENT).then_some(5),
@@ -53,7 +58,7 @@ fn try_all_orders(
     value: ValueId,
     at_us: i64,
     remaining: &mut Vec<Op>,
-    changes: &mut Arithmetic,
+    changes: &mut ArithmeticEvaluator,
 ) -> bool {
     if remaining.iter().all(|op| !op.must) {
         return true;
@@ -93,25 +98,27 @@ fn plain_op() -> impl Strategy<Value = Op> {
     op_in_random_interval(effect)
 }
 
-fn op_with_updates(changes: u32) -> impl Strategy<Value = Op> {
+/// A plain read or write, or an [`ArithmeticEvaluator`] operation with an id below `change_count`.
+fn op_with_updates(change_count: u32) -> impl Strategy<Value = Op> {
     let effect = prop_oneof![
         3 => (0_u32..6).prop_map(Effect::Sees),
         2 => (0_u32..8).prop_map(Effect::Writes),
-        4 => (0..changes).prop_map(Effect::Changes),
+        4 => (0..change_count).prop_map(Effect::Changes),
     ];
     op_in_random_interval(effect)
 }
 
 /// Random reads, writes and conditional operations; some lists also have increments.
 fn ops_with_updates() -> impl Strategy<Value = Vec<Op>> {
-    (4_u32..6).prop_flat_map(|changes| prop::collection::vec(op_with_updates(changes), 0..6))
+    (4_u32..6)
+        .prop_flat_map(|change_count| prop::collection::vec(op_with_updates(change_count), 0..6))
 }
 
 fn op_in_random_interval(effect: impl Strategy<Value = Effect>) -> impl Strategy<Value = Op> {
     (effect, 0_i64..12, 0_i64..8, prop::bool::weighted(0.7)).prop_map(
         |(effect, lo_us, duration_us, acknowledged)| {
-            let read = matches!(effect, Effect::Sees(_) | Effect::Changes(1 | 3));
-            let must = read || acknowledged;
+            let is_read = matches!(effect, Effect::Sees(_) | Effect::Changes(1 | 3));
+            let must = is_read || acknowledged;
             Op {
                 lo_us,
                 hi_us: if must { lo_us + duration_us } else { OPEN },
@@ -130,7 +137,7 @@ fn write_effect() -> impl Strategy<Value = Effect> {
     ]
 }
 
-fn brute_force(initial: ValueId, ops: &[Op], changes: &mut Arithmetic) -> Order {
+fn brute_force(initial: ValueId, ops: &[Op], changes: &mut ArithmeticEvaluator) -> Order {
     if try_all_orders(initial, i64::MIN, &mut ops.to_vec(), changes) {
         Order::Possible
     } else {
@@ -146,7 +153,7 @@ proptest! {
         initial in 0_u32..3,
         ops in prop::collection::vec(plain_op(), 0..7),
     ) {
-        let mut evaluator = Arithmetic { expires: None };
+        let mut evaluator = ArithmeticEvaluator { expires: None };
         let expected = brute_force(initial, &ops, &mut evaluator);
         prop_assert_eq!(search::order(initial, &ops, &mut evaluator, 1_000_000), expected);
         if let Some(possible) = zones::Zones::default().order(initial, &ops) {
@@ -161,7 +168,7 @@ proptest! {
         ops in ops_with_updates(),
         expires in prop::option::of((1_u32..5, 0_i64..16)),
     ) {
-        let mut changes = Arithmetic { expires };
+        let mut changes = ArithmeticEvaluator { expires };
         let expected = brute_force(initial, &ops, &mut changes);
         let order = Solver::new(1_000_000).order(initial, &ops, &mut changes, expires.is_some());
         prop_assert_eq!(order, expected);
@@ -173,7 +180,7 @@ proptest! {
         ops in prop::collection::vec(plain_op(), 0..6),
         value in 0_u32..4,
     ) {
-        let mut evaluator = Arithmetic { expires: None };
+        let mut evaluator = ArithmeticEvaluator { expires: None };
         if brute_force(initial, &ops, &mut evaluator) != Order::Possible {
             return Ok(());
         }
@@ -183,12 +190,12 @@ proptest! {
             modified_ops.push(Op { lo_us: at_us, hi_us: at_us, effect: Effect::Sees(value), must: true });
             let is_linearizable = brute_force(initial, &modified_ops, &mut evaluator) == Order::Possible;
             let is_in_window = !intersection(&instants, &[(at_us, at_us)]).is_empty();
-            prop_assert!(is_in_window || !is_linearizable, "{value} fits at {at_us}, outside {instants:?}");
-            let zones_apply = zones::Zones::default().order(initial, &modified_ops).is_some();
+            prop_assert!(is_in_window || !is_linearizable, "a read of {value} is linearizable at {at_us}, outside {instants:?}");
+            let fast_path_applies = zones::Zones::default().order(initial, &modified_ops).is_some();
             let has_one_source = ops.iter().filter(|op| op.effect == Effect::Writes(value)).count()
                 + usize::from(initial == value) == 1;
-            if zones_apply && has_one_source {
-                prop_assert!(is_linearizable || !is_in_window, "{value} does not fit at {at_us}, inside {instants:?}");
+            if fast_path_applies && has_one_source {
+                prop_assert!(is_linearizable || !is_in_window, "a read of {value} is not linearizable at {at_us}, inside {instants:?}");
             }
         }
     }
@@ -198,7 +205,7 @@ proptest! {
         initial in 0_u32..3,
         ops in prop::collection::vec(plain_op(), 1..6),
     ) {
-        let mut evaluator = Arithmetic { expires: None };
+        let mut evaluator = ArithmeticEvaluator { expires: None };
         if brute_force(initial, &ops, &mut evaluator) != Order::Possible {
             return Ok(());
         }
@@ -214,7 +221,7 @@ proptest! {
                 (modified_ops[index].lo_us, modified_ops[index].hi_us) = (at_us, at_us);
                 let is_linearizable = inside_call && brute_force(initial, &modified_ops, &mut evaluator) == Order::Possible;
                 let is_in_window = !intersection(&instants, &[(at_us, at_us)]).is_empty();
-                prop_assert!(is_in_window || !is_linearizable, "fits at {at_us}, outside {instants:?}");
+                prop_assert!(is_in_window || !is_linearizable, "the write is linearizable at {at_us}, outside {instants:?}");
             }
         }
     }
@@ -231,7 +238,7 @@ proptest! {
             .into_iter()
             .map(|(effect, lo_us)| Op { lo_us, hi_us: OPEN, effect, must: false });
         let ops: Vec<Op> = reads.chain(writes).collect();
-        let mut changes = Arithmetic { expires: None };
+        let mut changes = ArithmeticEvaluator { expires: None };
         let expected = brute_force(ABSENT, &ops, &mut changes);
         prop_assert_eq!(search::order(ABSENT, &ops, &mut changes, 1_000_000), expected);
     }
@@ -241,13 +248,13 @@ proptest! {
         initial in 0_u32..3,
         ops in ops_with_updates(),
     ) {
-        let mut changes = Arithmetic { expires: None };
+        let mut changes = ArithmeticEvaluator { expires: None };
         let result = search::search(initial, &ops, &mut changes, 1_000_000);
         if result.order != Order::Impossible {
             return Ok(());
         }
-        let read = |op: &Op| matches!(op.effect, Effect::Sees(_) | Effect::Changes(1 | 3));
-        let relevant_ops = ops.iter().filter(|op| !read(op) || op.lo_us <= result.farthest_us);
+        let is_read = |op: &Op| matches!(op.effect, Effect::Sees(_) | Effect::Changes(1 | 3));
+        let relevant_ops = ops.iter().filter(|op| !is_read(op) || op.lo_us <= result.farthest_us);
         let relevant_ops: Vec<Op> = relevant_ops.copied().collect();
         prop_assert_eq!(brute_force(initial, &relevant_ops, &mut changes), Order::Impossible);
     }
@@ -261,45 +268,45 @@ fn a_search_that_takes_too_many_steps_is_unknown_and_never_possible() {
         effect,
         must: true,
     };
-    // Different sums in different orders: none is 99,999.
+    // Twenty concurrent additions have too many partial sums to search, and none of the sums is 99,999.
     let mut ops: Vec<Op> = (10..30)
         .map(|change| concurrent_op(Effect::Changes(change)))
         .collect();
     ops.push(concurrent_op(Effect::Sees(99_999)));
-    let mut changes = Arithmetic { expires: None };
+    let mut changes = ArithmeticEvaluator { expires: None };
     assert_eq!(search::order(0, &ops, &mut changes, 500), Order::Unknown);
 }
 
 #[test]
 fn hundreds_of_unanswered_writes_stay_within_the_step_limit() {
     let mut ops = Vec::new();
-    for at in 0..500_i64 {
+    for round in 0..500_i64 {
         let unanswered = |effect| Op {
-            lo_us: 10 * at,
+            lo_us: 10 * round,
             hi_us: OPEN,
             effect,
             must: false,
         };
-        let value = 1_000 + 10 * at as ValueId;
+        let value = 1_000 + 10 * round as ValueId;
         // Every fourth put took effect and was then incremented, as the read shows.
         ops.push(unanswered(Effect::Writes(value)));
         ops.push(unanswered(Effect::Changes(4)));
-        if at % 4 == 0 {
+        if round % 4 == 0 {
             ops.push(Op {
-                lo_us: 10 * at + 4,
-                hi_us: 10 * at + 6,
+                lo_us: 10 * round + 4,
+                hi_us: 10 * round + 6,
                 effect: Effect::Changes(4),
                 must: true,
             });
             ops.push(Op {
-                lo_us: 10 * at + 7,
-                hi_us: 10 * at + 9,
+                lo_us: 10 * round + 7,
+                hi_us: 10 * round + 9,
                 effect: Effect::Sees(value + 1),
                 must: true,
             });
         }
     }
-    let mut changes = Arithmetic { expires: None };
+    let mut changes = ArithmeticEvaluator { expires: None };
     assert_eq!(
         search::order(0, &ops, &mut changes, 1_000_000),
         Order::Possible

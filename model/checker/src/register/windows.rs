@@ -1,8 +1,8 @@
 //! Computes when an item can have had a value.
 //!
 //! For an item that is linearizable, [`Windows`] returns these instants as a union of intervals. The result is exact if each
-//! value that was read has one source, and an over-approximation otherwise. An empty intersection over several items
-//! therefore proves that they share no instant.
+//! value that was read has one source (a write, the initial state or an expiry), and an over-approximation otherwise. An
+//! empty intersection over several items therefore proves that their values never coexisted.
 
 use super::{Changes, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
 
@@ -33,15 +33,17 @@ pub struct Windows {
     sources: Vec<Source>,
     /// The index in `sources` just past the last write.
     writes_end: usize,
-    /// By `first_end_us`, with the largest and second largest `last_begin_us` so far, each with its source.
+    /// The `first_end_us` of each source that took effect, ascending, with the largest and second largest `last_begin_us`
+    /// up to that entry.
     by_end: Vec<(i64, Extremum, Extremum)>,
-    /// By `last_begin_us` descending, with the smallest and second smallest `first_end_us` so far.
+    /// The `last_begin_us` of each source that took effect, descending, with the smallest and second smallest
+    /// `first_end_us` up to that entry.
     by_begin: Vec<(i64, Extremum, Extremum)>,
-    /// Open intervals in which the item must have a source's value: `(after, before, source)`, disjoint and ascending.
+    /// Open intervals in which the item must have a source's value: `(start, end, source index)`, disjoint and ascending.
     forced_intervals: Vec<(i64, i64, usize)>,
 }
 
-/// An extreme time and the index of its source.
+/// A minimum or maximum time and the index of its source.
 type Extremum = Option<(i64, usize)>;
 
 impl Windows {
@@ -108,45 +110,48 @@ impl Windows {
         };
         let mut from = source.begin_us;
         // A source that must precede this one was still current at its own latest start.
-        let before = self
+        let predecessor_count = self
             .by_end
             .partition_point(|(end, ..)| *end < source.last_begin_us);
         if source.took_effect
-            && let Some((begin, _)) = best_of_others(&self.by_end, before, index)
+            && let Some((begin, _)) =
+                extremum_ignoring_source(&self.by_end, predecessor_count, index)
         {
             from = from.max(begin);
         }
         // A source that must follow this one has taken effect by its own earliest end.
         let mut to = UNBOUNDED_US;
-        let after = self
+        let successor_count = self
             .by_begin
             .partition_point(|(begin, ..)| *begin > source.first_end_us);
         if source.took_effect
-            && let Some((end, _)) = best_of_others(&self.by_begin, after, index)
+            && let Some((end, _)) = extremum_ignoring_source(&self.by_begin, successor_count, index)
         {
             to = to.min(end);
         }
         self.outside_forced_intervals(from, to, index)
     }
 
-    /// `from..=to` without the intervals in which the item must have another value.
-    fn outside_forced_intervals(&self, from: i64, to: i64, own_source: usize) -> Instants {
+    /// `from..=to` without the intervals in which the item must have the value of a source other than `ignored_source`.
+    fn outside_forced_intervals(&self, from: i64, to: i64, ignored_source: usize) -> Instants {
         let mut instants = Vec::new();
         let mut from = from;
         let first = self
             .forced_intervals
-            .partition_point(|(_, before, _)| *before <= from);
-        for (after, before, owner) in self.forced_intervals.iter().skip(first) {
-            if *after >= to {
+            .partition_point(|(_, forced_end_us, _)| *forced_end_us <= from);
+        for (forced_start_us, forced_end_us, source_index) in
+            self.forced_intervals.iter().skip(first)
+        {
+            if *forced_start_us >= to {
                 break;
             }
-            if *owner == own_source {
+            if *source_index == ignored_source {
                 continue;
             }
-            if from <= *after {
-                instants.push((from, *after));
+            if from <= *forced_start_us {
+                instants.push((from, *forced_start_us));
             }
-            from = from.max(*before);
+            from = from.max(*forced_end_us);
         }
         if from <= to {
             instants.push((from, to));
@@ -197,7 +202,7 @@ fn sources(initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> Vec<Sourc
     sources
 }
 
-/// Assigns each read to its source, if that is unique.
+/// Narrows the time bounds of each source by the reads that no other source can explain.
 fn assign_reads(sources: &mut [Source], ops: &[Op]) {
     if sources.iter().any(|source| source.value.is_none()) {
         return;
@@ -212,8 +217,8 @@ fn assign_reads(sources: &mut [Source], ops: &[Op]) {
         let Effect::Sees(value) = op.effect else {
             continue;
         };
-        let from = by_value.partition_point(|(known, _)| *known < value);
-        let to = by_value.partition_point(|(known, _)| *known <= value);
+        let from = by_value.partition_point(|(source_value, _)| *source_value < value);
+        let to = by_value.partition_point(|(source_value, _)| *source_value <= value);
         if let Some([(_, sole_source)]) = by_value.get(from..to)
             && let Some(source) = sources.get_mut(*sole_source)
         {
@@ -224,18 +229,19 @@ fn assign_reads(sources: &mut [Source], ops: &[Op]) {
     }
 }
 
-/// For each prefix of `sorted`, the two best values of the second tuple field.
+/// For each prefix of `sorted`, whose entries are `(sort key, time, source index)`: its last sort key and its two most
+/// extreme times.
 fn prefix_extremes(
     sorted: &[(i64, i64, usize)],
-    better: impl Fn(i64, i64) -> bool,
+    is_more_extreme: impl Fn(i64, i64) -> bool,
 ) -> Vec<(i64, Extremum, Extremum)> {
     let (mut first, mut second): (Extremum, Extremum) = (None, None);
     let mut prefixes = Vec::with_capacity(sorted.len());
     for (sort_key, value, index) in sorted {
-        if first.is_none_or(|(best, _)| better(*value, best)) {
+        if first.is_none_or(|(best, _)| is_more_extreme(*value, best)) {
             second = first;
             first = Some((*value, *index));
-        } else if second.is_none_or(|(best, _)| better(*value, best)) {
+        } else if second.is_none_or(|(best, _)| is_more_extreme(*value, best)) {
             second = Some((*value, *index));
         }
         prefixes.push((*sort_key, first, second));
@@ -243,15 +249,15 @@ fn prefix_extremes(
     prefixes
 }
 
-/// The best of the first `count` entries that does not belong to source `own_source`.
-fn best_of_others(
+/// The most extreme time among the first `count` entries that does not belong to source `ignored_source`.
+fn extremum_ignoring_source(
     prefixes: &[(i64, Extremum, Extremum)],
     count: usize,
-    own_source: usize,
+    ignored_source: usize,
 ) -> Extremum {
     let (_, first, second) = prefixes.get(count.checked_sub(1)?)?;
     match first {
-        Some((_, owner)) if *owner == own_source => *second,
+        Some((_, source_index)) if *source_index == ignored_source => *second,
         _ => *first,
     }
 }
@@ -269,7 +275,7 @@ pub fn merged(mut instants: Instants) -> Instants {
     joined
 }
 
-/// The instants in both.
+/// The instants that are in both sorted lists of intervals.
 pub fn intersection(a: &[(i64, i64)], b: &[(i64, i64)]) -> Instants {
     let (mut a, mut b) = (a.iter().peekable(), b.iter().peekable());
     let mut common = Vec::new();

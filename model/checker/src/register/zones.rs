@@ -1,4 +1,5 @@
-//! The fast path, for items where each value that was read has exactly one source.
+//! The fast linearizability check, for items where each value that was read has exactly one source: a write or the
+//! initial state.
 //!
 //! A write and the reads of its value form a *cluster*. In a linearization, clusters do not interleave. Let `first_end`
 //! be the earliest end of a cluster's operations and `last_begin` the latest start. Cluster a must precede cluster b
@@ -29,7 +30,7 @@ enum ValueSource {
     Several,
 }
 
-/// Buffers that are reused across items.
+/// The fast linearizability checker. It holds only buffers, which are reused across items.
 #[derive(Debug, Default)]
 pub struct Zones {
     clusters: Vec<Cluster>,
@@ -48,7 +49,8 @@ impl Zones {
         })
     }
 
-    /// Builds the clusters; the first is the initial value. Returns `false` if no write can explain some read.
+    /// Builds the clusters; the first is the initial value. Returns `Some(false)` if no write can explain some read,
+    /// and `None` if this algorithm does not apply.
     fn build_clusters(&mut self, initial: ValueId, ops: &[Op]) -> Option<bool> {
         self.clusters.clear();
         self.clusters.push(Cluster {

@@ -12,9 +12,9 @@ use lookback_protocol::wire::ttl::{
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
 use super::builder::{Builder, CompletedCall, Outcome};
-use super::duplicates::{DuplicateSource, repeated_key};
+use super::duplicates::{DuplicateSource, first_repeated_key};
 use super::index::TracedIndex;
-use super::tables::rules;
+use super::tables::parse_key_rules;
 use crate::history::Artefact;
 use crate::register::{ABSENT, OPEN as UNBOUNDED_US, ValueId};
 
@@ -23,7 +23,7 @@ use crate::register::{ABSENT, OPEN as UNBOUNDED_US, ValueId};
 pub struct TracedArtefact {
     /// Its id in the history.
     pub id: u64,
-    /// Its kind, as the contract names it.
+    /// Its kind, such as `on-demand-backup`, which selects the guarantees that apply.
     pub kind: String,
     /// Its name in reports.
     pub name: Option<String>,
@@ -39,7 +39,7 @@ pub struct TracedArtefact {
     pub position: Option<u64>,
     /// Backups or exports with the same group were taken together.
     pub group: Option<u64>,
-    /// What the indexes of the restored table held.
+    /// The indexes of the restored table, each compared with the table's items.
     pub indexes: Vec<TracedIndex>,
     /// The number of items that are malformed or lack the table's key.
     pub unreadable: u64,
@@ -60,13 +60,13 @@ pub(super) struct ArtefactRequest {
 pub(super) struct UnresolvedArtefact {
     pub metadata: TracedArtefact,
     /// The id of the source table's name.
-    pub name: u32,
-    /// The items, sorted by key id.
+    pub name_id: u32,
+    /// The key id and value of each item, sorted by key id.
     pub items: Vec<(u32, ValueId)>,
-    /// The call that its history entry refers to.
+    /// The id of the call that requested it, if the history names one.
     pub call: Option<u64>,
-    /// Whether an item that is not listed was absent. Otherwise it was not read.
-    pub complete: bool,
+    /// Whether `items` is the whole content. If not, the value of an unlisted item is unknown rather than absent.
+    pub is_complete: bool,
 }
 
 impl UnresolvedArtefact {
@@ -74,14 +74,14 @@ impl UnresolvedArtefact {
     pub fn value_of(&self, key: u32) -> Option<ValueId> {
         match self.items.binary_search_by_key(&key, |(key, _)| *key) {
             Ok(found) => self.items.get(found).map(|(_, value)| *value),
-            Err(_) => self.complete.then_some(ABSENT),
+            Err(_) => self.is_complete.then_some(ABSENT),
         }
     }
 }
 
 impl Builder {
     /// Adds the recorded content of a backup, restore or export.
-    pub(super) fn artefact(&mut self, artefact: &Artefact) {
+    pub(super) fn add_artefact(&mut self, artefact: &Artefact) {
         let name_id = self.tables.intern_name(&artefact.table);
         self.calls_with_recorded_content.extend(artefact.call);
         let mut items = Vec::with_capacity(artefact.items.len());
@@ -102,7 +102,7 @@ impl Builder {
             }
         }
         items.sort_unstable();
-        if let Some(key) = repeated_key(&items, false) {
+        if let Some(key) = first_repeated_key(&items, false) {
             self.record_duplicate(
                 name_id,
                 key,
@@ -110,16 +110,16 @@ impl Builder {
             );
         }
         if self.in_place_kinds.contains(&artefact.kind) {
-            self.in_place.push(self.artefacts.len());
+            self.in_place_restores.push(self.artefacts.len());
         }
         let request = artefact
             .call
             .and_then(|call| self.artefact_requests.get(&call));
         self.artefacts.push(UnresolvedArtefact {
-            name: name_id,
+            name_id,
             items,
             call: artefact.call,
-            complete: true,
+            is_complete: true,
             metadata: TracedArtefact {
                 id: artefact.id,
                 kind: artefact.kind.clone(),
@@ -145,7 +145,7 @@ impl Builder {
         self.requests_restore_or_export |= completed.call.op.starts_with("RestoreTable")
             || completed.call.op.starts_with("ExportTable");
         self.track_system_backups(completed);
-        let restored_rules = self.track_backups(completed);
+        let restored_key_rules = self.track_backup_call(completed);
         if matches!(completed.outcome, Outcome::Rejected(..)) {
             return;
         }
@@ -162,7 +162,7 @@ impl Builder {
                 if let Some(input) = completed.input::<CreateTableInput>() {
                     let key_schema = input.key_schema.unwrap_or_default();
                     let definitions = input.attribute_definitions.unwrap_or_default();
-                    let rules = rules(&key_schema, &definitions);
+                    let rules = parse_key_rules(&key_schema, &definitions);
                     let name_id = self.tables.intern_name(&input.table_name);
                     self.tables.create(name_id, interval.0, interval.1, rules);
                 }
@@ -171,7 +171,7 @@ impl Builder {
                 if let Some(input) = completed.input::<RestoreTableFromBackupInput>() {
                     let name_id = self.tables.intern_name(&input.target_table_name);
                     self.tables
-                        .create(name_id, interval.0, interval.1, restored_rules);
+                        .create(name_id, interval.0, interval.1, restored_key_rules);
                 }
             }
             // No call of the history wrote the imported items, so the content is unknown.
@@ -186,7 +186,7 @@ impl Builder {
                 if let Some(input) = completed.input::<RestoreTableToPointInTimeInput>() {
                     let name_id = self.tables.intern_name(&input.target_table_name);
                     self.tables
-                        .create(name_id, interval.0, interval.1, restored_rules);
+                        .create(name_id, interval.0, interval.1, restored_key_rules);
                     request.time_us = input.restore_date_time.map(|time| time.0);
                 }
             }
@@ -201,7 +201,8 @@ impl Builder {
                 {
                     let name_id = self.tables.intern_name(&input.table_name);
                     let attribute = input.time_to_live_specification.attribute_name;
-                    self.ttl_since_us.insert((name_id, interval.0), interval.0);
+                    self.expiry_possible_from_us
+                        .insert((name_id, interval.0), interval.0);
                     self.tables.enable_ttl(name_id, &attribute);
                 }
             }
@@ -214,11 +215,12 @@ impl Builder {
                     && let Some(attribute) = description.attribute_name
                 {
                     let name_id = self.tables.intern_name(&input.table_name);
-                    self.ttl_since_us.insert((name_id, interval.0), i64::MIN);
+                    self.expiry_possible_from_us
+                        .insert((name_id, interval.0), i64::MIN);
                     self.tables.enable_ttl(name_id, &attribute);
                 }
             }
-            _ => self.unmodelled_call(completed),
+            _ => self.add_unmodelled_call(completed),
         }
         self.artefact_requests.insert(completed.call.id, request);
     }

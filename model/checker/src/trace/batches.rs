@@ -11,7 +11,7 @@ use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US};
 
 impl Builder {
-    pub(super) fn batch_write_item(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_batch_write_item(&mut self, completed: &CompletedCall<'_>) {
         let Some(input) = completed.input::<BatchWriteItemInput>() else {
             return self.record_unknown_write_call(completed, "its request cannot be read");
         };
@@ -29,7 +29,7 @@ impl Builder {
         let mut unprocessed_writes = BTreeSet::new();
         for (table, requests) in unprocessed {
             for request in requests {
-                let write = self.batch_write(&table, request);
+                let write = self.parse_write_request(&table, request);
                 unprocessed_writes.extend(write.map(|(key, _)| key));
             }
         }
@@ -37,9 +37,9 @@ impl Builder {
         let source = self.register_call(completed);
         for (table, requests) in input.request_items {
             for request in requests {
-                let Some((key, effect)) = self.batch_write(&table, request) else {
+                let Some((key, effect)) = self.parse_write_request(&table, request) else {
                     let name_id = self.tables.intern_name(&table);
-                    self.write_without_key(completed, name_id);
+                    self.add_write_without_key(completed, name_id);
                     continue;
                 };
                 let unresolved = UnresolvedOp {
@@ -52,7 +52,7 @@ impl Builder {
                     },
                     effect,
                     must: is_acknowledged,
-                    eventual: false,
+                    is_eventually_consistent: false,
                     // Not part of a transaction.
                     atomic_group: 0,
                     source,
@@ -66,7 +66,9 @@ impl Builder {
         }
     }
 
-    fn batch_write(&mut self, table: &str, request: WriteRequest) -> Option<(u32, Effect)> {
+    /// The key id and effect of one put or delete of a batch; `None` if it is malformed or its key cannot be
+    /// determined.
+    fn parse_write_request(&mut self, table: &str, request: WriteRequest) -> Option<(u32, Effect)> {
         let name_id = self.tables.intern_name(table);
         if let Some(put) = request.put_request {
             let item = item_from_wire(put.item).ok()?;
@@ -77,7 +79,7 @@ impl Builder {
         Some((key, Effect::Writes(ABSENT)))
     }
 
-    pub(super) fn batch_get_item(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_batch_get_item(&mut self, completed: &CompletedCall<'_>) {
         let Outcome::Answered(body) = completed.outcome else {
             return;
         };
@@ -116,7 +118,7 @@ impl Builder {
                     None => self.skip_unknown_item(completed),
                 }
             }
-            let eventual = !request.consistent_read.unwrap_or(false);
+            let is_eventually_consistent = !request.consistent_read.unwrap_or(false);
             for key in request.keys {
                 let Some(key) = self.key_of_argument(name_id, key) else {
                     self.skip_unknown_item(completed);
@@ -126,7 +128,14 @@ impl Builder {
                     continue;
                 }
                 let value = returned_values.get(&key).copied().unwrap_or(ABSENT);
-                self.record_read(completed, key, Effect::Sees(value), eventual, 0, source);
+                self.record_read(
+                    completed,
+                    key,
+                    Effect::Sees(value),
+                    is_eventually_consistent,
+                    0,
+                    source,
+                );
             }
         }
     }

@@ -18,8 +18,8 @@ use super::duplicates::DuplicateItem;
 use super::pages::Pagination;
 use super::restores::Restores;
 use super::system_backups::SystemBackups;
-use super::tables::{Tables, rules};
-use super::transactions::Attempt;
+use super::tables::{Tables, parse_key_rules};
+use super::transactions::FirstAttempt;
 use super::{
     Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, Tie, Trace,
     TracedCall, UnknownWrites, Values,
@@ -37,32 +37,34 @@ pub struct Builder {
     pub(super) keys: IndexSet<(u32, Key), FxBuildHasher>,
     pub(super) values: Values,
     pub(super) unresolved_ops: Vec<UnresolvedOp>,
-    /// Unprocessed writes of batches. They can have happened only if the request was duplicated.
+    /// The writes that BatchWriteItem returned as unprocessed. They can have happened only if the request was delivered
+    /// twice.
     pub(super) unprocessed_writes: Vec<UnresolvedOp>,
     pub(super) range_reads: Vec<RangeRead>,
     pub(super) calls: Vec<TracedCall>,
     /// The groups of operations that must take effect at one instant.
-    pub(super) ties: Vec<Tie>,
+    pub(super) atomic_groups: Vec<Tie>,
+    /// The interned operations that are neither plain reads nor plain writes.
     pub(super) changes: IndexSet<Change, FxBuildHasher>,
     pub(super) expressions: ExpressionPool,
     /// The recorded contents of backups, restores and exports.
     pub(super) artefacts: Vec<UnresolvedArtefact>,
     /// The indices in `artefacts` of the restores that replaced their table.
-    pub(super) in_place: Vec<usize>,
+    pub(super) in_place_restores: Vec<usize>,
     /// The kinds of restores that replace their table.
     pub(super) in_place_kinds: BTreeSet<String>,
     pub(super) clock: Clock,
     pub(super) faults: Vec<Fault>,
     /// The initial items of declared tables: table name id, time of the declaration, key id and value.
-    pub(super) initial: Vec<(u32, i64, u32, ValueId)>,
-    /// Calls whose request was duplicated, and may have taken effect twice.
-    pub(super) duplicated: BTreeSet<u64>,
+    pub(super) initial_items: Vec<(u32, i64, u32, ValueId)>,
+    /// Calls whose request was delivered twice by an injected fault, and so may have taken effect twice.
+    pub(super) duplicated_call_ids: BTreeSet<u64>,
     /// The calls that may have requested a backup, restore or export, by call id.
     pub(super) artefact_requests: BTreeMap<u64, ArtefactRequest>,
     /// The unfinished paginated Scan or Query of each client.
     pub(super) paginations: BTreeMap<u32, Pagination>,
     /// The first attempts of transactions, by their client token.
-    pub(super) first_attempts_by_token: BTreeMap<String, Attempt>,
+    pub(super) first_attempts_by_token: BTreeMap<String, FirstAttempt>,
     /// The number of entries that could not be checked, by reason.
     pub(super) unchecked_counts: BTreeMap<String, u64>,
     pub(super) unknown_writes: UnknownWrites,
@@ -74,12 +76,15 @@ pub struct Builder {
     pub(super) duplicate_items: Vec<DuplicateItem>,
     pub(super) restores: Restores,
     pub(super) control_calls: crate::lifecycle::ControlCalls,
-    /// By table name id and time of a call that reveals time to live: the time from which items may have expired.
-    pub(super) ttl_since_us: BTreeMap<(u32, i64), i64>,
+    /// The time from which a table's items may have expired. The key is the table name id and the start of the call that
+    /// enabled time to live or reported it as enabled.
+    pub(super) expiry_possible_from_us: BTreeMap<(u32, i64), i64>,
+    /// When the history ends; unbounded once its end entry was read, since no unrecorded write can follow.
     pub(super) end_us: i64,
+    /// The latest time of any call, return, fault or clock jump so far.
     last_us: i64,
     pending_calls: IndexMap<u64, Call, FxBuildHasher>,
-    /// Recently rejected calls. A later entry may reveal that one was duplicated.
+    /// Recently rejected calls, with their response times. A later entry may reveal that one was duplicated.
     recently_rejected: VecDeque<(i64, Call)>,
     /// Duplicated calls of which one copy was rejected; the outcome of the other is unknown.
     rejected_duplicates: Vec<Call>,
@@ -93,13 +98,14 @@ const DUPLICATE_REPORT_DELAY_US_MAX: i64 = 20_000_000;
 pub(super) struct UnresolvedOp {
     /// The id of the table name and key, as an index into `Builder::keys`.
     pub key: u32,
+    /// The earliest and latest instants at which it can have taken effect.
     pub lo_us: i64,
     pub hi_us: i64,
     pub effect: Effect,
     /// Whether it certainly took effect.
     pub must: bool,
     /// Whether it is eventually consistent, and so may return any state since the table's creation.
-    pub eventual: bool,
+    pub is_eventually_consistent: bool,
     /// Its atomic group, such as a transaction; 0 for none.
     pub atomic_group: u32,
     pub source: OpSource,
@@ -109,13 +115,14 @@ pub(super) struct UnresolvedOp {
 #[derive(Debug)]
 pub(super) struct RangeRead {
     /// The id of the table name.
-    pub name: u32,
+    pub name_id: u32,
+    /// The start of the call for the first page, and the end of the call for the last.
     pub lo_us: i64,
     pub hi_us: i64,
-    pub eventual: bool,
+    pub is_eventually_consistent: bool,
     pub source: OpSource,
-    /// The returned keys, ascending.
-    pub present: Vec<u32>,
+    /// The ids of the returned keys, ascending.
+    pub returned_keys: Vec<u32>,
     /// The key range; `None` for the whole table.
     pub range: Option<KeyRange>,
 }
@@ -127,7 +134,7 @@ impl RangeRead {
             let key = builder.keys.get_index(key as usize);
             key.is_some_and(|(_, key)| range.contains(key.as_bytes()))
         };
-        self.present.binary_search(&key).is_err() && self.range.as_ref().is_none_or(covers)
+        self.returned_keys.binary_search(&key).is_err() && self.range.as_ref().is_none_or(covers)
     }
 }
 
@@ -146,6 +153,7 @@ pub(super) enum Outcome<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CompletedCall<'a> {
     pub call: &'a Call,
+    /// When the call ended; unbounded if it never returned.
     pub at_us: i64,
     pub outcome: Outcome<'a>,
     /// The error name, including one that leaves the outcome uncertain.
@@ -155,12 +163,12 @@ pub(super) struct CompletedCall<'a> {
 }
 
 impl<'a> CompletedCall<'a> {
-    /// The body of the request.
+    /// Parses the body of the request.
     pub fn input<T: Deserialize<'a>>(&self) -> Option<T> {
         serde_json::from_str(self.call.input.get()).ok()
     }
 
-    /// The body of an answer.
+    /// Parses a response body. An empty one counts as `{}`.
     pub fn output<T: Deserialize<'a>>(&self, body: &'a str) -> Option<T> {
         serde_json::from_str(if body.is_empty() { "{}" } else { body }).ok()
     }
@@ -176,7 +184,7 @@ impl Builder {
         Self {
             header,
             in_place_kinds,
-            ties: vec![placeholder],
+            atomic_groups: vec![placeholder],
             ..Self::default()
         }
     }
@@ -186,19 +194,19 @@ impl Builder {
         self.control_calls.push(entry);
         match entry {
             Entry::History(header) => self.header = header.clone(),
-            Entry::Table(table) => self.table(table),
+            Entry::Table(table) => self.add_declared_table(table),
             Entry::Call(call) => {
                 self.last_us = self.last_us.max(call.at_us);
                 self.pending_calls.insert(call.id, call.clone());
             }
-            Entry::Return(returned) => self.add_return(returned),
-            Entry::Artefact(artefact) => self.artefact(artefact),
+            Entry::Return(return_entry) => self.add_return(return_entry),
+            Entry::Artefact(artefact) => self.add_artefact(artefact),
             Entry::Fault(fault) => {
                 self.last_us = self.last_us.max(fault.at_us);
                 if fault.kind == "duplicated"
                     && let Some(call) = fault.call
                 {
-                    self.duplicated.insert(call);
+                    self.duplicated_call_ids.insert(call);
                     if let Some(index) = self
                         .recently_rejected
                         .iter()
@@ -210,13 +218,15 @@ impl Builder {
                 }
                 self.faults.push(fault.clone());
             }
-            Entry::Clock(moved) => {
-                self.last_us = self.last_us.max(moved.at_us.saturating_add(moved.moved_us));
+            Entry::Clock(clock_jump) => {
+                self.last_us = self
+                    .last_us
+                    .max(clock_jump.at_us.saturating_add(clock_jump.moved_us));
                 self.faults.push(Fault {
-                    at_us: moved.at_us,
+                    at_us: clock_jump.at_us,
                     kind: "clock-moved".to_owned(),
                     call: None,
-                    note: Some(format!("by {} s", moved.moved_us as f64 / 1e6)),
+                    note: Some(format!("by {} s", clock_jump.moved_us as f64 / 1e6)),
                 });
             }
             Entry::Estimate(estimate) => self.clock.add(*estimate),
@@ -238,7 +248,7 @@ impl Builder {
             });
         }
         for call in std::mem::take(&mut self.rejected_duplicates) {
-            self.duplicated.remove(&call.id);
+            self.duplicated_call_ids.remove(&call.id);
             self.add_completed_call(&CompletedCall {
                 call: &call,
                 at_us: UNBOUNDED_US,
@@ -255,12 +265,12 @@ impl Builder {
     }
 
     /// Adds a table that the history declares, with its initial items.
-    fn table(&mut self, table: &Table) {
+    fn add_declared_table(&mut self, table: &Table) {
         let name_id = self.tables.intern_name(&table.name);
         let key_schema = serde_json::from_str::<Vec<_>>(table.key_schema.get());
         let definitions = serde_json::from_str::<Vec<_>>(table.attribute_definitions.get());
         let rules = match (key_schema, definitions) {
-            (Ok(key_schema), Ok(definitions)) => rules(&key_schema, &definitions),
+            (Ok(key_schema), Ok(definitions)) => parse_key_rules(&key_schema, &definitions),
             _ => None,
         };
         if rules.is_none() {
@@ -274,7 +284,7 @@ impl Builder {
             match (item, key) {
                 (Some(item), Some(key)) => {
                     let value = self.values.intern(&item);
-                    self.initial.push((name_id, table.at_us, key, value));
+                    self.initial_items.push((name_id, table.at_us, key, value));
                 }
                 _ => self.record_unknown_write(
                     "table",
@@ -286,14 +296,14 @@ impl Builder {
         }
     }
 
-    fn add_return(&mut self, returned: &Return) {
-        self.last_us = self.last_us.max(returned.at_us);
-        let Some(call) = self.pending_calls.swap_remove(&returned.id) else {
+    fn add_return(&mut self, return_entry: &Return) {
+        self.last_us = self.last_us.max(return_entry.at_us);
+        let Some(call) = self.pending_calls.swap_remove(&return_entry.id) else {
             return self.skip_unchecked("a return without a call");
         };
-        let output = returned.output.as_deref().map(|body| body.get());
-        let error = returned.error.as_deref().map(without_namespace);
-        let outcome = match (error, &returned.uncertain) {
+        let output = return_entry.output.as_deref().map(|body| body.get());
+        let error = return_entry.error.as_deref().map(without_namespace);
+        let outcome = match (error, &return_entry.uncertain) {
             (_, Some(_)) => Outcome::Uncertain,
             (Some(error), None) if is_indeterminate(error) => Outcome::Uncertain,
             (Some(error), None) => Outcome::Rejected(error, output),
@@ -301,19 +311,20 @@ impl Builder {
         };
         self.add_completed_call(&CompletedCall {
             call: &call,
-            at_us: returned.at_us,
+            at_us: return_entry.at_us,
             outcome,
             error,
-            position: returned.position,
+            position: return_entry.position,
         });
         if matches!(outcome, Outcome::Rejected(..)) {
-            self.remember_rejected(call, returned.at_us);
+            self.remember_rejected(call, return_entry.at_us);
         }
     }
 
-    /// A rejected call had no effect, unless its request was duplicated.
+    /// Keeps a rejected call for a while: if its request turns out to have been duplicated, the other copy may have taken
+    /// effect.
     fn remember_rejected(&mut self, call: Call, at_us: i64) {
-        if self.duplicated.contains(&call.id) {
+        if self.duplicated_call_ids.contains(&call.id) {
             return self.rejected_duplicates.push(call);
         }
         let cutoff_us = self.last_us.saturating_sub(DUPLICATE_REPORT_DELAY_US_MAX);
@@ -329,16 +340,16 @@ impl Builder {
 
     fn add_completed_call(&mut self, completed: &CompletedCall<'_>) {
         match completed.call.op.as_str() {
-            "PutItem" => self.put_item(completed),
-            "UpdateItem" => self.update_item(completed),
-            "DeleteItem" => self.delete_item(completed),
-            "GetItem" => self.get_item(completed),
-            "BatchWriteItem" => self.batch_write_item(completed),
-            "BatchGetItem" => self.batch_get_item(completed),
-            "TransactWriteItems" => self.transact_write_items(completed),
-            "TransactGetItems" => self.transact_get_items(completed),
-            "Scan" => self.scan(completed),
-            "Query" => self.query(completed),
+            "PutItem" => self.add_put_item(completed),
+            "UpdateItem" => self.add_update_item(completed),
+            "DeleteItem" => self.add_delete_item(completed),
+            "GetItem" => self.add_get_item(completed),
+            "BatchWriteItem" => self.add_batch_write_item(completed),
+            "BatchGetItem" => self.add_batch_get_item(completed),
+            "TransactWriteItems" => self.add_transact_write_items(completed),
+            "TransactGetItems" => self.add_transact_get_items(completed),
+            "Scan" => self.add_scan(completed),
+            "Query" => self.add_query(completed),
             _ => self.add_control_plane_call(completed),
         }
     }
@@ -353,7 +364,7 @@ impl Builder {
         }
     }
 
-    /// Notes a successful call whose item cannot be identified.
+    /// Counts a call whose item cannot be identified as unchecked, if the call succeeded.
     pub(super) fn skip_unknown_item(&mut self, completed: &CompletedCall<'_>) {
         if matches!(completed.outcome, Outcome::Answered(_)) {
             self.skip_unchecked(&format!(
@@ -364,7 +375,7 @@ impl Builder {
     }
 
     /// The key schema of the newest table of this name whose schema is known.
-    pub(super) fn rules_of(&self, name_id: u32) -> Option<&ItemRules> {
+    pub(super) fn newest_key_rules(&self, name_id: u32) -> Option<&ItemRules> {
         self.tables.key_rules_newest_first(name_id).next()
     }
 
@@ -374,7 +385,7 @@ impl Builder {
             let mut rules = self.tables.key_rules_newest_first(name_id);
             rules.find_map(|rules| rules.key.key_of_item(item).ok())?
         };
-        Some(self.key(name_id, key))
+        Some(self.intern_key(name_id, key))
     }
 
     /// The key id of a `Key` parameter.
@@ -385,11 +396,11 @@ impl Builder {
             let mut rules = self.tables.key_rules_newest_first(name_id);
             rules.find_map(|rules| rules.key.key_of_argument(&key).ok())?
         };
-        Some(self.key(name_id, key))
+        Some(self.intern_key(name_id, key))
     }
 
     /// Interns a key of the table with this name, and returns its id.
-    pub(super) fn key(&mut self, name_id: u32, key: Key) -> u32 {
+    pub(super) fn intern_key(&mut self, name_id: u32, key: Key) -> u32 {
         to_id(self.keys.insert_full((name_id, key)).0)
     }
 
@@ -414,8 +425,8 @@ impl Builder {
         let OpSource::Call(call) = source else {
             return 0;
         };
-        self.ties.push(Tie { rule, call });
-        to_id(self.ties.len() - 1)
+        self.atomic_groups.push(Tie { rule, call });
+        to_id(self.atomic_groups.len() - 1)
     }
 
     /// Interns an operation that is neither a plain read nor a plain write.

@@ -12,13 +12,14 @@ use lookback_protocol::value::{AttributeValue, Item};
 use rustc_hash::FxBuildHasher;
 
 pub(crate) use self::features::ItemFeatures;
-use super::expressions::{Parsed, evaluate_existence};
+use super::expressions::{ParsedExpressions, evaluate_existence};
 use super::interner::StringInterner;
 use super::values::{read_text, write_text};
 use super::{Trace, TracedItem};
 use crate::register::{ABSENT, Changes, ValueId};
 
-/// An operation and its observed outcome. Equal ones are interchangeable, so they are interned.
+/// An update, a conditional write, a write with `ReturnValues` or a partial read, with its observed outcome. Equal ones
+/// are interchangeable, so they are interned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Change {
     pub action: ItemAction,
@@ -32,7 +33,7 @@ impl Change {
     pub fn is_read(&self) -> bool {
         let has_read_only_outcome = matches!(
             self.observed,
-            Observed::Rejected { .. } | Observed::Projection(_) | Observed::IndexEntry(_)
+            Observed::ConditionFailed { .. } | Observed::Projection(_) | Observed::IndexEntry(_)
         );
         has_read_only_outcome || matches!(self.action, ItemAction::Read)
     }
@@ -53,8 +54,8 @@ impl Change {
             ItemAction::Delete => Some(ABSENT),
             // With ALL_NEW the response states the result, whatever the previous value was.
             ItemAction::Update(_) => match self.observed {
-                Observed::Done {
-                    returned: ReturnValues::AllNew,
+                Observed::Succeeded {
+                    return_values: ReturnValues::AllNew,
                     attributes,
                 } => attributes,
                 _ => None,
@@ -81,17 +82,17 @@ pub(crate) enum ItemAction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Observed {
     /// It succeeded, with these `ReturnValues` and returned attributes.
-    Done {
-        returned: ReturnValues,
+    Succeeded {
+        return_values: ReturnValues,
         attributes: Option<ValueId>,
     },
     /// Its condition failed. `item` is the item in the error, if it was requested.
-    Rejected { item: Option<ValueId> },
+    ConditionFailed { item: Option<ValueId> },
     /// The outcome is unknown.
     Unknown,
-    /// A projection of the item.
+    /// A read with a projection returned these attributes; `None` if it returned no item.
     Projection(Option<ValueId>),
-    /// The item has at least these attributes: an entry of an index.
+    /// A read of an index returned this entry, so the item has at least these attributes.
     IndexEntry(ValueId),
 }
 
@@ -102,13 +103,13 @@ pub struct ItemChanges<'t> {
     table: u32,
     ttl_attributes: &'t [String],
     /// Computed values that do not occur in the history. Their ids follow those of the trace.
-    computed: StringInterner,
+    computed_values: StringInterner,
     /// The cached results of `apply`, by operation id and previous value.
-    applied: IndexMap<(u32, ValueId), Option<ValueId>, FxBuildHasher>,
+    apply_results: IndexMap<(u32, ValueId), Option<ValueId>, FxBuildHasher>,
     parsed_items: IndexMap<ValueId, Option<Arc<Item>>, FxBuildHasher>,
     expiries: IndexMap<ValueId, Option<i64>, FxBuildHasher>,
     /// Parsed expressions by id, shared by all items.
-    parsed: IndexMap<u32, Arc<Parsed<'t>>, FxBuildHasher>,
+    parsed_by_id: IndexMap<u32, Arc<ParsedExpressions<'t>>, FxBuildHasher>,
     buffer: Vec<u8>,
 }
 
@@ -119,11 +120,11 @@ impl<'t> ItemChanges<'t> {
             trace,
             table: 0,
             ttl_attributes: &[],
-            computed: StringInterner::default(),
-            applied: IndexMap::default(),
+            computed_values: StringInterner::default(),
+            apply_results: IndexMap::default(),
             parsed_items: IndexMap::default(),
             expiries: IndexMap::default(),
-            parsed: IndexMap::default(),
+            parsed_by_id: IndexMap::default(),
             buffer: Vec::new(),
         };
         changes.select_item(item);
@@ -135,11 +136,11 @@ impl<'t> ItemChanges<'t> {
         let table = self.trace.table_of(item);
         self.table = item.table;
         self.ttl_attributes = table.map_or(&[], |table| &table.ttl_attributes);
-        self.applied.clear();
+        self.apply_results.clear();
         self.parsed_items.clear();
         self.expiries.clear();
-        if self.computed.len() > 0 {
-            self.computed = StringInterner::default();
+        if self.computed_values.len() > 0 {
+            self.computed_values = StringInterner::default();
         }
     }
 
@@ -148,8 +149,8 @@ impl<'t> ItemChanges<'t> {
         !self.ttl_attributes.is_empty()
     }
 
-    /// Describes a change for a report; `name_of` formats values.
-    pub(crate) fn describe(&self, change: u32, name_of: &dyn Fn(ValueId) -> String) -> String {
+    /// Describes a change for a report; `format_value` formats values.
+    pub(crate) fn describe(&self, change: u32, format_value: &dyn Fn(ValueId) -> String) -> String {
         let Some(change) = self.trace.changes.get(change as usize) else {
             return String::new();
         };
@@ -157,7 +158,7 @@ impl<'t> ItemChanges<'t> {
         let condition = expressions.and_then(|it| it.condition.as_deref());
         let mut phrases = Vec::new();
         match change.action {
-            ItemAction::Put(value) => phrases.push(name_of(value)),
+            ItemAction::Put(value) => phrases.push(format_value(value)),
             ItemAction::Delete => phrases.push("deletes".to_owned()),
             ItemAction::Update(_) => {
                 phrases.extend(expressions.and_then(|it| it.update_or_projection.clone()))
@@ -166,12 +167,12 @@ impl<'t> ItemChanges<'t> {
         }
         phrases.extend(condition.map(|it| format!("if {it}")));
         let describe_value =
-            |reported: Option<ValueId>| reported.map_or("nothing".to_owned(), name_of);
+            |reported: Option<ValueId>| reported.map_or("nothing".to_owned(), format_value);
         match change.observed {
-            Observed::Rejected { item: None } => {
+            Observed::ConditionFailed { item: None } => {
                 phrases.push("(its condition did not hold)".to_owned());
             }
-            Observed::Rejected { item: Some(item) } => {
+            Observed::ConditionFailed { item: Some(item) } => {
                 let reported = describe_value(Some(item));
                 phrases.push(format!(
                     "(its condition did not hold: there was {reported})"
@@ -181,12 +182,12 @@ impl<'t> ItemChanges<'t> {
                 phrases.push(format!("shows {}", describe_value(partial_item)))
             }
             Observed::IndexEntry(partial_item) => {
-                phrases.push(format!("shows {} in an index", name_of(partial_item)));
+                phrases.push(format!("shows {} in an index", format_value(partial_item)));
             }
-            Observed::Done {
-                returned,
+            Observed::Succeeded {
+                return_values,
                 attributes,
-            } => match returned {
+            } => match return_values {
                 ReturnValues::None => {}
                 ReturnValues::AllOld | ReturnValues::UpdatedOld => {
                     phrases.push(format!(
@@ -206,14 +207,16 @@ impl<'t> ItemChanges<'t> {
         phrases.join(" ")
     }
 
+    /// The canonical DynamoDB JSON of a recorded or computed value; `None` for absence.
     fn text(&self, value: ValueId) -> Option<&str> {
-        let known = self.trace.values.len();
-        match (value as usize).checked_sub(known) {
+        let recorded_count = self.trace.values.len();
+        match (value as usize).checked_sub(recorded_count) {
             None => self.trace.values.text(value),
-            Some(computed) => self.computed.get(super::builder::to_id(computed)),
+            Some(index) => self.computed_values.get(super::builder::to_id(index)),
         }
     }
 
+    /// The parsed form of a value; `None` for absence.
     fn item(&mut self, value: ValueId) -> Option<Arc<Item>> {
         if let Some(item) = self.parsed_items.get(&value) {
             return item.clone();
@@ -234,14 +237,14 @@ impl<'t> ItemChanges<'t> {
         let (Some(item), ItemAction::Update(_)) = (self.item(value), change.action) else {
             return false;
         };
-        if let Observed::Done {
-            returned: ReturnValues::AllNew,
+        if let Observed::Succeeded {
+            return_values: ReturnValues::AllNew,
             attributes: Some(reported),
         } = change.observed
         {
             return reported == value;
         }
-        let Some(parsed) = self.parsed(change.expressions) else {
+        let Some(parsed) = self.parsed_expressions(change.expressions) else {
             return true;
         };
         let Ok(update) = &parsed.update else {
@@ -265,7 +268,7 @@ impl<'t> ItemChanges<'t> {
     pub(crate) fn updated_attributes(&mut self, change: u32) -> Vec<String> {
         let change = self.trace.changes.get(change as usize).copied();
         let change = change.filter(|change| matches!(change.action, ItemAction::Update(_)));
-        let parsed = change.and_then(|change| self.parsed(change.expressions));
+        let parsed = change.and_then(|change| self.parsed_expressions(change.expressions));
         let updates = parsed
             .iter()
             .filter_map(|parsed| parsed.update.as_ref().ok());
@@ -273,13 +276,13 @@ impl<'t> ItemChanges<'t> {
         actions.map(|action| action.path.root.to_owned()).collect()
     }
 
-    fn parsed(&mut self, expressions: u32) -> Option<Arc<Parsed<'t>>> {
-        if let Some(parsed) = self.parsed.get(&expressions) {
+    fn parsed_expressions(&mut self, expressions: u32) -> Option<Arc<ParsedExpressions<'t>>> {
+        if let Some(parsed) = self.parsed_by_id.get(&expressions) {
             return Some(Arc::clone(parsed));
         }
         let trace = self.trace;
-        let parsed = Arc::new(Parsed::new(trace.expressions.get(expressions)?));
-        self.parsed.insert(expressions, Arc::clone(&parsed));
+        let parsed = Arc::new(ParsedExpressions::new(trace.expressions.get(expressions)?));
+        self.parsed_by_id.insert(expressions, Arc::clone(&parsed));
         Some(parsed)
     }
 
@@ -287,8 +290,8 @@ impl<'t> ItemChanges<'t> {
         write_text(&item, &mut self.buffer);
         let text = std::str::from_utf8(&self.buffer).unwrap_or_default();
         let value_id = self.trace.values.find(text).unwrap_or_else(|| {
-            let computed = self.computed.insert(text);
-            super::builder::to_id(self.trace.values.len()).saturating_add(computed)
+            let index = self.computed_values.insert(text);
+            super::builder::to_id(self.trace.values.len()).saturating_add(index)
         });
         // Cache it: the next operation is applied to this value.
         self.parsed_items
@@ -298,7 +301,7 @@ impl<'t> ItemChanges<'t> {
     }
 
     /// Whether the value in a response equals this item; `None` is absence.
-    fn equals_returned(&mut self, reported: Option<ValueId>, item: Option<&Item>) -> bool {
+    fn equals_reported(&mut self, reported: Option<ValueId>, item: Option<&Item>) -> bool {
         match (reported, item) {
             (None, None) => true,
             (Some(reported), Some(item)) => {
@@ -310,6 +313,7 @@ impl<'t> ItemChanges<'t> {
         }
     }
 
+    /// The value after applying `change` to `value`; `None` if that contradicts the observed outcome.
     fn evaluate(&mut self, change: &Change, value: ValueId) -> Option<ValueId> {
         if let Observed::IndexEntry(partial_item) = change.observed {
             let existing = self.item(value)?;
@@ -319,20 +323,20 @@ impl<'t> ItemChanges<'t> {
                 .all(|(name, value)| existing.get(name) == Some(value))
                 .then_some(value);
         }
-        let parsed = self.parsed(change.expressions)?;
+        let parsed = self.parsed_expressions(change.expressions)?;
         if let Observed::Projection(projected) = change.observed {
             let projection = parsed.projection.as_ref().ok()?;
             let existing = self.item(value);
             let partial_item = existing.map(|item| projection.project(&item));
             return self
-                .equals_returned(projected, partial_item.as_ref())
+                .equals_reported(projected, partial_item.as_ref())
                 .then_some(value);
         }
         let holds = match parsed.condition.as_ref().ok()? {
             Some(condition) => self.condition_holds(condition, value),
             None => true,
         };
-        if let Observed::Rejected { item } = change.observed {
+        if let Observed::ConditionFailed { item } = change.observed {
             let returned_item_matches = item.is_none_or(|item| item == value);
             return (!holds && returned_item_matches).then_some(value);
         }
@@ -356,11 +360,11 @@ impl<'t> ItemChanges<'t> {
             }
         };
         match change.observed {
-            Observed::Done {
-                returned,
+            Observed::Succeeded {
+                return_values,
                 attributes,
-            } if returned != ReturnValues::None => self
-                .response_matches(change, &parsed, (returned, attributes), (value, after))
+            } if return_values != ReturnValues::None => self
+                .response_matches(change, &parsed, (return_values, attributes), (value, after))
                 .then_some(after),
             _ => Some(after),
         }
@@ -383,8 +387,8 @@ impl<'t> ItemChanges<'t> {
     fn response_matches(
         &mut self,
         change: &Change,
-        parsed: &Parsed<'_>,
-        (returned, attributes): (ReturnValues, Option<ValueId>),
+        parsed: &ParsedExpressions<'_>,
+        (return_values, attributes): (ReturnValues, Option<ValueId>),
         (before, after): (ValueId, ValueId),
     ) -> bool {
         let (existing, item) = (self.item(before), self.item(after));
@@ -394,30 +398,32 @@ impl<'t> ItemChanges<'t> {
             _ => &empty_update,
         };
         let partial_item = match &item {
-            Some(item) => returned.of_updated(existing.as_deref(), Some(item), update),
-            None => returned.of_replaced(existing.as_deref()),
+            Some(item) => return_values.of_updated(existing.as_deref(), Some(item), update),
+            None => return_values.of_replaced(existing.as_deref()),
         };
-        let whole = match returned {
+        let whole_item = match return_values {
             ReturnValues::AllNew | ReturnValues::UpdatedNew => item.as_deref(),
             _ => existing.as_deref(),
         };
-        let expects_whole_item = matches!(returned, ReturnValues::AllOld | ReturnValues::AllNew);
+        let expects_whole_item =
+            matches!(return_values, ReturnValues::AllOld | ReturnValues::AllNew);
         let reported = attributes.and_then(|reported| self.item(reported));
         returned_attributes_match(
             reported.as_deref(),
             partial_item.as_ref(),
-            whole,
+            whole_item,
             expects_whole_item,
         )
     }
 }
 
-/// Whether each returned attribute belongs to the item, and none is missing if the whole item was requested. Other
-/// variations (an added key, only the changed attributes, an empty map) concern the response format, not the order.
+/// Whether each returned attribute belongs to the item, and none is missing if the whole item was requested.
+/// `partial_item` is what DynamoDB would return. Other deviations from it (an added key, only the changed attributes, an
+/// empty map) concern the response format, not linearizability.
 fn returned_attributes_match(
     reported: Option<&Item>,
     partial_item: Option<&Item>,
-    whole: Option<&Item>,
+    whole_item: Option<&Item>,
     expects_whole_item: bool,
 ) -> bool {
     let has_attribute = |item: Option<&Item>, name: &str, value: &AttributeValue| {
@@ -429,18 +435,18 @@ fn returned_attributes_match(
     let mut reported = reported.into_iter().flat_map(Item::iter);
     has_all_expected
         && reported.all(|(name, value)| {
-            has_attribute(partial_item, name, value) || has_attribute(whole, name, value)
+            has_attribute(partial_item, name, value) || has_attribute(whole_item, name, value)
         })
 }
 
 impl Changes for ItemChanges<'_> {
     fn apply(&mut self, change: u32, value: ValueId) -> Option<ValueId> {
-        if let Some(known) = self.applied.get(&(change, value)) {
-            return *known;
+        if let Some(cached) = self.apply_results.get(&(change, value)) {
+            return *cached;
         }
         let definition = self.trace.changes.get(change as usize).copied();
         let after = definition.and_then(|definition| self.evaluate(&definition, value));
-        self.applied.insert((change, value), after);
+        self.apply_results.insert((change, value), after);
         after
     }
 
@@ -457,21 +463,21 @@ impl Changes for ItemChanges<'_> {
         let (Some(value), Some(other)) = (self.item(value), self.item(other)) else {
             return u32::from(value == other);
         };
-        let same = other
+        let shared_attributes = other
             .iter()
             .filter(|(name, attribute)| value.get(name.as_str()) == Some(attribute));
-        u32::try_from(same.count()).unwrap_or(u32::MAX)
+        u32::try_from(shared_attributes.count()).unwrap_or(u32::MAX)
     }
 
     fn expires_us(&mut self, value: ValueId) -> Option<i64> {
         if self.ttl_attributes.is_empty() {
             return None;
         }
-        if let Some(known) = self.expiries.get(&value) {
-            return *known;
+        if let Some(cached) = self.expiries.get(&value) {
+            return *cached;
         }
         let item = self.item(value);
-        let earliest = item.map_or(f64::INFINITY, |item| {
+        let earliest_seconds = item.map_or(f64::INFINITY, |item| {
             let seconds = self.ttl_attributes.iter();
             let seconds = seconds.filter_map(|name| match item.get(name) {
                 Some(AttributeValue::N(number)) => number.to_string().parse::<f64>().ok(),
@@ -479,15 +485,16 @@ impl Changes for ItemChanges<'_> {
             });
             seconds.fold(f64::INFINITY, f64::min)
         });
-        // A timestamp out of range never expires.
+        // A timestamp of 9e12 seconds or more would overflow `i64` microseconds; such an item never expires.
         let clock = &self.trace.clock;
-        let expires_us = (earliest.is_finite() && earliest.abs() < 9e12).then(|| {
-            let expires_us = (earliest * 1e6) as i64;
-            match clock.knows(expires_us) {
-                true => clock.on_recorder_us(expires_us).0,
-                false => i64::MIN,
-            }
-        });
+        let expires_us =
+            (earliest_seconds.is_finite() && earliest_seconds.abs() < 9e12).then(|| {
+                let expires_us = (earliest_seconds * 1e6) as i64;
+                match clock.knows(expires_us) {
+                    true => clock.on_recorder_us(expires_us).0,
+                    false => i64::MIN,
+                }
+            });
         self.expiries.insert(value, expires_us);
         expires_us
     }

@@ -1,4 +1,4 @@
-//! How the target's clock relates to the recorder's.
+//! How the clock of the service under test (the target) relates to that of the process that recorded the history.
 
 use crate::history::Estimate;
 
@@ -34,11 +34,11 @@ impl Clock {
     /// nearest estimates before and after that time are used. Without estimates the clocks are assumed equal.
     pub fn on_recorder_us(&self, target_us: i64) -> (i64, i64) {
         let is_before_target = |estimate: &Estimate| {
-            let middle = midpoint(estimate.offset_us_min, estimate.offset_us_max);
-            estimate.at_us.saturating_add(middle) <= target_us
+            let offset_us = midpoint(estimate.offset_us_min, estimate.offset_us_max);
+            estimate.at_us.saturating_add(offset_us) <= target_us
         };
-        let middle = self.estimates.partition_point(is_before_target);
-        let (before, after) = self.estimates.split_at(middle);
+        let split_index = self.estimates.partition_point(is_before_target);
+        let (before, after) = self.estimates.split_at(split_index);
         // An estimate that may lie on either side of the time does not bound it, so the next one is used as well.
         let surely_before = |it: &Estimate| it.at_us.saturating_add(it.offset_us_max) <= target_us;
         let surely_after = |it: &Estimate| it.at_us.saturating_add(it.offset_us_min) >= target_us;
@@ -70,6 +70,7 @@ mod tests {
 
     use super::*;
 
+    /// A clock with these estimates: `(at_us, offset_us_min, offset_us_max)`.
     fn clock(estimates: &[(i64, i64, i64)]) -> Clock {
         let mut clock = Clock::default();
         for (at_us, offset_us_min, offset_us_max) in estimates.iter().copied() {
@@ -88,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn an_estimate_widens_by_its_uncertainty() {
+    fn the_converted_interval_is_as_wide_as_the_uncertainty_of_the_estimate() {
         assert_eq!(clock(&[(0, 90, 110)]).on_recorder_us(1_000), (890, 910));
     }
 
@@ -105,17 +106,18 @@ mod tests {
         assert_eq!(uncertain.on_recorder_us(1_005), (885, 1_025));
     }
 
-    /// Estimates in the order of time, each around the true offset; between them the offset drifts evenly.
-    fn drift() -> impl Strategy<Value = Vec<(i64, i64, i64, i64)>> {
+    /// Chronological samples of a drifting clock: the time, the true offset, and how far the estimate extends below and
+    /// above that offset. Between samples the offset changes linearly.
+    fn drift_samples() -> impl Strategy<Value = Vec<(i64, i64, i64, i64)>> {
         let estimate = (1_i64..1_000, -300_i64..300, 0_i64..400, 0_i64..400);
         prop::collection::vec(estimate, 2..6).prop_map(|steps| {
             let (mut at_us, mut offset_us) = (0, 0);
             let estimates = steps
                 .into_iter()
-                .map(|(after_us, drift_us, below_us, above_us)| {
-                    at_us += after_us;
+                .map(|(elapsed_us, drift_us, below_us, above_us)| {
+                    at_us += elapsed_us;
                     // Clocks never run backwards.
-                    offset_us += drift_us.max(1 - after_us);
+                    offset_us += drift_us.max(1 - elapsed_us);
                     (at_us, offset_us, below_us, above_us)
                 });
             estimates.collect()
@@ -125,15 +127,15 @@ mod tests {
     proptest! {
         #[test]
         fn the_converted_interval_contains_the_true_instant(
-            drift in drift(),
+            samples in drift_samples(),
             permille in 0_i64..=1_000,
         ) {
-            let (first, last) = (drift[0].0, drift[drift.len() - 1].0);
+            let (first, last) = (samples[0].0, samples[samples.len() - 1].0);
             let at_us = first + (last - first) * permille / 1_000;
-            let next = drift.partition_point(|(it_us, ..)| *it_us <= at_us).min(drift.len() - 1);
-            let ((from_us, from, ..), (to_us, to, ..)) = (drift[next - 1], drift[next]);
-            let offset_us = from + (to - from) * (at_us - from_us) / (to_us - from_us);
-            let estimates: Vec<(i64, i64, i64)> = drift
+            let next = samples.partition_point(|(sample_us, ..)| *sample_us <= at_us).min(samples.len() - 1);
+            let ((from_us, from_offset_us, ..), (to_us, to_offset_us, ..)) = (samples[next - 1], samples[next]);
+            let offset_us = from_offset_us + (to_offset_us - from_offset_us) * (at_us - from_us) / (to_us - from_us);
+            let estimates: Vec<(i64, i64, i64)> = samples
                 .iter()
                 .map(|(at_us, offset_us, below, above)| (*at_us, offset_us - below, offset_us + above))
                 .collect();

@@ -1,4 +1,4 @@
-//! Finds items that a backup, restore or export, or one pass of a Scan or Query, returned twice.
+//! Finds items that a backup, restore or export, or one paginated Scan or Query, returned twice.
 
 use super::builder::Builder;
 use super::restores::CallSummary;
@@ -8,7 +8,8 @@ use crate::register::ValueId;
 #[derive(Debug)]
 pub(crate) struct DuplicateItem {
     /// The id of the table name.
-    pub name: u32,
+    pub name_id: u32,
+    /// The id of the interned key.
     pub key: u32,
     pub found_in: DuplicateSource,
 }
@@ -20,22 +21,23 @@ pub(crate) enum DuplicateSource {
     Artefact(usize),
     /// One page of a Scan or Query.
     Page(CallSummary),
-    /// Two pages of one pass, which may reflect the table at any time from `from_us` on.
+    /// Two pages of one paginated Scan or Query. `last` read the later page; the pages may reflect the table at any time
+    /// from `from_us` on.
     Pages { last: CallSummary, from_us: i64 },
 }
 
-/// The first key that occurs twice in `sorted`. An eventually consistent index may hold two versions of an item, so there
-/// only identical entries count.
-pub(super) fn repeated_key(sorted: &[(u32, ValueId)], is_index: bool) -> Option<u32> {
+/// The first key that occurs twice in `sorted`. An eventually consistent index may hold two versions of an item, so with
+/// `is_index` only identical entries count.
+pub(super) fn first_repeated_key(sorted: &[(u32, ValueId)], is_index: bool) -> Option<u32> {
     let mut pairs = sorted.iter().zip(sorted.iter().skip(1));
     let (first, _) = pairs.find(|(a, b)| a.0 == b.0 && (!is_index || a.1 == b.1))?;
     Some(first.0)
 }
 
 impl Builder {
-    pub(super) fn record_duplicate(&mut self, name: u32, key: u32, found_in: DuplicateSource) {
+    pub(super) fn record_duplicate(&mut self, name_id: u32, key: u32, found_in: DuplicateSource) {
         self.duplicate_items.push(DuplicateItem {
-            name,
+            name_id,
             key,
             found_in,
         });

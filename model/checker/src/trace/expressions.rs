@@ -17,9 +17,11 @@ pub(crate) struct Expressions {
     pub condition: Option<String>,
     /// An update, or a projection.
     pub update_or_projection: Option<String>,
+    /// `ExpressionAttributeNames`.
     pub names: Option<BTreeMap<String, String>>,
+    /// `ExpressionAttributeValues`.
     pub values: Option<BTreeMap<String, AttributeValue>>,
-    /// Set if the request uses legacy parameters. The expression texts are then only for display.
+    /// Set if the request uses legacy parameters, such as `Expected`. The expression texts are then only for display.
     pub legacy: Option<Box<Legacy>>,
 }
 
@@ -47,7 +49,7 @@ impl Expressions {
     }
 
     /// Writes an unambiguous encoding, used as the interning key.
-    fn write(&self, text: &mut String) {
+    fn encode(&self, text: &mut String) {
         let mut push = |part: &str| {
             // Writing to a string does not fail.
             let _ = write!(text, "{} ", part.len());
@@ -95,9 +97,9 @@ impl Expressions {
 /// Interned expressions.
 #[derive(Debug, Default)]
 pub(crate) struct ExpressionPool {
-    /// The encoding of each entry of `all`, under the same id.
-    texts: StringInterner,
-    all: Vec<Expressions>,
+    /// The encoding of each entry of `entries`, under the same id.
+    encodings: StringInterner,
+    entries: Vec<Expressions>,
     buffer: String,
 }
 
@@ -105,29 +107,29 @@ impl ExpressionPool {
     /// Returns the id of these expressions, adding them if they are new.
     pub fn intern(&mut self, expressions: Expressions) -> u32 {
         self.buffer.clear();
-        expressions.write(&mut self.buffer);
-        let id = self.texts.insert(&self.buffer);
-        if id as usize == self.all.len() {
-            self.all.push(expressions);
+        expressions.encode(&mut self.buffer);
+        let id = self.encodings.insert(&self.buffer);
+        if id as usize == self.entries.len() {
+            self.entries.push(expressions);
         }
         id
     }
 
     /// The expressions with this id.
     pub fn get(&self, id: u32) -> Option<&Expressions> {
-        self.all.get(id as usize)
+        self.entries.get(id as usize)
     }
 }
 
 /// Parsed expressions. `Err` marks an invalid one, whose operation cannot have taken effect.
 #[derive(Debug)]
-pub(super) struct Parsed<'t> {
+pub(super) struct ParsedExpressions<'t> {
     pub condition: Result<Option<Condition<'t>>, ()>,
     pub update: Result<Update<'t>, ()>,
     pub projection: Result<Projection<'t>, ()>,
 }
 
-impl<'t> Parsed<'t> {
+impl<'t> ParsedExpressions<'t> {
     pub fn new(expressions: &'t Expressions) -> Self {
         if let Some(legacy) = &expressions.legacy {
             return legacy.parsed();
@@ -169,11 +171,11 @@ pub(super) fn evaluate_existence(
             Some(!exists)
         }
         Condition::Not(inner) => evaluate(inner).map(|holds| !holds),
-        Condition::And(both) => both
+        Condition::And(operands) => operands
             .iter()
             .map(evaluate)
             .try_fold(true, |all, it| Some(all & it?)),
-        Condition::Or(both) => both
+        Condition::Or(operands) => operands
             .iter()
             .map(evaluate)
             .try_fold(false, |any, it| Some(any | it?)),

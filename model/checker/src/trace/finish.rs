@@ -37,12 +37,12 @@ struct Resolver {
 }
 
 pub(super) fn finish(mut builder: Builder) -> Trace {
-    let in_place = std::mem::take(&mut builder.in_place);
+    let in_place_restores = std::mem::take(&mut builder.in_place_restores);
     let mut resolver = Resolver::new(&mut builder);
-    resolver.split_in_place(&in_place, &builder);
-    for (name, at_us, key, value) in &builder.initial {
-        // An earlier table of this name ends at the same instant.
-        if let Some(table) = resolver.overlapping_tables(*name, *at_us, *at_us).pop() {
+    resolver.split_tables_at_in_place_restores(&in_place_restores, &builder);
+    for (name_id, at_us, key, value) in &builder.initial_items {
+        // Take the newest match: an earlier table of this name ends at the instant at which this one begins.
+        if let Some(table) = resolver.overlapping_tables(*name_id, *at_us, *at_us).pop() {
             resolver.items.insert((table, *key), *value);
         }
     }
@@ -50,41 +50,41 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     let unresolved_ops = std::mem::take(&mut builder.unresolved_ops);
     resolver.ops.reserve(unresolved_ops.len());
     for unresolved in unresolved_ops {
-        resolver.assign(&builder, unresolved);
+        resolver.assign_to_item(&builder, unresolved);
     }
-    let has_faults = builder
+    let has_injected_faults = builder
         .faults
         .iter()
         .any(|fault| fault.kind != "clock-moved");
     builder
         .restores
-        .finish(&builder.calls_with_recorded_content, has_faults);
+        .finish(&builder.calls_with_recorded_content, has_injected_faults);
     let missing_system_backups = builder.missing_system_backups();
-    if builder.restores.has_unrestored_backup(has_faults) {
+    if builder.restores.has_unrestored_backup(has_injected_faults) {
         builder.skip_unchecked("every restore of a backup failed, so its items were not compared");
     }
-    let items_with_unknown_start = resolver.derive_restored_contents(&mut builder);
+    let items_with_unknown_initial_value = resolver.derive_restored_contents(&mut builder);
     let artefacts = resolver.add_artefact_reads(&mut builder);
     let duplicate_items = resolver.confirm_duplicates(&mut builder, &artefacts);
     for range_read in std::mem::take(&mut builder.range_reads) {
-        resolver.add_absences(&builder, &range_read);
+        resolver.add_absence_reads(&builder, &range_read);
     }
-    if !items_with_unknown_start.is_empty() {
+    if !items_with_unknown_initial_value.is_empty() {
         resolver
             .ops
-            .retain(|op| !items_with_unknown_start.contains(&op.item));
+            .retain(|op| !items_with_unknown_initial_value.contains(&op.item));
     }
-    for (reason, times) in std::mem::take(&mut resolver.unchecked_counts) {
+    for (reason, count) in std::mem::take(&mut resolver.unchecked_counts) {
         *builder
             .unchecked_counts
             .entry(reason.to_owned())
-            .or_default() += times;
+            .or_default() += count;
     }
     let (items, mut ops) = resolver.sorted_items_and_ops(&builder);
     let unknown_writes = builder.take_unknown_writes();
     let mut changes: Vec<Change> = builder.changes.into_iter().collect();
-    ignore_unsupported_failure_items(&mut changes);
-    confirm_transactions(&items, &mut ops, builder.ties.len(), &changes);
+    ignore_condition_failure_items_if_unsupported(&mut changes);
+    confirm_transactions(&items, &mut ops, builder.atomic_groups.len(), &changes);
     Trace {
         header: builder.header,
         tables: resolver.tables,
@@ -92,7 +92,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         values: builder.values,
         ops,
         calls: builder.calls,
-        ties: builder.ties,
+        ties: builder.atomic_groups,
         artefacts,
         clock: builder.clock,
         faults: builder.faults,
@@ -112,7 +112,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
 /// A duplicated request may take effect again at any later time, including the writes that its response listed as
 /// unprocessed.
 fn add_duplicated_requests(builder: &mut Builder) {
-    if builder.duplicated.is_empty() {
+    if builder.duplicated_call_ids.is_empty() {
         return;
     }
     let mut copies = Vec::new();
@@ -125,7 +125,7 @@ fn add_duplicated_requests(builder: &mut Builder) {
             continue;
         };
         let id = builder.calls.get(call as usize).map(|call| call.id);
-        if !id.is_some_and(|id| builder.duplicated.contains(&id)) {
+        if !id.is_some_and(|id| builder.duplicated_call_ids.contains(&id)) {
             continue;
         }
         let effect = match unresolved.effect {
@@ -187,9 +187,14 @@ impl Resolver {
         }
     }
 
-    /// An in-place restore starts a new table under the same name. Calls in flight may affect either.
-    fn split_in_place(&mut self, in_place: &[usize], builder: &Builder) {
-        for artefact in in_place {
+    /// An in-place restore starts a new table under the same name. Calls concurrent with it may affect the old table or
+    /// the new one.
+    fn split_tables_at_in_place_restores(
+        &mut self,
+        in_place_restores: &[usize],
+        builder: &Builder,
+    ) {
+        for artefact in in_place_restores {
             let Some(artefact) = builder.artefacts.get(*artefact) else {
                 continue;
             };
@@ -197,7 +202,7 @@ impl Resolver {
                 continue;
             };
             let Some(old) = self
-                .overlapping_tables(artefact.name, from_us, from_us)
+                .overlapping_tables(artefact.name_id, from_us, from_us)
                 .last()
                 .copied()
             else {
@@ -214,7 +219,7 @@ impl Resolver {
             lifetime.to_us = to_us;
             self.tables.push(new);
             let table = to_id(self.tables.len() - 1);
-            if let Some(tables) = self.tables_by_name.get_mut(artefact.name as usize) {
+            if let Some(tables) = self.tables_by_name.get_mut(artefact.name_id as usize) {
                 tables.push(table);
             }
             for (key, value) in &artefact.items {
@@ -224,8 +229,12 @@ impl Resolver {
     }
 
     /// The tables of this name whose lifetime overlaps the interval.
-    fn overlapping_tables(&self, name: u32, from_us: i64, to_us: i64) -> Vec<u32> {
-        let tables = self.tables_by_name.get(name as usize).into_iter().flatten();
+    fn overlapping_tables(&self, name_id: u32, from_us: i64, to_us: i64) -> Vec<u32> {
+        let tables = self
+            .tables_by_name
+            .get(name_id as usize)
+            .into_iter()
+            .flatten();
         let overlapping = tables.copied().filter(|table| {
             let lifetime = self.tables.get(*table as usize);
             lifetime.is_some_and(|lifetime| lifetime.overlaps(from_us, to_us))
@@ -234,8 +243,8 @@ impl Resolver {
     }
 
     /// The table that had this name during the interval; `None` unless there is exactly one.
-    fn only_table(&self, name: u32, from_us: i64, to_us: i64) -> Option<u32> {
-        match *self.overlapping_tables(name, from_us, to_us) {
+    fn unique_table(&self, name_id: u32, from_us: i64, to_us: i64) -> Option<u32> {
+        match *self.overlapping_tables(name_id, from_us, to_us) {
             [only] => Some(only),
             _ => None,
         }
@@ -246,7 +255,7 @@ impl Resolver {
     }
 
     /// The index of an item, which is added if it is new.
-    fn item(&mut self, table: u32, key: u32) -> u32 {
+    fn intern_item(&mut self, table: u32, key: u32) -> u32 {
         let entry = self.items.entry((table, key));
         let index = entry.index();
         entry.or_insert(ABSENT);
@@ -254,11 +263,11 @@ impl Resolver {
     }
 
     /// Assigns an operation to its item.
-    fn assign(&mut self, builder: &Builder, unresolved: UnresolvedOp) {
-        let Some((name, _)) = builder.keys.get_index(unresolved.key as usize) else {
+    fn assign_to_item(&mut self, builder: &Builder, unresolved: UnresolvedOp) {
+        let Some((name_id, _)) = builder.keys.get_index(unresolved.key as usize) else {
             return;
         };
-        let overlapping = self.overlapping_tables(*name, unresolved.lo_us, unresolved.hi_us);
+        let overlapping = self.overlapping_tables(*name_id, unresolved.lo_us, unresolved.hi_us);
         let ambiguous = overlapping.len() > 1;
         if overlapping.is_empty() {
             return self.skip_unchecked("a call on a table before its creation");
@@ -274,13 +283,13 @@ impl Resolver {
                 self.skip_unchecked("a call on a table that was restored or imported");
                 continue;
             }
-            let lo_us = if unresolved.eventual {
+            let lo_us = if unresolved.is_eventually_consistent {
                 lifetime.from_us
             } else {
                 unresolved.lo_us
             };
             let is_required = unresolved.must && !ambiguous;
-            let item = self.item(table, unresolved.key);
+            let item = self.intern_item(table, unresolved.key);
             self.ops.push(ItemOp {
                 item,
                 traced: TracedOp {
@@ -295,7 +304,7 @@ impl Resolver {
                         must: is_required,
                     },
                     source: unresolved.source,
-                    // `tie` identifies the atomic call, such as a transaction, that an operation belongs to; 0 means none.
+                    // `tie` is the operation's atomic group, such as its transaction; 0 means none.
                     tie: if ambiguous {
                         0
                     } else {
@@ -306,8 +315,8 @@ impl Resolver {
         }
     }
 
-    /// Adds a read by each backup, restore or export for every item of its table, present or absent. The intervals are
-    /// set later, from the contract.
+    /// Adds a read by each backup, restore or export for every item of its table, present or absent. The intervals of
+    /// these reads are set later, from the service's guarantees.
     fn add_artefact_reads(&mut self, builder: &mut Builder) -> Vec<TracedArtefact> {
         let unresolved = std::mem::take(&mut builder.artefacts);
         let mut artefacts = Vec::with_capacity(unresolved.len());
@@ -318,7 +327,7 @@ impl Resolver {
                 .call_us
                 .or_else(|| Some(builder.clock.on_recorder_us(metadata.anchor_us?)))
                 .unwrap_or((i64::MIN, UNBOUNDED_US));
-            let mut overlapping = self.overlapping_tables(artefact.name, from_us, to_us);
+            let mut overlapping = self.overlapping_tables(artefact.name_id, from_us, to_us);
             overlapping.retain(|table| {
                 let lifetime = self.tables.get(*table as usize);
                 lifetime.is_some_and(|lifetime| lifetime.rules.is_some())
@@ -331,7 +340,7 @@ impl Resolver {
             };
             if let Some(table) = metadata.table {
                 for (key, _) in &artefact.items {
-                    self.item(table, *key);
+                    self.intern_item(table, *key);
                 }
                 resolved_contents.push((to_id(artefacts.len()), table, artefact));
             }
@@ -366,22 +375,22 @@ impl Resolver {
     }
 
     /// Adds a read of absence for each key that a complete range read did not return.
-    fn add_absences(&mut self, builder: &Builder, range_read: &RangeRead) {
-        let Some(table) = self.only_table(range_read.name, range_read.lo_us, range_read.hi_us)
+    fn add_absence_reads(&mut self, builder: &Builder, range_read: &RangeRead) {
+        let Some(table) = self.unique_table(range_read.name_id, range_read.lo_us, range_read.hi_us)
         else {
             return self.skip_unchecked(READ_DURING_REPLACEMENT);
         };
         let Some(lifetime) = self.tables.get(table as usize) else {
             return;
         };
-        let lo_us = if range_read.eventual {
+        let lo_us = if range_read.is_eventually_consistent {
             lifetime.from_us
         } else {
             range_read.lo_us
         };
         for (index, ((item_table, key), initial)) in self.items.iter().enumerate() {
             // An eventually consistent read may always show an initially absent item as absent.
-            if *item_table != table || (range_read.eventual && *initial == ABSENT) {
+            if *item_table != table || (range_read.is_eventually_consistent && *initial == ABSENT) {
                 continue;
             }
             if range_read.proves_absent(builder, *key) {
@@ -402,18 +411,18 @@ impl Resolver {
         }
     }
 
-    /// The items, and their operations sorted by item and beginning.
+    /// The items, and their operations sorted by item and start time.
     fn sorted_items_and_ops(&mut self, builder: &Builder) -> (Vec<TracedItem>, Vec<TracedOp>) {
         let mut ops = std::mem::take(&mut self.ops);
         ops.sort_by_key(|op| (op.item, op.traced.op.lo_us));
         let mut items = Vec::with_capacity(self.items.len());
         let mut from = 0;
         for (index, ((table, key), initial)) in self.items.iter().enumerate() {
-            let after = ops
+            let op_count = ops
                 .get(from..)
                 .unwrap_or_default()
                 .partition_point(|op| op.item as usize <= index);
-            let to = from + after;
+            let to = from + op_count;
             if let Some((_, key)) = builder.keys.get_index(*key as usize) {
                 items.push(TracedItem {
                     table: *table,
@@ -431,16 +440,16 @@ impl Resolver {
 
 /// If no failed condition ever returned an item, the service does not support `ReturnValuesOnConditionCheckFailure`. An
 /// error without an item then does not mean that the item was absent.
-fn ignore_unsupported_failure_items(changes: &mut [Change]) {
+fn ignore_condition_failure_items_if_unsupported(changes: &mut [Change]) {
     let returns_item = |change: &Change| match change.observed {
-        Observed::Rejected { item } => item.is_some_and(|item| item != ABSENT),
+        Observed::ConditionFailed { item } => item.is_some_and(|item| item != ABSENT),
         _ => false,
     };
     if changes.iter().any(returns_item) {
         return;
     }
     for change in changes {
-        if let Observed::Rejected { item } = &mut change.observed {
+        if let Observed::ConditionFailed { item } = &mut change.observed {
             *item = None;
         }
     }
@@ -453,6 +462,7 @@ fn confirm_transactions(
     atomic_group_count: usize,
     changes: &[Change],
 ) {
+    // For each atomic group: the time by which a read proves that it took effect.
     let mut confirmed_us = vec![UNBOUNDED_US; atomic_group_count];
     for item in items {
         let range = item.ops_from as usize..item.ops_to as usize;

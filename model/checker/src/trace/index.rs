@@ -7,18 +7,18 @@ use lookback_protocol::value::Item;
 use lookback_protocol::wire::index::Projection;
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
-use super::tables::rules;
+use super::tables::parse_key_rules;
 use super::values::write_text;
 use crate::history::IndexContents;
 
 /// An index of a restored table, compared with the table's items.
 #[derive(Clone, Debug)]
 pub struct TracedIndex {
-    /// Its name.
+    /// The index name.
     pub name: String,
-    /// Whether it is a global one.
+    /// Whether it is a global secondary index.
     pub global: bool,
-    /// Whether it had time to catch up with the table.
+    /// Whether the index had time to catch up with the table before it was read.
     pub settled: bool,
     /// How its entries differ from those that the items imply; `None` if they match.
     pub difference: Option<String>,
@@ -31,17 +31,17 @@ impl TracedIndex {
             name: contents.name.clone(),
             global: contents.global,
             settled: contents.settled,
-            difference: difference(contents, items),
+            difference: describe_difference(contents, items),
         }
     }
 }
 
-fn difference(contents: &IndexContents, items: &[Item]) -> Option<String> {
+fn describe_difference(contents: &IndexContents, items: &[Item]) -> Option<String> {
     let key_schema = serde_json::from_str::<Vec<_>>(contents.key_schema.get()).ok();
     let definitions = serde_json::from_str::<Vec<_>>(contents.attribute_definitions.get()).ok();
     let schema = key_schema
         .zip(definitions)
-        .and_then(|(key_schema, definitions)| rules(&key_schema, &definitions));
+        .and_then(|(key_schema, definitions)| parse_key_rules(&key_schema, &definitions));
     let Some(schema) = schema.map(|rules| rules.key) else {
         return Some("has a key that cannot be read".to_owned());
     };

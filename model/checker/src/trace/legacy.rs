@@ -9,7 +9,7 @@ use lookback_protocol::wire::WireItem;
 use serde::Serialize;
 
 use super::Expressions;
-use super::expressions::Parsed;
+use super::expressions::ParsedExpressions;
 
 /// The legacy parameters of a request.
 #[derive(Clone, Debug)]
@@ -23,7 +23,7 @@ pub(crate) enum Legacy {
 }
 
 impl Legacy {
-    /// A distinct tag for each variant.
+    /// A distinct tag for each variant, used in the interning key.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Write(_) => "write",
@@ -33,8 +33,8 @@ impl Legacy {
     }
 
     /// The equivalent parsed expressions.
-    pub(super) fn parsed(&self) -> Parsed<'_> {
-        let mut parsed = Parsed {
+    pub(super) fn parsed(&self) -> ParsedExpressions<'_> {
+        let mut parsed = ParsedExpressions {
             condition: Err(()),
             update: Err(()),
             projection: Err(()),
@@ -55,7 +55,7 @@ impl Legacy {
 }
 
 impl Expressions {
-    /// The update and condition of a write, in either notation.
+    /// The update and condition of a write, from its expressions or its legacy parameters.
     pub fn of_write(
         condition: Option<String>,
         update: Option<String>,
@@ -70,12 +70,12 @@ impl Expressions {
         match legacy.read(update.as_deref(), condition.as_deref()) {
             // Empty maps have no effect.
             Ok(write) if write == LegacyWrite::default() => Self::default(),
-            Ok(write) => display.expressions(Legacy::Write(write)),
-            Err(_) => display.expressions(Legacy::Invalid),
+            Ok(write) => display.into_expressions(Legacy::Write(write)),
+            Err(_) => display.into_expressions(Legacy::Invalid),
         }
     }
 
-    /// The projection of a read, in either notation.
+    /// The projection of a read, from its expressions or its legacy parameters.
     pub fn of_read(
         projection: Option<String>,
         names: Option<BTreeMap<String, String>>,
@@ -88,11 +88,11 @@ impl Expressions {
             condition: None,
             update_or_projection: Some(display_parameter("AttributesToGet", &attributes)),
         };
-        let mixed = check_not_mixed(
+        let mixing_check = check_not_mixed(
             &[("AttributesToGet", true)],
             &[("ProjectionExpression", projection.is_some())],
         );
-        display.expressions(match mixed {
+        display.into_expressions(match mixing_check {
             Ok(()) => Legacy::Attributes(attributes),
             Err(_) => Legacy::Invalid,
         })
@@ -120,7 +120,7 @@ impl DisplayText {
         }
     }
 
-    fn expressions(self, legacy: Legacy) -> Expressions {
+    fn into_expressions(self, legacy: Legacy) -> Expressions {
         Expressions {
             condition: self.condition,
             update_or_projection: self.update_or_projection,
@@ -130,8 +130,8 @@ impl DisplayText {
     }
 }
 
-fn display_parameter(member: &str, value: &impl Serialize) -> String {
+fn display_parameter(name: &str, value: &impl Serialize) -> String {
     // Names and values that were read from JSON can be written as JSON.
     let value = serde_json::to_string(value).unwrap_or_default();
-    format!("{member} {value}")
+    format!("{name} {value}")
 }

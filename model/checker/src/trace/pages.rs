@@ -9,8 +9,8 @@ use lookback_protocol::wire::query::{QueryInput, QueryOutput, ScanInput, ScanOut
 use lookback_protocol::wire::{AnswerItem, WireItem};
 
 use super::builder::{Builder, CompletedCall, Outcome, RangeRead};
-use super::duplicates::{DuplicateSource, repeated_key};
-use super::restores::summarise;
+use super::duplicates::{DuplicateSource, first_repeated_key};
+use super::restores::summarise_call;
 use super::{Expressions, ItemAction, Observed, OpSource};
 use crate::register::Effect;
 
@@ -21,6 +21,7 @@ pub(super) struct Pagination {
     /// The `ExclusiveStartKey` of the next page.
     cursor: WireItem,
     range_read: RangeRead,
+    /// The ids of the keys on all pages so far.
     keys: BTreeSet<u32>,
     ascending: bool,
     /// How many tables had been created under this name when the previous page was read.
@@ -35,15 +36,15 @@ struct Page {
     consistent: bool,
     /// Whether the request has neither a filter nor a projection.
     returns_whole_items: bool,
-    start: Option<WireItem>,
+    exclusive_start_key: Option<WireItem>,
     items: Vec<AnswerItem>,
-    next: Option<AnswerItem>,
+    last_evaluated_key: Option<AnswerItem>,
     /// The key range; `None` for the whole table.
     range: Option<KeyRange>,
 }
 
 impl Builder {
-    pub(super) fn scan(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_scan(&mut self, completed: &CompletedCall<'_>) {
         let Outcome::Answered(body) = completed.outcome else {
             return;
         };
@@ -53,7 +54,7 @@ impl Builder {
         ) else {
             return self.skip_unchecked("Scan that cannot be read");
         };
-        let selective = input.scan_filter.is_some()
+        let has_filter_or_projection = input.scan_filter.is_some()
             || input.filter_expression.is_some()
             || input.projection_expression.is_some()
             || input.attributes_to_get.is_some()
@@ -65,18 +66,18 @@ impl Builder {
             table: input.table_name,
             is_index_read: input.index_name.is_some(),
             consistent: input.consistent_read.unwrap_or(false),
-            returns_whole_items: !selective,
-            start: input.exclusive_start_key,
+            returns_whole_items: !has_filter_or_projection,
+            exclusive_start_key: input.exclusive_start_key,
             items: output.items.unwrap_or_default(),
-            next: output.last_evaluated_key,
+            last_evaluated_key: output.last_evaluated_key,
             range: None,
             ascending: true,
         };
         let segmented = input.total_segments.is_some_and(|segments| segments > 1);
-        self.page(completed, page, !segmented);
+        self.add_page(completed, page, !segmented);
     }
 
-    pub(super) fn query(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_query(&mut self, completed: &CompletedCall<'_>) {
         let Outcome::Answered(body) = completed.outcome else {
             return;
         };
@@ -87,7 +88,7 @@ impl Builder {
             return self.skip_unchecked("Query that cannot be read");
         };
         let range = self.query_range(&input);
-        let selective = input.query_filter.is_some()
+        let has_filter_or_projection = input.query_filter.is_some()
             || input.filter_expression.is_some()
             || input.projection_expression.is_some()
             || input.attributes_to_get.is_some()
@@ -100,14 +101,14 @@ impl Builder {
             table: input.table_name,
             is_index_read: input.index_name.is_some(),
             consistent: input.consistent_read.unwrap_or(false),
-            returns_whole_items: !selective,
-            start: input.exclusive_start_key,
+            returns_whole_items: !has_filter_or_projection,
+            exclusive_start_key: input.exclusive_start_key,
             items: output.items.unwrap_or_default(),
-            next: output.last_evaluated_key,
+            last_evaluated_key: output.last_evaluated_key,
             range,
             ascending: input.scan_index_forward.unwrap_or(true),
         };
-        self.page(completed, page, covers_range);
+        self.add_page(completed, page, covers_range);
     }
 
     /// The key range of a Query on a table.
@@ -116,7 +117,7 @@ impl Builder {
             return None;
         }
         let name_id = self.tables.intern_name(&input.table_name);
-        let schema = &self.rules_of(name_id)?.key;
+        let schema = &self.newest_key_rules(name_id)?.key;
         let condition = match (&input.key_condition_expression, &input.key_conditions) {
             (Some(text), None) => {
                 let expressions = Expressions::new(
@@ -141,23 +142,23 @@ impl Builder {
     }
 
     /// Records a page. `covers_range` says that all pages together cover the whole key range.
-    fn page(&mut self, completed: &CompletedCall<'_>, page: Page, covers_range: bool) {
+    fn add_page(&mut self, completed: &CompletedCall<'_>, page: Page, covers_range: bool) {
         let name_id = self.tables.intern_name(&page.table);
-        if self.rules_of(name_id).is_none() {
+        if self.newest_key_rules(name_id).is_none() {
             return self.skip_unknown_item(completed);
         }
         if !page.returns_whole_items {
             return self.skip_unchecked("Scan or Query with a filter or a projection");
         }
         let source = self.register_call(completed);
-        let mut present = Vec::with_capacity(page.items.len());
+        let mut returned_items = Vec::with_capacity(page.items.len());
         for item in &page.items {
             let Some(key) = self.key_of(name_id, item) else {
                 self.skip_unchecked("an item without its key");
                 continue;
             };
             let value = self.values.intern(item);
-            present.push((key, value));
+            returned_items.push((key, value));
             let effect = if page.is_index_read {
                 // An index entry holds a subset of the attributes of its item.
                 self.intern_change(
@@ -169,19 +170,23 @@ impl Builder {
                 Effect::Sees(value)
             };
             // Index reads are treated as eventually consistent.
-            let eventual = page.is_index_read || !page.consistent;
-            self.record_read(completed, key, effect, eventual, 0, source);
+            let is_eventually_consistent = page.is_index_read || !page.consistent;
+            self.record_read(completed, key, effect, is_eventually_consistent, 0, source);
         }
-        present.sort_unstable();
-        if let Some(key) = repeated_key(&present, page.is_index_read) {
-            self.record_duplicate(name_id, key, DuplicateSource::Page(summarise(completed)));
+        returned_items.sort_unstable();
+        if let Some(key) = first_repeated_key(&returned_items, page.is_index_read) {
+            self.record_duplicate(
+                name_id,
+                key,
+                DuplicateSource::Page(summarise_call(completed)),
+            );
         }
         if page.is_index_read || !covers_range {
             self.paginations.remove(&completed.call.client);
             return;
         }
-        let present = present.into_iter().map(|(key, _)| key).collect();
-        self.append_page(completed, name_id, page, present, source);
+        let returned_keys = returned_items.into_iter().map(|(key, _)| key).collect();
+        self.append_page(completed, name_id, page, returned_keys, source);
     }
 
     /// Appends a page to the client's earlier pages. After the last one, the absent keys are known.
@@ -190,7 +195,7 @@ impl Builder {
         completed: &CompletedCall<'_>,
         name_id: u32,
         page: Page,
-        present: Vec<u32>,
+        returned_keys: Vec<u32>,
         source: OpSource,
     ) {
         let previous = self.paginations.remove(&completed.call.client);
@@ -201,15 +206,15 @@ impl Builder {
                 && previous.ascending == page.ascending
                 && previous.generation == generation
         });
-        let (mut range_read, mut keys) = match (page.start, previous) {
+        let (mut range_read, mut keys) = match (page.exclusive_start_key, previous) {
             (None, _) => (
                 RangeRead {
-                    name: name_id,
+                    name_id,
                     lo_us: completed.call.at_us,
                     hi_us: completed.at_us,
-                    eventual: !page.consistent,
+                    is_eventually_consistent: !page.consistent,
                     source,
-                    present: Vec::new(),
+                    returned_keys: Vec::new(),
                     range: page.range,
                 },
                 BTreeSet::new(),
@@ -223,9 +228,9 @@ impl Builder {
             (Some(_), _) => return,
         };
         range_read.hi_us = completed.at_us;
-        range_read.eventual |= !page.consistent;
-        if let Some(key) = present.iter().find(|key| keys.contains(key)) {
-            let from_us = if range_read.eventual {
+        range_read.is_eventually_consistent |= !page.consistent;
+        if let Some(key) = returned_keys.iter().find(|key| keys.contains(key)) {
+            let from_us = if range_read.is_eventually_consistent {
                 i64::MIN
             } else {
                 range_read.lo_us
@@ -234,15 +239,15 @@ impl Builder {
                 name_id,
                 *key,
                 DuplicateSource::Pages {
-                    last: summarise(completed),
+                    last: summarise_call(completed),
                     from_us,
                 },
             );
         }
-        keys.extend(present);
-        match page.next {
+        keys.extend(returned_keys);
+        match page.last_evaluated_key {
             None => {
-                range_read.present = keys.into_iter().collect();
+                range_read.returned_keys = keys.into_iter().collect();
                 self.range_reads.push(range_read);
             }
             Some(next) => {

@@ -18,7 +18,7 @@ pub(super) struct ItemBody<'a> {
 }
 
 impl Builder {
-    pub(super) fn get_item(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_get_item(&mut self, completed: &CompletedCall<'_>) {
         let Outcome::Answered(body) = completed.outcome else {
             return;
         };
@@ -41,8 +41,8 @@ impl Builder {
             return self.skip_unchecked("GetItem that cannot be read");
         };
         let source = self.register_call(completed);
-        let eventual = !input.consistent_read.unwrap_or(false);
-        self.record_read(completed, key, effect, eventual, 0, source);
+        let is_eventually_consistent = !input.consistent_read.unwrap_or(false);
+        self.record_read(completed, key, effect, is_eventually_consistent, 0, source);
     }
 
     /// The effect of a read of a whole item or a projection; `None` if the item is malformed.
@@ -76,7 +76,7 @@ impl Builder {
         completed: &CompletedCall<'_>,
         key: u32,
         effect: Effect,
-        eventual: bool,
+        is_eventually_consistent: bool,
         atomic_group: u32,
         source: OpSource,
     ) {
@@ -86,7 +86,7 @@ impl Builder {
             hi_us: completed.at_us,
             effect,
             must: true,
-            eventual,
+            is_eventually_consistent,
             atomic_group,
             source,
         });

@@ -13,24 +13,25 @@ use self::attempts::RestoreAttempts;
 use super::builder::{Builder, CompletedCall, Outcome};
 use crate::register::OPEN as UNBOUNDED_US;
 
-/// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004), less a day for clocks that differ.
+/// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004), minus one day to allow for clock skew.
 pub(super) const SYSTEM_BACKUP_RETENTION_US: i64 = 34 * DAY_US;
 
-/// The call that determines the expected content of a restore.
+/// The call that determines the expected content of a restore: CreateBackup, DeleteTable (for a SYSTEM backup) or
+/// RestoreTableToPointInTime.
 #[derive(Clone, Debug)]
 pub(crate) struct Origin {
-    /// The kind of backup or restore, as the contract names it.
+    /// The kind of backup or restore, such as `on-demand-backup`, which selects the guarantees that apply.
     pub kind: &'static str,
     pub call: CallSummary,
     /// The id of the source table's name.
-    pub table: u32,
+    pub source_name_id: u32,
     /// The key schema of the source table, if it is known.
     pub rules: Option<ItemRules>,
     /// The point in time that the backup or restore represents, in microseconds on the target's clock.
-    pub anchor_us: Option<i64>,
+    pub point_in_time_us: Option<i64>,
 }
 
-/// A call that has returned.
+/// The identity and timing of a completed call, for reports.
 #[derive(Clone, Debug)]
 pub(crate) struct CallSummary {
     pub id: u64,
@@ -55,17 +56,18 @@ pub(crate) struct Backup {
     pub origin: Origin,
     /// The earliest time at which it may have been deleted or have expired.
     kept_until_us: i64,
-    /// The first restore since the last accepted one that did not find it, and the error.
-    not_found: Option<(CallSummary, String)>,
+    /// The first attempt since the last accepted restore that failed with a not-found error, and that error's name.
+    not_found_failure: Option<(CallSummary, String)>,
     acknowledged_us: i64,
     attempts: RestoreAttempts,
+    /// When the first rejected or unanswered restore attempt ended.
     first_failure_us: Option<i64>,
 }
 
 impl Backup {
     /// The restore that failed through the service's fault while the backup had to exist, and its error.
     pub fn failed_restore(&self) -> Option<&(CallSummary, String)> {
-        let mut failures = self.not_found.iter().chain(self.attempts.failure());
+        let mut failures = self.not_found_failure.iter().chain(self.attempts.failure());
         failures.find(|(call, _)| call.interval_us.1 < self.kept_until_us)
     }
 }
@@ -76,31 +78,35 @@ pub(super) struct Restores {
     pub accepted: Vec<Restore>,
     backups: BTreeMap<String, Backup>,
     /// Deleted tables with their ids: each may have left a SYSTEM backup.
-    deleted: Vec<(Origin, Option<String>)>,
+    deleted_tables: Vec<(Origin, Option<String>)>,
 }
 
 impl Restores {
     /// Takes into account what is known only at the end: the backups that have recorded content, and injected faults.
-    pub fn finish(&mut self, calls_with_recorded_content: &BTreeSet<u64>, has_faults: bool) {
+    pub fn finish(
+        &mut self,
+        calls_with_recorded_content: &BTreeSet<u64>,
+        has_injected_faults: bool,
+    ) {
         for backup in self.backups.values_mut() {
             backup.attempts.was_accepted |=
                 calls_with_recorded_content.contains(&backup.origin.call.id);
-            if has_faults {
+            if has_injected_faults {
                 backup.attempts.excuse_internal_errors();
             }
         }
     }
 
-    /// Whether some backup was never restored, although the requests or the caller may be at fault. Under injected faults,
-    /// attempts that only timed out or hit a conflict are expected.
-    pub fn has_unrestored_backup(&self, has_faults: bool) -> bool {
+    /// Whether every attempt to restore some backup failed without proof that the service is at fault. Under injected
+    /// faults, attempts that only timed out or hit a conflict are expected and do not count.
+    pub fn has_unrestored_backup(&self, has_injected_faults: bool) -> bool {
         self.backups.values().any(|backup| {
             let attempts = &backup.attempts;
-            let gave_up = !has_faults
+            let has_unexcused_failure = !has_injected_faults
                 && backup
                     .first_failure_us
                     .is_some_and(|at_us| at_us < backup.kept_until_us);
-            (attempts.was_rejected || gave_up)
+            (attempts.was_rejected || has_unexcused_failure)
                 && !attempts.was_accepted
                 && backup.failed_restore().is_none()
         })
@@ -114,14 +120,14 @@ impl Restores {
             .collect()
     }
 
-    fn add(&mut self, arn: &str, origin: Origin, acknowledged_us: i64, kept_until_us: i64) {
+    fn add_backup(&mut self, arn: &str, origin: Origin, acknowledged_us: i64, kept_until_us: i64) {
         self.backups
             .entry(arn_without_region(arn).to_owned())
             .or_insert(Backup {
                 arn: arn.to_owned(),
                 origin,
                 kept_until_us,
-                not_found: None,
+                not_found_failure: None,
                 attempts: RestoreAttempts::default(),
                 first_failure_us: None,
                 acknowledged_us,
@@ -131,41 +137,42 @@ impl Restores {
 
 impl Builder {
     /// Tracks a call about backups. For an accepted restore, returns the key schema of the new table if it is known.
-    pub(super) fn track_backups(&mut self, completed: &CompletedCall<'_>) -> Option<ItemRules> {
+    pub(super) fn track_backup_call(&mut self, completed: &CompletedCall<'_>) -> Option<ItemRules> {
         let input: Value = completed.input()?;
-        let arn = text(&input, "/BackupArn");
+        let arn = string_at(&input, "/BackupArn");
         let backup = arn.and_then(|arn| self.restores.backups.get_mut(arn_without_region(arn)));
         let output = |body| completed.output::<Value>(body).unwrap_or_default();
         match (completed.call.op.as_str(), completed.outcome) {
             ("CreateBackup", Outcome::Answered(body)) => {
                 let output = output(body);
-                let anchor_us = time_us(&output, "/BackupDetails/BackupCreationDateTime");
-                let origin = self.origin(
+                let point_in_time_us = time_us_at(&output, "/BackupDetails/BackupCreationDateTime");
+                let origin = self.new_origin(
                     "on-demand-backup",
                     completed,
-                    text(&input, "/TableName")?,
-                    anchor_us,
+                    string_at(&input, "/TableName")?,
+                    point_in_time_us,
                 );
-                let arn = text(&output, "/BackupDetails/BackupArn")?;
+                let arn = string_at(&output, "/BackupDetails/BackupArn")?;
                 self.restores
-                    .add(arn, origin, completed.at_us, UNBOUNDED_US);
+                    .add_backup(arn, origin, completed.at_us, UNBOUNDED_US);
             }
             ("DeleteTable", Outcome::Answered(body)) => {
-                let origin = self.origin(
+                let origin = self.new_origin(
                     "system-backup",
                     completed,
-                    text(&input, "/TableName")?,
+                    string_at(&input, "/TableName")?,
                     None,
                 );
-                let id = text(&output(body), "/TableDescription/TableId").map(str::to_owned);
-                self.restores.deleted.push((origin, id));
+                let id = string_at(&output(body), "/TableDescription/TableId").map(str::to_owned);
+                self.restores.deleted_tables.push((origin, id));
             }
             ("ListBackups", Outcome::Answered(body)) => {
                 for summary in output(body).get("BackupSummaries")?.as_array()? {
                     self.record_listed_system_backup(summary, completed.at_us);
                 }
             }
-            // A client that retries by itself logs only the second attempt, which finds nothing.
+            // Not-found counts as a deletion too: a client that retries internally logs only its last attempt, and an earlier
+            // one may have deleted the backup.
             (
                 "DeleteBackup",
                 Outcome::Answered(_)
@@ -180,9 +187,9 @@ impl Builder {
                 let backup = backup.filter(|backup| Some(&*backup.arn) == arn)?;
                 let target = self
                     .tables
-                    .intern_name(text(&input, "/TargetTableName").unwrap_or_default());
+                    .intern_name(string_at(&input, "/TargetTableName").unwrap_or_default());
                 let backup_exists = completed.call.at_us >= backup.acknowledged_us;
-                // A service may report an existing target with an error of its own.
+                // If the target name was used before, the service may reject it with a nonstandard error, which is legitimate.
                 let target_is_unused = self.tables.creation_count(target) == 0;
                 backup.attempts.record_failure(
                     completed,
@@ -197,27 +204,29 @@ impl Builder {
                     && backup_exists
                 {
                     backup
-                        .not_found
-                        .get_or_insert((summarise(completed), error.to_owned()));
+                        .not_found_failure
+                        .get_or_insert((summarise_call(completed), error.to_owned()));
                 }
             }
             ("RestoreTableFromBackup", Outcome::Answered(_)) => {
                 let origin = backup.map(|backup| {
-                    backup.not_found = None;
+                    backup.not_found_failure = None;
                     backup.attempts.was_accepted = true;
                     backup.origin.clone()
                 });
                 return self.record_accepted_restore(&input, origin);
             }
             ("RestoreTableToPointInTime", Outcome::Answered(body)) => {
-                let source = text(&input, "/SourceTableName").or(text(&input, "/SourceTableArn"));
-                let anchor_us = time_us(
+                let source =
+                    string_at(&input, "/SourceTableName").or(string_at(&input, "/SourceTableArn"));
+                let point_in_time_us = time_us_at(
                     &output(body),
                     "/TableDescription/RestoreSummary/RestoreDateTime",
                 )
-                .or(time_us(&input, "/RestoreDateTime"));
-                let origin = source
-                    .map(|table| self.origin("point-in-time-restore", completed, table, anchor_us));
+                .or(time_us_at(&input, "/RestoreDateTime"));
+                let origin = source.map(|table| {
+                    self.new_origin("point-in-time-restore", completed, table, point_in_time_us)
+                });
                 return self.record_accepted_restore(&input, origin);
             }
             _ => {}
@@ -225,20 +234,20 @@ impl Builder {
         None
     }
 
-    fn origin(
+    fn new_origin(
         &mut self,
         kind: &'static str,
         completed: &CompletedCall<'_>,
         table: &str,
-        anchor_us: Option<i64>,
+        point_in_time_us: Option<i64>,
     ) -> Origin {
-        let table = self.tables.intern_name(table);
+        let source_name_id = self.tables.intern_name(table);
         Origin {
             kind,
-            call: summarise(completed),
-            table,
-            rules: self.rules_of(table).cloned(),
-            anchor_us,
+            call: summarise_call(completed),
+            source_name_id,
+            rules: self.newest_key_rules(source_name_id).cloned(),
+            point_in_time_us,
         }
     }
 
@@ -247,34 +256,42 @@ impl Builder {
         input: &Value,
         origin: Option<Origin>,
     ) -> Option<ItemRules> {
-        let name = self.tables.intern_name(text(input, "/TargetTableName")?);
+        let name = self
+            .tables
+            .intern_name(string_at(input, "/TargetTableName")?);
         let rules = origin.as_ref().and_then(|origin| origin.rules.clone());
         let target = (name, self.tables.creation_count(name));
         self.restores.accepted.push(Restore { target, origin });
         rules
     }
 
+    /// Adds a listed SYSTEM backup if its table's deletion is in the history.
+    ///
     /// Only the table's id links a SYSTEM backup to a deletion: an earlier table of that name may have left one, too.
     fn record_listed_system_backup(&mut self, summary: &Value, listed_us: i64) -> Option<()> {
-        text(summary, "/BackupType").filter(|kind| *kind == "SYSTEM")?;
-        let id = text(summary, "/TableId")?;
-        let mut deleted = self.restores.deleted.iter();
-        let (origin, _) = deleted
-            .find(|(_, known)| known.as_deref() == Some(id))?
+        string_at(summary, "/BackupType").filter(|kind| *kind == "SYSTEM")?;
+        let id = string_at(summary, "/TableId")?;
+        let mut deleted_tables = self.restores.deleted_tables.iter();
+        let (origin, _) = deleted_tables
+            .find(|(_, deleted_id)| deleted_id.as_deref() == Some(id))?
             .clone();
         let expires_us = origin
             .call
             .interval_us
             .0
             .saturating_add(SYSTEM_BACKUP_RETENTION_US);
-        self.restores
-            .add(text(summary, "/BackupArn")?, origin, listed_us, expires_us);
+        self.restores.add_backup(
+            string_at(summary, "/BackupArn")?,
+            origin,
+            listed_us,
+            expires_us,
+        );
         Some(())
     }
 }
 
 /// The id, client, operation and interval of a call.
-pub(super) fn summarise(completed: &CompletedCall<'_>) -> CallSummary {
+pub(super) fn summarise_call(completed: &CompletedCall<'_>) -> CallSummary {
     CallSummary {
         id: completed.call.id,
         client: completed.call.client,
@@ -289,12 +306,13 @@ fn arn_without_region(arn: &str) -> &str {
 }
 
 /// The string at a JSON pointer.
-pub(super) fn text<'v>(body: &'v Value, pointer: &str) -> Option<&'v str> {
+pub(super) fn string_at<'v>(body: &'v Value, pointer: &str) -> Option<&'v str> {
     body.pointer(pointer)?.as_str()
 }
 
-fn time_us(body: &Value, pointer: &str) -> Option<i64> {
+/// The timestamp at a JSON pointer, converted from seconds to microseconds.
+fn time_us_at(body: &Value, pointer: &str) -> Option<i64> {
     let seconds = body.pointer(pointer)?.as_f64()?;
-    // Beyond the range of a history's times, sums would overflow.
+    // Larger timestamps are outside the range that a history allows, and arithmetic on them could overflow.
     (seconds.abs() < 1e12).then(|| (seconds * 1e6).round() as i64)
 }

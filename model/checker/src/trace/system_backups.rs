@@ -6,13 +6,13 @@ use lookback_protocol::time::MINUTE_US;
 use serde_json::Value;
 
 use super::builder::{Builder, CompletedCall, Outcome};
-use super::restores::{CallSummary, SYSTEM_BACKUP_RETENTION_US, summarise, text};
+use super::restores::{CallSummary, SYSTEM_BACKUP_RETENTION_US, string_at, summarise_call};
 use crate::register::OPEN as UNBOUNDED_US;
 
-/// How long the backup may stay unlisted. DynamoDB takes 5 to 10 s (SYSTEM-BACKUP-001).
+/// How long after a table's deletion its SYSTEM backup may stay unlisted. DynamoDB takes 5 to 10 s (SYSTEM-BACKUP-001).
 const LISTING_DELAY_US_MAX: i64 = MINUTE_US;
 
-const PITR_STATUS: &str =
+const PITR_STATUS_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
 
 /// The calls that together show a missing SYSTEM backup.
@@ -23,11 +23,11 @@ pub(crate) struct MissingSystemBackup {
     pub enabled: CallSummary,
     /// The DeleteTable call.
     pub deletion: CallSummary,
-    /// A complete ListBackups, after the deadline, that lacks the backup.
+    /// A complete ListBackups, after the backup had to be listed, that does not include it.
     pub listing: CallSummary,
 }
 
-/// The relevant calls. They are evaluated at the end, because unanswered calls are known only then.
+/// The calls that bear on SYSTEM backups. They are evaluated at the end, because unanswered calls are known only then.
 #[derive(Debug, Default)]
 pub(super) struct SystemBackups {
     /// The PITR changes and deletions of each table, by id of its name.
@@ -35,7 +35,7 @@ pub(super) struct SystemBackups {
     /// The SYSTEM backups that any listing showed, by ARN.
     listed_backups: BTreeMap<String, ListedBackup>,
     /// When each unfinished listing began, by table filter, backup type and cursor.
-    cursors: BTreeMap<(Option<u32>, String, String), i64>,
+    listing_starts_us: BTreeMap<(Option<u32>, String, String), i64>,
     /// The listings that were read to their last page, each with its table filter. The interval covers all pages.
     complete_listings: Vec<(Option<u32>, CallSummary)>,
 }
@@ -58,12 +58,14 @@ enum TableEventKind {
         table: String,
         table_id: Option<String>,
     },
+    /// DescribeTable reported the status DELETING.
     SeenDeleting,
 }
 
 /// A SYSTEM backup that ListBackups returned.
 #[derive(Debug)]
 struct ListedBackup {
+    /// The id of the table's name.
     table: Option<u32>,
     table_id: Option<String>,
     first_listed_us: i64,
@@ -72,7 +74,7 @@ struct ListedBackup {
 impl Builder {
     /// Records a call that bears on SYSTEM backups. Returns `None` if there is nothing to record.
     pub(super) fn track_system_backups(&mut self, completed: &CompletedCall<'_>) -> Option<()> {
-        let mut call = summarise(completed);
+        let mut call = summarise_call(completed);
         let output: Value = match completed.outcome {
             Outcome::Answered(body) => completed.output(body)?,
             Outcome::Rejected(..) => return None,
@@ -82,8 +84,8 @@ impl Builder {
             }
         };
         let input: Value = completed.input()?;
-        let table = text(&input, "/TableName");
-        let is_enabled = text(&output, PITR_STATUS).map(|status| status == "ENABLED");
+        let table = string_at(&input, "/TableName");
+        let is_enabled = string_at(&output, PITR_STATUS_POINTER).map(|status| status == "ENABLED");
         let kind = match completed.call.op.as_str() {
             "ListBackups" => return self.track_listing(call, &input, &output),
             "UpdateContinuousBackups" => {
@@ -97,12 +99,12 @@ impl Builder {
             }
             "DescribeContinuousBackups" if is_enabled? => TableEventKind::PitrEnabled,
             "DescribeContinuousBackups" => TableEventKind::PitrSeenDisabled,
-            "DescribeTable" if text(&output, "/Table/TableStatus")? == "DELETING" => {
+            "DescribeTable" if string_at(&output, "/Table/TableStatus")? == "DELETING" => {
                 TableEventKind::SeenDeleting
             }
             "DeleteTable" => TableEventKind::Deleted {
                 table: table?.to_owned(),
-                table_id: text(&output, "/TableDescription/TableId").map(str::to_owned),
+                table_id: string_at(&output, "/TableDescription/TableId").map(str::to_owned),
             },
             _ => return None,
         };
@@ -127,37 +129,47 @@ impl Builder {
         input: &Value,
         output: &Value,
     ) -> Option<()> {
-        let state = &mut self.system_backups;
+        let system_backups = &mut self.system_backups;
         let summaries = output
             .as_object()?
             .get("BackupSummaries")
             .and_then(Value::as_array);
         for summary in summaries.into_iter().flatten() {
-            if text(summary, "/BackupType").is_none_or(|kind| kind == "SYSTEM") {
-                let arn = text(summary, "/BackupArn")?.to_owned();
-                state.listed_backups.entry(arn).or_insert(ListedBackup {
-                    table: text(summary, "/TableName").map(|name| self.tables.intern_name(name)),
-                    table_id: text(summary, "/TableId").map(str::to_owned),
-                    first_listed_us: call.interval_us.1,
-                });
+            if string_at(summary, "/BackupType").is_none_or(|kind| kind == "SYSTEM") {
+                let arn = string_at(summary, "/BackupArn")?.to_owned();
+                system_backups
+                    .listed_backups
+                    .entry(arn)
+                    .or_insert(ListedBackup {
+                        table: string_at(summary, "/TableName")
+                            .map(|name| self.tables.intern_name(name)),
+                        table_id: string_at(summary, "/TableId").map(str::to_owned),
+                        first_listed_us: call.interval_us.1,
+                    });
             }
         }
-        // The default type hides SYSTEM backups (LIST-BACKUPS-002), and a time range may.
-        let kind = text(input, "/BackupType").filter(|kind| matches!(*kind, "SYSTEM" | "ALL"))?;
+        // The default `BackupType` hides SYSTEM backups (LIST-BACKUPS-002), and a time range may hide them too.
+        let kind =
+            string_at(input, "/BackupType").filter(|kind| matches!(*kind, "SYSTEM" | "ALL"))?;
         let has_parameter = |member| input.get(member).is_some_and(|bound| !bound.is_null());
         if has_parameter("TimeRangeLowerBound") || has_parameter("TimeRangeUpperBound") {
             return None;
         }
-        let table = text(input, "/TableName").map(|name| self.tables.intern_name(name));
+        let table = string_at(input, "/TableName").map(|name| self.tables.intern_name(name));
         let key = |cursor: &str| (table, kind.to_owned(), cursor.to_owned());
-        if let Some(cursor) = text(input, "/ExclusiveStartBackupArn") {
-            call.interval_us.0 = call.interval_us.0.min(*state.cursors.get(&key(cursor))?);
+        if let Some(cursor) = string_at(input, "/ExclusiveStartBackupArn") {
+            call.interval_us.0 = call
+                .interval_us
+                .0
+                .min(*system_backups.listing_starts_us.get(&key(cursor))?);
         }
-        match text(output, "/LastEvaluatedBackupArn") {
+        match string_at(output, "/LastEvaluatedBackupArn") {
             Some(cursor) => {
-                state.cursors.insert(key(cursor), call.interval_us.0);
+                system_backups
+                    .listing_starts_us
+                    .insert(key(cursor), call.interval_us.0);
             }
-            None => state.complete_listings.push((table, call)),
+            None => system_backups.complete_listings.push((table, call)),
         }
         Some(())
     }
@@ -185,9 +197,9 @@ impl Builder {
         let TableEventKind::Deleted { table, table_id } = &deletion.kind else {
             return None;
         };
-        let state = &self.system_backups;
+        let system_backups = &self.system_backups;
         let (from_us, to_us) = deletion.call.interval_us;
-        let pitr_enabled = pitr_evidence(deletion, events, &self.duplicated)?;
+        let pitr_enabled = pitr_evidence(deletion, events, &self.duplicated_call_ids)?;
         let may_be_its_backup =
             |listed_backup: &ListedBackup| match (table_id, &listed_backup.table_id) {
                 (Some(deleted_id), Some(listed_id)) => deleted_id == listed_id,
@@ -197,7 +209,10 @@ impl Builder {
                 }
             };
         if self.calls_with_recorded_content.contains(&deletion.call.id)
-            || state.listed_backups.values().any(may_be_its_backup)
+            || system_backups
+                .listed_backups
+                .values()
+                .any(may_be_its_backup)
         {
             return None;
         }
@@ -212,11 +227,14 @@ impl Builder {
                 last_us.max(event.call.interval_us.1)
             })
             .saturating_add(LISTING_DELAY_US_MAX);
-        let (_, listing) = state.complete_listings.iter().rfind(|(filter, listing)| {
-            filter.is_none_or(|table| table == name_id)
-                && listing.interval_us.0 >= listing_deadline_us
-                && listing.interval_us.1 < from_us.saturating_add(SYSTEM_BACKUP_RETENTION_US)
-        })?;
+        let (_, listing) = system_backups
+            .complete_listings
+            .iter()
+            .rfind(|(filter, listing)| {
+                filter.is_none_or(|table| table == name_id)
+                    && listing.interval_us.0 >= listing_deadline_us
+                    && listing.interval_us.1 < from_us.saturating_add(SYSTEM_BACKUP_RETENTION_US)
+            })?;
         Some(MissingSystemBackup {
             table: table.clone(),
             enabled: pitr_enabled.clone(),
@@ -230,7 +248,7 @@ impl Builder {
 fn pitr_evidence<'a>(
     deletion: &TableEvent,
     events: &'a [TableEvent],
-    duplicated: &BTreeSet<u64>,
+    duplicated_call_ids: &BTreeSet<u64>,
 ) -> Option<&'a CallSummary> {
     let (from_us, to_us) = deletion.call.interval_us;
     let is_same_table = |event: &TableEvent| event.generation == deletion.generation;
@@ -241,8 +259,8 @@ fn pitr_evidence<'a>(
     })?;
     let may_invalidate_evidence = |event: &TableEvent| {
         let (began_us, ended_us) = event.call.interval_us;
-        let may_be_later =
-            ended_us >= pitr_enabled.call.interval_us.0 || duplicated.contains(&event.call.id);
+        let may_be_later = ended_us >= pitr_enabled.call.interval_us.0
+            || duplicated_call_ids.contains(&event.call.id);
         may_be_later
             && match event.kind {
                 TableEventKind::PitrEnabled | TableEventKind::SeenDeleting => false,

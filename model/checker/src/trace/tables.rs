@@ -8,7 +8,7 @@ use lookback_protocol::wire::table::{AttributeDefinition, KeySchemaElement};
 
 use crate::register::OPEN as UNBOUNDED_US;
 
-/// A table from its creation to its deletion.
+/// The lifetime of one table: from its creation until another table of that name replaces it.
 #[derive(Clone, Debug)]
 pub struct TableSpan {
     /// Its name.
@@ -54,18 +54,18 @@ impl Tables {
         id
     }
 
-    /// Records the creation of a table.
-    pub fn create(&mut self, name: u32, from_us: i64, to_us: i64, rules: Option<ItemRules>) {
-        let text = self.names.iter().find(|(_, id)| **id == name);
-        let Some((text, _)) = text else { return };
-        let Some(lifetimes) = self.lifetimes.get_mut(name as usize) else {
+    /// Records the creation of a table by a call that lasted from `from_us` to `to_us`.
+    pub fn create(&mut self, name_id: u32, from_us: i64, to_us: i64, rules: Option<ItemRules>) {
+        let name = self.names.iter().find(|(_, id)| **id == name_id);
+        let Some((name, _)) = name else { return };
+        let Some(lifetimes) = self.lifetimes.get_mut(name_id as usize) else {
             return;
         };
         if let Some(last) = lifetimes.last_mut() {
             last.to_us = to_us;
         }
         lifetimes.push(TableSpan {
-            name: text.clone(),
+            name: name.clone(),
             from_us,
             to_us: UNBOUNDED_US,
             rules,
@@ -74,23 +74,23 @@ impl Tables {
     }
 
     /// How many tables of this name there have been.
-    pub fn creation_count(&self, name: u32) -> usize {
-        self.lifetimes.get(name as usize).map_or(0, Vec::len)
+    pub fn creation_count(&self, name_id: u32) -> usize {
+        self.lifetimes.get(name_id as usize).map_or(0, Vec::len)
     }
 
     /// The key schemas of the tables of this name, newest first.
-    pub fn key_rules_newest_first(&self, name: u32) -> impl Iterator<Item = &ItemRules> {
-        let lifetimes = self.lifetimes.get(name as usize).into_iter().flatten();
+    pub fn key_rules_newest_first(&self, name_id: u32) -> impl Iterator<Item = &ItemRules> {
+        let lifetimes = self.lifetimes.get(name_id as usize).into_iter().flatten();
         lifetimes
             .rev()
             .filter_map(|lifetime| lifetime.rules.as_ref())
     }
 
-    /// Items of the newest table of this name may expire by this attribute.
-    pub fn enable_ttl(&mut self, name: u32, attribute: &str) {
+    /// Records a time-to-live attribute of the newest table of this name.
+    pub fn enable_ttl(&mut self, name_id: u32, attribute: &str) {
         let last = self
             .lifetimes
-            .get_mut(name as usize)
+            .get_mut(name_id as usize)
             .and_then(|it| it.last_mut());
         if let Some(last) = last
             && !last.ttl_attributes.iter().any(|it| it == attribute)
@@ -105,13 +105,14 @@ impl Tables {
     }
 }
 
-/// The key schema from CreateTable's parameters. Indexes are ignored: the history shows which writes they rejected.
-pub(super) fn rules(
+/// The key schema from CreateTable's parameters. Indexes are ignored: the history already shows which writes were
+/// rejected because of an index.
+pub(super) fn parse_key_rules(
     key_schema: &[KeySchemaElement],
     definitions: &[AttributeDefinition],
 ) -> Option<ItemRules> {
-    let attribute = |role: &str| {
-        let element = key_schema.iter().find(|it| it.key_type == role)?;
+    let attribute = |key_type: &str| {
+        let element = key_schema.iter().find(|it| it.key_type == key_type)?;
         let definition = definitions
             .iter()
             .find(|it| it.attribute_name == element.attribute_name)?;

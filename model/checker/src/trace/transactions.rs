@@ -1,4 +1,4 @@
-//! TransactWriteItems and TransactGetItems: all items at one instant.
+//! TransactWriteItems and TransactGetItems: each call accesses all its items atomically.
 
 use std::collections::BTreeSet;
 
@@ -21,10 +21,10 @@ const TOKEN_VALIDITY_US: i64 = 600_000_000;
 
 /// The first attempt of a transaction with a client token.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Attempt {
+pub(super) struct FirstAttempt {
     /// The atomic group of its operations, as an index into [`super::Trace::ties`].
     atomic_group: u32,
-    /// How many times its tables had been created.
+    /// The total number of creations of its tables. A change means that one of them was recreated.
     creation_count: usize,
     /// When it began, in microseconds.
     at_us: i64,
@@ -33,14 +33,14 @@ pub(super) struct Attempt {
 /// The body of a cancelled transaction.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
-struct Cancelled {
-    cancellation_reasons: Vec<Reason>,
+struct CancellationBody {
+    cancellation_reasons: Vec<CancellationReason>,
 }
 
 /// The cancellation reason of one action.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
-struct Reason {
+struct CancellationReason {
     code: String,
     item: Option<AnswerItem>,
 }
@@ -59,11 +59,11 @@ struct TransactionAction {
     action: ItemAction,
     expressions: Expressions,
     /// Whether a failed condition returns the item.
-    item_on_failure: bool,
+    returns_item_on_failure: bool,
 }
 
 impl Builder {
-    pub(super) fn transact_write_items(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_transact_write_items(&mut self, completed: &CompletedCall<'_>) {
         let Some(input) = completed.input::<TransactWriteItemsInput>() else {
             return self.record_unknown_write_call(completed, "its request cannot be read");
         };
@@ -82,7 +82,7 @@ impl Builder {
                 Some(first) => {
                     let same_tables = first.creation_count == creation_count;
                     if same_tables {
-                        // It took effect in one of the attempts.
+                        // The token makes retries idempotent: all attempts together are one transaction.
                         self.merge_retry(completed, first.atomic_group, took_effect);
                     }
                     let retry_us = if took_effect {
@@ -104,33 +104,34 @@ impl Builder {
         if let Some(token) = input.client_request_token {
             self.first_attempts_by_token
                 .entry(token)
-                .or_insert(Attempt {
+                .or_insert(FirstAttempt {
                     atomic_group,
                     creation_count,
                     at_us: completed.call.at_us,
                 });
         }
-        for member in input.transact_items {
-            let Some(member) = self.parse_action(member) else {
+        for transact_item in input.transact_items {
+            let Some(transact_item) = self.parse_action(transact_item) else {
                 self.record_unknown_write_call(completed, "a member of its request cannot be read");
                 continue;
             };
-            let Some(key) = member.key else {
+            let Some(key) = transact_item.key else {
                 self.skip_unknown_item(completed);
                 continue;
             };
             let observed = if took_effect {
-                Observed::Done {
-                    returned: ReturnValues::None,
+                Observed::Succeeded {
+                    return_values: ReturnValues::None,
                     attributes: None,
                 }
             } else {
                 Observed::Unknown
             };
-            if !took_effect && matches!(member.action, ItemAction::Read) {
+            if !took_effect && matches!(transact_item.action, ItemAction::Read) {
                 continue;
             }
-            let effect = self.write_effect(member.action, member.expressions, observed);
+            let effect =
+                self.write_effect(transact_item.action, transact_item.expressions, observed);
             self.unresolved_ops.push(UnresolvedOp {
                 key,
                 lo_us: completed.call.at_us,
@@ -141,7 +142,7 @@ impl Builder {
                 },
                 effect,
                 must: took_effect,
-                eventual: false,
+                is_eventually_consistent: false,
                 atomic_group,
                 source,
             });
@@ -149,13 +150,23 @@ impl Builder {
     }
 
     /// How many times the tables of a transaction have been created so far.
-    fn creation_count(&mut self, members: &[TransactWriteItem]) -> usize {
-        let names = members.iter().filter_map(|member| {
-            let put = member.put.as_ref().map(|put| &put.table_name);
-            let update = || member.update.as_ref().map(|update| &update.table_name);
-            let delete = || member.delete.as_ref().map(|delete| &delete.table_name);
+    fn creation_count(&mut self, transact_items: &[TransactWriteItem]) -> usize {
+        let names = transact_items.iter().filter_map(|transact_item| {
+            let put = transact_item.put.as_ref().map(|put| &put.table_name);
+            let update = || {
+                transact_item
+                    .update
+                    .as_ref()
+                    .map(|update| &update.table_name)
+            };
+            let delete = || {
+                transact_item
+                    .delete
+                    .as_ref()
+                    .map(|delete| &delete.table_name)
+            };
             let check = || {
-                member
+                transact_item
                     .condition_check
                     .as_ref()
                     .map(|check| &check.table_name)
@@ -200,36 +211,41 @@ impl Builder {
         input: TransactWriteItemsInput,
         body: Option<&str>,
     ) {
-        let cancelled = body.and_then(|body| serde_json::from_str::<Cancelled>(body).ok());
+        let cancelled = body.and_then(|body| serde_json::from_str::<CancellationBody>(body).ok());
         let reasons = cancelled.unwrap_or_default().cancellation_reasons;
         let mut source = None;
-        for (member, reason) in input.transact_items.into_iter().zip(reasons) {
+        for (transact_item, reason) in input.transact_items.into_iter().zip(reasons) {
             if reason.code != "ConditionalCheckFailed" {
                 continue;
             }
-            let Some(member) = self.parse_action(member) else {
+            let Some(transact_item) = self.parse_action(transact_item) else {
                 continue;
             };
-            let Some(key) = member.key else { continue };
-            let item = member.item_on_failure.then(|| match &reason.item {
-                Some(item) => self.values.intern(item),
-                None => ABSENT,
-            });
+            let Some(key) = transact_item.key else {
+                continue;
+            };
+            let item = transact_item
+                .returns_item_on_failure
+                .then(|| match &reason.item {
+                    Some(item) => self.values.intern(item),
+                    None => ABSENT,
+                });
             let source = *source.get_or_insert_with(|| self.register_call(completed));
-            let observed = Observed::Rejected { item };
-            let effect = self.write_effect(member.action, member.expressions, observed);
+            let observed = Observed::ConditionFailed { item };
+            let effect =
+                self.write_effect(transact_item.action, transact_item.expressions, observed);
             self.record_read(completed, key, effect, false, 0, source);
         }
     }
 
-    fn parse_action(&mut self, member: TransactWriteItem) -> Option<TransactionAction> {
-        if let Some(put) = member.put {
+    fn parse_action(&mut self, transact_item: TransactWriteItem) -> Option<TransactionAction> {
+        if let Some(put) = transact_item.put {
             let item = item_from_wire(put.item).ok()?;
             let name_id = self.tables.intern_name(&put.table_name);
             return Some(TransactionAction {
                 key: self.key_of(name_id, &item),
                 action: ItemAction::Put(self.values.intern(&item)),
-                item_on_failure: is_all_old(&put.return_values_on_condition_check_failure),
+                returns_item_on_failure: is_all_old(&put.return_values_on_condition_check_failure),
                 expressions: Expressions::new(
                     put.condition_expression,
                     None,
@@ -238,13 +254,15 @@ impl Builder {
                 ),
             });
         }
-        if let Some(update) = member.update {
+        if let Some(update) = transact_item.update {
             let name_id = self.tables.intern_name(&update.table_name);
-            let argument = item_from_wire(update.key.clone()).ok()?;
+            let key_attributes = item_from_wire(update.key.clone()).ok()?;
             return Some(TransactionAction {
                 key: self.key_of_argument(name_id, update.key),
-                action: ItemAction::Update(self.values.intern(&argument)),
-                item_on_failure: is_all_old(&update.return_values_on_condition_check_failure),
+                action: ItemAction::Update(self.values.intern(&key_attributes)),
+                returns_item_on_failure: is_all_old(
+                    &update.return_values_on_condition_check_failure,
+                ),
                 expressions: Expressions::new(
                     update.condition_expression,
                     Some(update.update_expression),
@@ -253,12 +271,14 @@ impl Builder {
                 ),
             });
         }
-        if let Some(delete) = member.delete {
+        if let Some(delete) = transact_item.delete {
             let name_id = self.tables.intern_name(&delete.table_name);
             return Some(TransactionAction {
                 key: self.key_of_argument(name_id, delete.key),
                 action: ItemAction::Delete,
-                item_on_failure: is_all_old(&delete.return_values_on_condition_check_failure),
+                returns_item_on_failure: is_all_old(
+                    &delete.return_values_on_condition_check_failure,
+                ),
                 expressions: Expressions::new(
                     delete.condition_expression,
                     None,
@@ -267,12 +287,12 @@ impl Builder {
                 ),
             });
         }
-        let check = member.condition_check?;
+        let check = transact_item.condition_check?;
         let name_id = self.tables.intern_name(&check.table_name);
         Some(TransactionAction {
             key: self.key_of_argument(name_id, check.key),
             action: ItemAction::Read,
-            item_on_failure: is_all_old(&check.return_values_on_condition_check_failure),
+            returns_item_on_failure: is_all_old(&check.return_values_on_condition_check_failure),
             expressions: Expressions::new(
                 Some(check.condition_expression),
                 None,
@@ -282,7 +302,7 @@ impl Builder {
         })
     }
 
-    pub(super) fn transact_get_items(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_transact_get_items(&mut self, completed: &CompletedCall<'_>) {
         let Outcome::Answered(body) = completed.outcome else {
             return;
         };
@@ -298,8 +318,8 @@ impl Builder {
         }
         let source = self.register_call(completed);
         let atomic_group = self.new_atomic_group(Rule::ReadInstant, source);
-        for (member, response) in input.transact_items.into_iter().zip(responses) {
-            let get = member.get;
+        for (transact_item, response) in input.transact_items.into_iter().zip(responses) {
+            let get = transact_item.get;
             let name_id = self.tables.intern_name(&get.table_name);
             let Some(key) = self.key_of_argument(name_id, get.key) else {
                 self.skip_unknown_item(completed);

@@ -15,11 +15,12 @@ use crate::witness::format_time;
 /// The time and call id of each write with an unknown effect, by category.
 pub(crate) type UnknownWrites = BTreeMap<WriteCategory, Vec<(i64, Option<u64>)>>;
 
-/// The category under which such writes are reported.
+/// The category under which writes with an unknown effect are reported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WriteCategory {
-    /// The operation.
+    /// The operation's name.
     operation: String,
+    /// Why the effect is unknown.
     reason: String,
     /// The table that the writes name; `None` if they may have affected any table.
     table: Option<String>,
@@ -52,7 +53,7 @@ impl Statements {
 
 impl Builder {
     /// Handles an operation that the checker does not model. It may write if it has statements or an unknown name.
-    pub(super) fn unmodelled_call(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_unmodelled_call(&mut self, completed: &CompletedCall<'_>) {
         let name = &*completed.call.op;
         match name {
             "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => {
@@ -106,14 +107,14 @@ impl Builder {
         }
     }
 
-    /// Records a write with an unknown effect. `from` holds the earliest time at which it may happen and its call id,
-    /// if any.
+    /// Records a write with an unknown effect. `start_and_call_id` holds the earliest time at which it may happen and its
+    /// call id, if any.
     pub(super) fn record_unknown_write(
         &mut self,
         operation: &str,
         reason: &str,
         table: Option<&str>,
-        from: (i64, Option<u64>),
+        start_and_call_id: (i64, Option<u64>),
     ) {
         let category = WriteCategory {
             operation: operation.to_owned(),
@@ -123,11 +124,14 @@ impl Builder {
                 name.to_owned()
             }),
         };
-        self.unknown_writes.entry(category).or_default().push(from);
+        self.unknown_writes
+            .entry(category)
+            .or_default()
+            .push(start_and_call_id);
     }
 
-    /// Removes and returns the unknown writes. A call that produced a recorded backup, restore or export is not one,
-    /// whatever its name.
+    /// Removes and returns the unknown writes. A call that produced a recorded backup, restore or export does not count
+    /// as a write, even if its operation name is unknown.
     pub(super) fn take_unknown_writes(&mut self) -> UnknownWrites {
         let mut unknown_writes = std::mem::take(&mut self.unknown_writes);
         unknown_writes.retain(|_, writes| {
@@ -145,6 +149,7 @@ impl Trace {
     /// Whether an unknown write may explain an apparent violation.
     pub(crate) fn may_explain(&self, violation: &Violation) -> bool {
         match violation.rule {
+            // No write affects the timestamp of a backup, restore or export, or whether an index matches its table.
             Rule::AnchorInCall | Rule::AnchorAsAsked | Rule::IndexEntries => return false,
             Rule::ItemOrder
             | Rule::CommonCut
@@ -169,7 +174,7 @@ impl Trace {
         })
     }
 
-    /// The verdict's entries for these writes.
+    /// One entry for the verdict's list of unchecked parts per category of writes with an unknown effect.
     pub(crate) fn unknown_write_entries(&self) -> impl Iterator<Item = Unknown> {
         self.unknown_writes
             .iter()

@@ -40,7 +40,7 @@ impl Values {
     pub fn intern_text(&mut self, text: &str) -> Option<ValueId> {
         // Many targets return canonical text, and most reads return known values, so parsing can often be skipped.
         match self.find(text) {
-            Some(known) if known != ABSENT => Some(known),
+            Some(id) if id != ABSENT => Some(id),
             _ => Some(self.intern(&read_text(text)?)),
         }
     }

@@ -10,19 +10,20 @@ use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use super::{Expressions, ItemAction, Observed};
 use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US};
 
-/// What the writes of single items have in common.
-pub(super) struct Write {
+/// A parsed PutItem, UpdateItem or DeleteItem request.
+pub(super) struct ItemWrite {
     /// The id of the table name.
-    pub table: u32,
+    pub name_id: u32,
     pub action: ItemAction,
+    /// The id of the interned key; `None` if the key cannot be determined.
     pub key: Option<u32>,
     pub expressions: Expressions,
-    pub returned: ReturnValues,
+    pub return_values: ReturnValues,
     /// Whether a failed condition returns the item.
-    pub item_on_failure: bool,
+    pub returns_item_on_failure: bool,
 }
 
-/// The body of an answer to a write.
+/// The response body of a write.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct WriteBody {
@@ -39,7 +40,7 @@ struct ErrorBody {
 }
 
 impl Builder {
-    pub(super) fn put_item(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_put_item(&mut self, completed: &CompletedCall<'_>) {
         let Some(input) = completed.input::<PutItemInput>() else {
             return self.record_unknown_write_call(completed, "its request cannot be read");
         };
@@ -47,8 +48,8 @@ impl Builder {
             return self.record_unknown_write_call(completed, "its request cannot be read");
         };
         let name_id = self.tables.intern_name(&input.table_name);
-        let write = Write {
-            table: name_id,
+        let write = ItemWrite {
+            name_id,
             key: self.key_of(name_id, &item),
             action: ItemAction::Put(self.values.intern(&item)),
             expressions: Expressions::of_write(
@@ -62,13 +63,13 @@ impl Builder {
                     ..WriteParameters::default()
                 },
             ),
-            returned: return_values(input.return_values.as_deref()),
-            item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
+            return_values: parse_return_values(input.return_values.as_deref()),
+            returns_item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
         };
-        self.write(completed, write);
+        self.add_write(completed, write);
     }
 
-    pub(super) fn update_item(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_update_item(&mut self, completed: &CompletedCall<'_>) {
         let Some(input) = completed.input::<UpdateItemInput>() else {
             return self.record_unknown_write_call(completed, "its request cannot be read");
         };
@@ -76,8 +77,8 @@ impl Builder {
         let Ok(key_attributes) = item_from_wire(input.key.clone()) else {
             return self.record_unknown_write_call(completed, "its request cannot be read");
         };
-        let write = Write {
-            table: name_id,
+        let write = ItemWrite {
+            name_id,
             key: self.key_of_argument(name_id, input.key),
             action: ItemAction::Update(self.values.intern(&key_attributes)),
             expressions: Expressions::of_write(
@@ -91,19 +92,19 @@ impl Builder {
                     conditional_operator: input.conditional_operator,
                 },
             ),
-            returned: return_values(input.return_values.as_deref()),
-            item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
+            return_values: parse_return_values(input.return_values.as_deref()),
+            returns_item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
         };
-        self.write(completed, write);
+        self.add_write(completed, write);
     }
 
-    pub(super) fn delete_item(&mut self, completed: &CompletedCall<'_>) {
+    pub(super) fn add_delete_item(&mut self, completed: &CompletedCall<'_>) {
         let Some(input) = completed.input::<DeleteItemInput>() else {
             return self.record_unknown_write_call(completed, "its request cannot be read");
         };
         let name_id = self.tables.intern_name(&input.table_name);
-        let write = Write {
-            table: name_id,
+        let write = ItemWrite {
+            name_id,
             key: self.key_of_argument(name_id, input.key),
             action: ItemAction::Delete,
             expressions: Expressions::of_write(
@@ -117,34 +118,36 @@ impl Builder {
                     ..WriteParameters::default()
                 },
             ),
-            returned: return_values(input.return_values.as_deref()),
-            item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
+            return_values: parse_return_values(input.return_values.as_deref()),
+            returns_item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
         };
-        self.write(completed, write);
+        self.add_write(completed, write);
     }
 
-    /// A write of one item.
-    fn write(&mut self, completed: &CompletedCall<'_>, write: Write) {
+    /// Records a write of one item, with its observed outcome.
+    fn add_write(&mut self, completed: &CompletedCall<'_>, write: ItemWrite) {
         let Some(key) = write.key else {
-            return self.write_without_key(completed, write.table);
+            return self.add_write_without_key(completed, write.name_id);
         };
         let observed = match completed.outcome {
             Outcome::Answered(body) => match completed.output::<WriteBody>(body) {
-                Some(written) => Observed::Done {
-                    returned: write.returned,
-                    attributes: written.attributes.map(|item| self.values.intern(&item)),
+                Some(response) => Observed::Succeeded {
+                    return_values: write.return_values,
+                    attributes: response.attributes.map(|item| self.values.intern(&item)),
                 },
                 None => {
                     self.skip_unchecked("an answer that cannot be read");
-                    Observed::Done {
-                        returned: ReturnValues::None,
+                    Observed::Succeeded {
+                        return_values: ReturnValues::None,
                         attributes: None,
                     }
                 }
             },
-            Outcome::Rejected("ConditionalCheckFailedException", body) => Observed::Rejected {
-                item: self.item_of_failure(write.item_on_failure, body),
-            },
+            Outcome::Rejected("ConditionalCheckFailedException", body) => {
+                Observed::ConditionFailed {
+                    item: self.item_in_condition_failure(write.returns_item_on_failure, body),
+                }
+            }
             Outcome::Rejected(..) => return,
             Outcome::Uncertain => Observed::Unknown,
         };
@@ -161,7 +164,7 @@ impl Builder {
             },
             effect,
             must: is_outcome_known,
-            eventual: false,
+            is_eventually_consistent: false,
             // Not part of a transaction.
             atomic_group: 0,
             source,
@@ -169,15 +172,16 @@ impl Builder {
     }
 
     /// Handles a write whose key cannot be determined. Unless it was acknowledged, it is assumed to have been rejected.
-    pub(super) fn write_without_key(&mut self, completed: &CompletedCall<'_>, table: u32) {
-        if self.rules_of(table).is_none() {
+    pub(super) fn add_write_without_key(&mut self, completed: &CompletedCall<'_>, name_id: u32) {
+        if self.newest_key_rules(name_id).is_none() {
             self.skip_unknown_item(completed);
         } else if matches!(completed.outcome, Outcome::Answered(_)) {
             self.record_unknown_write_call(completed, "its key cannot be read");
         }
     }
 
-    /// The effect of a write: a plain value if it is unconditional and returns nothing, else an interned change.
+    /// The effect of a write: [`Effect::Writes`] for an unconditional put or delete that returns nothing, else
+    /// [`Effect::Changes`].
     pub(super) fn write_effect(
         &mut self,
         action: ItemAction,
@@ -185,9 +189,11 @@ impl Builder {
         observed: Observed,
     ) -> Effect {
         let reveals_item = match &observed {
-            Observed::Done { returned, .. } => *returned != ReturnValues::None,
+            Observed::Succeeded { return_values, .. } => *return_values != ReturnValues::None,
             Observed::Unknown => false,
-            Observed::Rejected { .. } | Observed::Projection(_) | Observed::IndexEntry(_) => true,
+            Observed::ConditionFailed { .. }
+            | Observed::Projection(_)
+            | Observed::IndexEntry(_) => true,
         };
         match action {
             ItemAction::Put(value) if !reveals_item && expressions.is_empty() => {
@@ -199,7 +205,11 @@ impl Builder {
     }
 
     /// The item in the error of a failed condition, if it was requested. An error without an item means absence.
-    fn item_of_failure(&mut self, was_requested: bool, body: Option<&str>) -> Option<u32> {
+    fn item_in_condition_failure(
+        &mut self,
+        was_requested: bool,
+        body: Option<&str>,
+    ) -> Option<u32> {
         let body: ErrorBody = serde_json::from_str(body.filter(|_| was_requested)?).ok()?;
         Some(match body.item {
             Some(item) => self.values.intern(&item),
@@ -208,7 +218,7 @@ impl Builder {
     }
 }
 
-fn return_values(name: Option<&str>) -> ReturnValues {
+fn parse_return_values(name: Option<&str>) -> ReturnValues {
     name.and_then(ReturnValues::from_name).unwrap_or_default()
 }
 

@@ -12,16 +12,16 @@ use crate::trace::{ItemAction, ItemChanges, Trace, TracedItem, read_text};
 const ATTRIBUTES_MAX: usize = 3;
 
 /// Describes how a value differs from the most similar write. `None` if a write matches except for attributes that updates
-/// change: then the time is wrong, not the content.
+/// change: then the read returned the wrong version of the item, not corrupted content.
 pub(super) fn describe_alteration(
     trace: &Trace,
     item: &TracedItem,
     value: ValueId,
 ) -> Option<String> {
-    let read = |value| read_text(trace.values.text(value)?);
-    let observed = read(value)?;
+    let parse_value = |value| read_text(trace.values.text(value)?);
+    let observed = parse_value(value)?;
     let mut changes = ItemChanges::new(trace, item);
-    let (mut written, mut updated) = (BTreeSet::from([item.initial]), BTreeSet::new());
+    let (mut written, mut updated_attributes) = (BTreeSet::from([item.initial]), BTreeSet::new());
     for traced in trace.ops_of(item) {
         match traced.op.effect {
             Effect::Sees(_) => {}
@@ -32,29 +32,33 @@ pub(super) fn describe_alteration(
                 {
                     written.insert(value);
                 }
-                updated.extend(changes.updated_attributes(change));
+                updated_attributes.extend(changes.updated_attributes(change));
             }
         }
     }
-    let compared = written.into_iter().filter_map(read).map(|written_item| {
-        let names = written_item
-            .iter()
-            .chain(observed.iter())
-            .map(|(name, _)| name);
-        let (same, mut different): (BTreeSet<String>, _) = names
-            .cloned()
-            .partition(|name| written_item.get(name) == observed.get(name));
-        different.retain(|name| !updated.contains(name));
-        (same.len(), different, written_item)
-    });
-    let (_, different, written_item) = compared
+    let comparisons = written
+        .into_iter()
+        .filter_map(parse_value)
+        .map(|written_item| {
+            let names = written_item
+                .iter()
+                .chain(observed.iter())
+                .map(|(name, _)| name);
+            let (same, mut different): (BTreeSet<String>, _) = names
+                .cloned()
+                .partition(|name| written_item.get(name) == observed.get(name));
+            different.retain(|name| !updated_attributes.contains(name));
+            (same.len(), different, written_item)
+        });
+    // The most similar write has no differences, or else the most equal attributes, or else the fewest differences.
+    let (_, different, written_item) = comparisons
         .max_by_key(|(same, different, _)| {
             (different.is_empty(), *same, usize::MAX - different.len())
         })
         .filter(|(_, different, _)| !different.is_empty())?;
     let listed = different.iter().take(ATTRIBUTES_MAX);
     let mut parts: Vec<String> = listed
-        .map(|name| difference(name, &observed, &written_item))
+        .map(|name| describe_attribute_difference(name, &observed, &written_item))
         .collect();
     if different.len() > ATTRIBUTES_MAX {
         parts.push(format!("{} more differ", different.len() - ATTRIBUTES_MAX));
@@ -65,7 +69,7 @@ pub(super) fn describe_alteration(
     ))
 }
 
-fn difference(name: &str, observed: &Item, written: &Item) -> String {
+fn describe_attribute_difference(name: &str, observed: &Item, written: &Item) -> String {
     let attribute_json = |item: &Item| {
         let single_attribute = to_json(
             &[(String::new(), item.get(name)?.clone())]

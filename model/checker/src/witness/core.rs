@@ -1,4 +1,4 @@
-//! Shrinks a contradiction to a minimal unsatisfiable core.
+//! Shrinks a set of operations that is not linearizable to a minimal subset that still is not: an unsatisfiable *core*.
 
 use crate::register::{Effect, OPEN as UNBOUNDED_US, Op, Order, Solver, ValueId};
 use crate::trace::ItemChanges;
@@ -6,13 +6,13 @@ use crate::trace::ItemChanges;
 /// The step limit for deciding whether one operation can be omitted.
 const STEPS_PER_CHECK_MAX: u64 = 200_000;
 
-/// The step limit for the whole core. Operations that remain undecided are kept.
+/// The step limit for the whole minimisation. Operations whose necessity remains undecided are kept.
 const STEPS_MAX: u64 = 4_000_000;
 
 /// A core with more operations is truncated.
-const CORE_MAX: usize = 30;
+const CORE_OPS_MAX: usize = 30;
 
-/// A truncated core keeps this many writes: those nearest to its reads.
+/// A truncated core keeps at most this many reads, and as many writes: those nearest to the contradiction.
 const NEAREST_OPS_KEPT: usize = 10;
 
 /// An operation that may be part of the contradiction.
@@ -136,31 +136,32 @@ impl Minimiser<'_, '_, '_> {
     fn keep_needed(&mut self, candidates: &[usize]) -> bool {
         let mut undecided: Vec<usize> = candidates.to_vec();
         undecided.retain(|index| self.is_kept(*index));
-        for _ in 0..=CORE_MAX {
-            if undecided.is_empty() || self.contradicts_with_first(&undecided, 0) {
+        for _ in 0..=CORE_OPS_MAX {
+            if undecided.is_empty() || self.keep_prefix_and_check_contradiction(&undecided, 0) {
                 return true;
             }
             let (mut too_few, mut enough) = (0, undecided.len());
             while too_few + 1 < enough {
                 let middle = usize::midpoint(too_few, enough);
-                if self.contradicts_with_first(&undecided, middle) {
+                if self.keep_prefix_and_check_contradiction(&undecided, middle) {
                     enough = middle;
                 } else {
                     too_few = middle;
                 }
             }
-            self.keep_first(&undecided, enough);
+            self.keep_prefix(&undecided, enough);
             undecided.truncate(too_few);
         }
         false
     }
 
-    fn contradicts_with_first(&mut self, undecided: &[usize], count: usize) -> bool {
-        self.keep_first(undecided, count);
+    fn keep_prefix_and_check_contradiction(&mut self, undecided: &[usize], count: usize) -> bool {
+        self.keep_prefix(undecided, count);
         self.order() == Order::Impossible
     }
 
-    fn keep_first(&mut self, undecided: &[usize], count: usize) {
+    /// Keeps the first `count` of the `undecided` candidates and omits the rest of them.
+    fn keep_prefix(&mut self, undecided: &[usize], count: usize) {
         for (rank, index) in undecided.iter().enumerate() {
             if let Some(kept) = self.kept.get_mut(*index) {
                 *kept = rank < count;
@@ -188,7 +189,7 @@ impl Minimiser<'_, '_, '_> {
         }
     }
 
-    /// Omits one operation if the rest is still [`Order::Impossible`].
+    /// Omits one operation if the rest is still not linearizable. Returns the result of checking the rest.
     fn try_omit(&mut self, index: usize) -> Order {
         if !self.is_kept(index) {
             return Order::Impossible;

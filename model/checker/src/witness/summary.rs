@@ -1,7 +1,7 @@
 //! Describes a contradiction about one item.
 //!
-//! The *band* of a backup, restore or export (an *artefact*) is the interval in which it may read its items.
-//! The *anchor* of a backup, restore or export is its nominal time.
+//! In names and messages, an *artefact* is a backup, restore or export, its *anchor* is the point in time that it
+//! represents, and its [`Band`] is the interval in which it may read its items.
 
 use super::{
     Candidate, Core, fact, format_duration, format_time, is_read, item_name, surrounding_faults,
@@ -15,7 +15,7 @@ use crate::verdict::{Fact, Role, Witness};
 /// Builds the counterexample (*witness*) from a *core*: a reduced set of operations that contradict each other.
 pub(crate) fn build_witness(
     trace: &Trace,
-    bands: &[Option<Band<'_>>],
+    read_intervals: &[Option<Band<'_>>],
     item: &TracedItem,
     core: &Core,
 ) -> Witness {
@@ -24,18 +24,18 @@ pub(crate) fn build_witness(
     let mut facts: Vec<Fact> = candidates
         .filter_map(|candidate| {
             let traced = ops.get(candidate.op_index)?;
-            let mut fact = fact(trace, bands, item, traced);
+            let mut fact = fact(trace, read_intervals, item, traced);
             fact.allowed_us = vec![(candidate.op.lo_us, candidate.op.hi_us)];
             Some(fact)
         })
         .collect();
     facts.sort_by_key(|fact| fact.shown_us);
-    let mut summary = summary(trace, bands, item, core);
-    let main_read = main_read(trace, bands, item, &core.candidates);
-    if let Some(altered) = main_read
+    let mut summary = summary(trace, read_intervals, item, core);
+    let main_read = main_read(trace, read_intervals, item, &core.candidates);
+    if let Some(alteration) = main_read
         .and_then(|main_read| super::altered::describe_alteration(trace, item, main_read.value))
     {
-        summary = format!("{summary} {altered}");
+        summary = format!("{summary} {alteration}");
     }
     Witness {
         summary,
@@ -84,20 +84,29 @@ struct MainRead<'a> {
     short_reader: String,
     op: &'a Op,
     value: ValueId,
-    /// The reference times for durations before and after the read, and their names.
+    /// The time up to which the age of earlier events is measured: the read's start, or the time that its backup, restore
+    /// or export represents.
     from_us: i64,
+    /// How the summary refers to `from_us`.
     from_label: &'static str,
+    /// The time from which the delay of later events is measured: the read's end, or the same represented time.
     to_us: i64,
+    /// How the summary refers to `to_us`.
     to_label: &'static str,
 }
 
 /// One sentence on what is wrong, followed by the item, times and values.
-fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &Core) -> String {
+fn summary(
+    trace: &Trace,
+    read_intervals: &[Option<Band<'_>>],
+    item: &TracedItem,
+    core: &Core,
+) -> String {
     let name = item_name(trace, item);
     let candidates = &*core.candidates;
     let count = candidates.len();
-    let Some(main_read) = main_read(trace, bands, item, candidates) else {
-        return summary_without_a_value(trace, bands, item, core, &name);
+    let Some(main_read) = main_read(trace, read_intervals, item, candidates) else {
+        return summary_without_a_value(trace, read_intervals, item, core, &name);
     };
     let value = value_name(trace, item, main_read.value);
     let (reader, short_reader) = (&main_read.reader, &main_read.short_reader);
@@ -115,7 +124,7 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
     }
     if let Some(total_ops) = core.truncated_from {
         let others = candidates.iter().filter(|it| it.op != *main_read.op);
-        let contrast = describe_adjacent_op(trace, bands, item, main_read.op, others);
+        let contrast = describe_adjacent_op(trace, read_intervals, item, main_read.op, others);
         let contrast =
             contrast.map_or_else(String::new, |neighbour| format!(", though {neighbour}"));
         return format!(
@@ -136,7 +145,7 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
         );
     }
     let changes = ItemChanges::new(trace, item);
-    let written = |op: &Op| match op.effect {
+    let value_written_by = |op: &Op| match op.effect {
         Effect::Writes(written) => Some(written),
         Effect::Changes(change) => changes.writes(change),
         Effect::Sees(_) => None,
@@ -144,11 +153,11 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
     let writes = candidates
         .iter()
         .filter(|candidate| !is_read(&changes, &candidate.op));
-    let too_new = writes.clone().map(|candidate| &candidate.op).find(|op| {
+    let later_write = writes.clone().map(|candidate| &candidate.op).find(|op| {
         op.lo_us > main_read.op.hi_us
-            && written(op).is_none_or(|written| written == main_read.value)
+            && value_written_by(op).is_none_or(|written| written == main_read.value)
     });
-    if let Some(write) = too_new {
+    if let Some(write) = later_write {
         return format!(
             "What {short_reader} shows was written only later. {reader} shows {value} for {name}, which was written only at {}, \
              {} after {}.",
@@ -188,15 +197,15 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
     let lost: Vec<&Candidate> = writes
         .filter(|candidate| {
             candidate.op.hi_us < main_read.op.lo_us
-                && written(&candidate.op) != Some(main_read.value)
+                && value_written_by(&candidate.op) != Some(main_read.value)
         })
         .collect();
     if let Some(last) = lost.iter().max_by_key(|candidate| candidate.op.hi_us) {
-        let lost_write_label = match written(&last.op) {
+        let lost_write_label = match value_written_by(&last.op) {
             Some(ABSENT) => "the deletion".to_owned(),
             Some(written) => value_name(trace, item, written),
             None => match ops.get(last.op_index) {
-                Some(traced) => fact(trace, bands, item, traced).what,
+                Some(traced) => fact(trace, read_intervals, item, traced).what,
                 None => "a write".to_owned(),
             },
         };
@@ -207,14 +216,14 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
             main_read.from_label
         );
         // With several updates that depend on the previous value, it is unknown which one was lost.
-        return match lost.iter().all(|it| written(&it.op).is_none()) && lost.len() > 1 {
+        return match lost.iter().all(|it| value_written_by(&it.op).is_none()) && lost.len() > 1 {
             true => format!(
                 "An acknowledged update is missing from {short_reader}. {name}: {} updates were acknowledged, the last one ({lost_write_label}) {acknowledged_when}, and at least one is missing: \
                  {reader} {observation}.",
                 lost.len()
             ),
             false => {
-                let lost = match written(&last.op) {
+                let lost = match value_written_by(&last.op) {
                     Some(ABSENT) => "deletion",
                     _ => "write",
                 };
@@ -249,7 +258,7 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
         );
     }
     let others = candidates.iter().filter(|it| it.op != *main_read.op);
-    match describe_adjacent_op(trace, bands, item, main_read.op, others) {
+    match describe_adjacent_op(trace, read_intervals, item, main_read.op, others) {
         Some(neighbour) => format!(
             "No order of the operations explains what {short_reader} shows. {reader} {observation} for {name}, though {neighbour}."
         ),
@@ -263,7 +272,7 @@ fn summary(trace: &Trace, bands: &[Option<Band<'_>>], item: &TracedItem, core: &
 /// The summary when no read shows a whole value: only conditions and `ReturnValues` contradict each other.
 fn summary_without_a_value(
     trace: &Trace,
-    bands: &[Option<Band<'_>>],
+    read_intervals: &[Option<Band<'_>>],
     item: &TracedItem,
     core: &Core,
     name: &str,
@@ -276,13 +285,13 @@ fn summary_without_a_value(
     }
     let changes = ItemChanges::new(trace, item);
     let ops = trace.ops_of(item);
-    let with_outcome = core.candidates.iter().filter_map(|candidate| {
+    let ops_with_observed_outcome = core.candidates.iter().filter_map(|candidate| {
         let Effect::Changes(change) = candidate.op.effect else {
             return None;
         };
         Some((candidate, change, ops.get(candidate.op_index)?))
     });
-    let last = with_outcome
+    let last = ops_with_observed_outcome
         .max_by_key(|(candidate, change, _)| (changes.is_read(*change), candidate.op.hi_us));
     match last.filter(|_| core.irreducible) {
         Some((candidate, change, traced)) => {
@@ -297,7 +306,7 @@ fn summary_without_a_value(
                 .candidates
                 .iter()
                 .filter(|it| it.op_index != candidate.op_index);
-            match describe_adjacent_op(trace, bands, item, &candidate.op, others) {
+            match describe_adjacent_op(trace, read_intervals, item, &candidate.op, others) {
                 Some(neighbour) => format!(
                     "The answers contradict each other. {call}: {description} for {name}, though {neighbour}."
                 ),
@@ -316,14 +325,14 @@ fn summary_without_a_value(
 /// Describes the last operation that ended before `op`, or else the first that began after it.
 fn describe_adjacent_op<'s>(
     trace: &Trace,
-    bands: &[Option<Band<'_>>],
+    read_intervals: &[Option<Band<'_>>],
     item: &TracedItem,
     op: &Op,
     others: impl Iterator<Item = &'s Candidate> + Clone,
 ) -> Option<String> {
     let describe = |candidate: &Candidate| {
         let traced = trace.ops_of(item).get(candidate.op_index)?;
-        let fact = fact(trace, bands, item, traced);
+        let fact = fact(trace, read_intervals, item, traced);
         Some(format!("{}: {}", fact.lane, fact.what))
     };
     let before = others.clone().filter(|it| it.op.hi_us < op.lo_us);
@@ -347,7 +356,7 @@ fn describe_adjacent_op<'s>(
 /// earlier ones.
 fn main_read<'a>(
     trace: &Trace,
-    bands: &[Option<Band<'_>>],
+    read_intervals: &[Option<Band<'_>>],
     item: &TracedItem,
     core: &'a [Candidate],
 ) -> Option<MainRead<'a>> {
@@ -368,10 +377,10 @@ fn main_read<'a>(
         OpSource::Call(_) => "a read".to_owned(),
     };
     let anchor_us = match source {
-        OpSource::Artefact(artefact) => bands
+        OpSource::Artefact(artefact) => read_intervals
             .get(artefact as usize)
             .and_then(Option::as_ref)
-            .and_then(|band| band.anchor_us),
+            .and_then(|read_interval| read_interval.anchor_us),
         OpSource::Call(_) => None,
     };
     Some(match anchor_us {

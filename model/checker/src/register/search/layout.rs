@@ -232,6 +232,7 @@ fn group_optional_writes(
     slots: &[OpSlot],
     first_bit: usize,
 ) -> (Vec<OptionalWrites>, usize) {
+    // The key is whether the effect is an `Effect::Changes`, and the id of its value or operation.
     let mut by_effect: BTreeMap<(bool, u32), OptionalWrites> = BTreeMap::new();
     for (op, slot) in ops.iter().zip(slots) {
         let key = match op.effect {

@@ -1,4 +1,5 @@
-//! Prunes a search state as soon as it is a dead end, instead of at the end of the operation that it contradicts.
+//! Prunes a search state as soon as it is a dead end, instead of only when the search reaches the end of the operation
+//! that the state can no longer satisfy.
 //!
 //! A *feature* is a property of a value, such as "attribute `v` is 7". A write that removes a feature is a dead end if an
 //! outstanding operation requires the feature and no outstanding write can restore it in time. Pruning only discards
@@ -13,14 +14,15 @@ use crate::register::{Changes, Effect, Op, ValueId};
 /// A property of a value. A value has at most one feature of each attribute.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Feature {
+    /// The id of the attribute's name.
     pub attribute: u32,
-    /// `None` in the result of a write that may give the attribute any content.
+    /// The id of the attribute's content. `None` is a wildcard, provided by a write that may give the attribute any content.
     pub content: Option<u32>,
 }
 
 impl Feature {
-    /// The results of writes that can provide this feature.
-    fn sources(self) -> [Self; 2] {
+    /// The provided features that satisfy this one: itself, and the wildcard for its attribute.
+    fn satisfied_by(self) -> [Self; 2] {
         let content = None;
         [self, Self { content, ..self }]
     }
@@ -62,14 +64,15 @@ impl Features for NoFeatures<'_> {
     }
 }
 
-/// If only one write can provide a required feature, marks that write as required and moves its end up to the time by
-/// which the feature is needed.
+/// If only one write can provide a required feature, marks that write as required and ends its interval no later than the
+/// time by which the feature is needed.
 pub(crate) fn require_sole_providers(
     initial: ValueId,
     ops: &mut [Op],
     features: &mut dyn Features,
 ) {
     ops.sort_by_key(|op| op.lo_us);
+    // The start time and index of each write that provides a feature.
     let mut providers: BTreeMap<Feature, Vec<(i64, usize)>> = BTreeMap::new();
     let mut deadlines_us: BTreeMap<Feature, i64> = BTreeMap::new();
     for (index, op) in ops.iter().enumerate() {
@@ -90,12 +93,12 @@ pub(crate) fn require_sole_providers(
         deadlines_us.remove(feature);
     }
     for (feature, deadline_us) in deadlines_us {
-        let lists = feature
-            .sources()
+        let provider_lists = feature
+            .satisfied_by()
             .into_iter()
             .filter_map(|source| providers.get(&source));
-        let mut timely_providers =
-            lists.flat_map(|list| list.iter().take_while(|(lo_us, _)| *lo_us <= deadline_us));
+        let mut timely_providers = provider_lists
+            .flat_map(|list| list.iter().take_while(|(lo_us, _)| *lo_us <= deadline_us));
         if let (Some((_, sole_provider)), None) = (timely_providers.next(), timely_providers.next())
             && let Some(write) = ops.get_mut(*sole_provider)
         {
@@ -223,16 +226,17 @@ impl Lookahead {
         }
         let (before, after) = (features.of_value(before), features.of_value(after));
         let mut removed = before.iter().filter(|it| after.binary_search(it).is_err());
-        removed.any(|feature| self.is_dead_end_without(*feature, position, bits))
+        removed.any(|feature| self.is_dead_end_after_removing(*feature, position, bits))
     }
 
-    fn is_dead_end_without(&self, feature: Feature, position: usize, bits: &[u64]) -> bool {
+    /// Whether an outstanding operation requires the feature, and no outstanding write can restore it in time.
+    fn is_dead_end_after_removing(&self, feature: Feature, position: usize, bits: &[u64]) -> bool {
         let mut required = self.required.windows_not_ended(feature, position);
         let Some(next_consumer) = required.find(|window| window.is_outstanding(position, bits))
         else {
             return false;
         };
-        !feature.sources().into_iter().any(|source| {
+        !feature.satisfied_by().into_iter().any(|source| {
             self.provided
                 .windows_not_ended(source, position)
                 .take_while(|window| window.suffix_start_min <= next_consumer.end_position)

@@ -8,14 +8,14 @@ use crate::register::{ABSENT, Changes, Effect, OPEN as UNBOUNDED_US, Op, ValueId
 
 type Map<K, V> = indexmap::IndexMap<K, V, FxBuildHasher>;
 
-/// The maximum number of evaluations spent on finding indistinguishable values.
+/// The maximum number of `Changes::apply` calls spent on finding indistinguishable values.
 const EVALUATIONS_MAX: usize = 50_000;
 
 /// A smaller, equivalent problem.
 #[derive(Debug, Default)]
 pub(super) struct Simplified {
     pub ops: Vec<Op>,
-    /// Maps each merged value to its representative.
+    /// For values that no operation can tell apart: maps each to the one value that represents them all.
     pub aliases: Map<ValueId, ValueId>,
 }
 
@@ -81,8 +81,8 @@ fn confirm_observed_writes(
         if value == initial || value == ABSENT {
             continue;
         }
-        let from = write_results.partition_point(|(known, _)| *known < value);
-        let to = write_results.partition_point(|(known, _)| *known <= value);
+        let from = write_results.partition_point(|(written, _)| *written < value);
+        let to = write_results.partition_point(|(written, _)| *written <= value);
         if let Some([(_, sole_writer)]) = write_results.get(from..to)
             && let Some(write) = ops.get_mut(*sole_writer)
         {
@@ -152,6 +152,7 @@ fn merge_equivalent_values(
         if changes.expires_us(value).is_some() {
             continue;
         }
+        // A read returns its input, so only its success is compared: `ABSENT` stands in for its result.
         let results_per_change = change_ids.iter().map(|change| {
             let after = changes.apply(*change, value)?;
             Some(if changes.is_read(*change) {
@@ -179,6 +180,7 @@ fn merge_equivalent_values(
 
 /// Drops each read whose interval contains that of an identical read.
 fn drop_repeated_reads(ops: &mut Vec<Op>, changes: &dyn Changes) {
+    // Whether the read is an `Effect::Changes`, the id of its value or operation, its start, its end and its index.
     let mut reads: Vec<(bool, u32, i64, i64, usize)> = Vec::new();
     for (index, op) in ops.iter().enumerate() {
         match op.effect {
@@ -192,15 +194,15 @@ fn drop_repeated_reads(ops: &mut Vec<Op>, changes: &dyn Changes) {
     reads.sort_unstable();
     let mut keep = vec![true; ops.len()];
     for identical_reads in reads.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
-        // In descending order of start, a read contains a later one if it ends no sooner.
-        let mut first_end_us = None;
+        // In descending order of start, a read's interval contains that of a later-starting one if it ends no sooner.
+        let mut earliest_end_us = None;
         for (_, _, _, hi_us, index) in identical_reads.iter().rev() {
-            if first_end_us.is_some_and(|first| first <= *hi_us) {
+            if earliest_end_us.is_some_and(|earliest_us| earliest_us <= *hi_us) {
                 if let Some(keep) = keep.get_mut(*index) {
                     *keep = false;
                 }
             } else {
-                first_end_us = Some(*hi_us);
+                earliest_end_us = Some(*hi_us);
             }
         }
     }

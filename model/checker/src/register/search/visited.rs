@@ -1,5 +1,6 @@
 //! The set of visited search states, with pruning of dominated states. A *required* write certainly took effect; an
-//! *optional* one has an unknown outcome.
+//! *optional* one has an unknown outcome. A state is a position in the time-ordered starts and ends of operations, the
+//! item's value, and a bit set of the operations that are already linearized.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 
@@ -30,22 +31,22 @@ pub(super) struct VisitedStates {
     /// The word offset at which the bits of reads end and those of optional writes begin.
     read_words_end: usize,
     /// The size of one state's bit set, in 64-bit words.
-    words: usize,
+    words_per_state: usize,
 }
 
 impl VisitedStates {
-    pub fn new(write_words: usize, read_words: usize, words: usize) -> Self {
+    pub fn new(write_words: usize, read_words: usize, words_per_state: usize) -> Self {
         Self {
             entries: Vec::new(),
             bits: Vec::new(),
             latest_by_key: HashTable::new(),
             write_words,
             read_words_end: write_words + read_words,
-            words,
+            words_per_state,
         }
     }
 
-    /// Adds a state; returns false if a visited state dominates it.
+    /// Adds a state; returns false if a visited state dominates it, that is, can be continued in every way that it can.
     pub fn insert(&mut self, position: usize, value: ValueId, bits: &[u64]) -> bool {
         let (writes, read_and_optional_bits) =
             bits.split_at_checked(self.write_words).unwrap_or_default();
@@ -56,17 +57,18 @@ impl VisitedStates {
             ..
         } = self;
         let all_bits = &self.bits;
-        let (words, write_words) = (self.words, self.write_words);
+        let (words_per_state, write_words) = (self.words_per_state, self.write_words);
         let is_match = |index: &u32| {
             let entry = entries.get(*index as usize);
             entry.is_some_and(|it| it.position == position && it.value == value)
-                && bits_of_entry(all_bits, words, *index).get(..write_words) == Some(writes)
+                && bits_of_entry(all_bits, words_per_state, *index).get(..write_words)
+                    == Some(writes)
         };
         let found = latest_by_key.find_mut(hash, is_match);
         let mut next = found.as_deref().copied();
         let read_words = self.read_words_end - write_words;
         while let Some(index) = next {
-            let visited = bits_of_entry(all_bits, words, index).get(write_words..);
+            let visited = bits_of_entry(all_bits, words_per_state, index).get(write_words..);
             if dominates(
                 visited.unwrap_or_default(),
                 read_and_optional_bits,
@@ -81,7 +83,7 @@ impl VisitedStates {
             Some(latest) => Some(std::mem::replace(latest, new_index)),
             None => {
                 latest_by_key.insert_unique(hash, new_index, |index| {
-                    let bits = bits_of_entry(all_bits, words, *index);
+                    let bits = bits_of_entry(all_bits, words_per_state, *index);
                     let writes = bits.get(..write_words).unwrap_or_default();
                     match entries.get(*index as usize) {
                         Some(entry) => self::hash(entry.position, entry.value, writes),
@@ -101,9 +103,9 @@ impl VisitedStates {
     }
 }
 
-fn bits_of_entry(bits: &[u64], words: usize, index: u32) -> &[u64] {
-    let from = index as usize * words;
-    bits.get(from..from + words).unwrap_or_default()
+fn bits_of_entry(bits: &[u64], words_per_state: usize, index: u32) -> &[u64] {
+    let from = index as usize * words_per_state;
+    bits.get(from..from + words_per_state).unwrap_or_default()
 }
 
 fn hash(position: usize, value: ValueId, writes: &[u64]) -> u64 {

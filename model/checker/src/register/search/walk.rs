@@ -47,8 +47,9 @@ pub(super) struct BestFirstSearch<'a> {
     visited: VisitedStates,
     /// The states that remain to be expanded.
     queue: BinaryHeap<QueueEntry>,
-    /// The states by index; their bit sets are concatenated in the next field.
-    stored: Vec<StoredState>,
+    /// The states that queue entries refer to, by index.
+    stored_states: Vec<StoredState>,
+    /// The bit sets of `stored_states`, concatenated.
     stored_bits: Vec<u64>,
     farthest_position: usize,
     steps: u64,
@@ -65,7 +66,7 @@ type QueueEntry = (i64, u32, Reverse<u32>, usize);
 struct StoredState {
     position: usize,
     value: ValueId,
-    /// Whether only its optional writes remain to be tried.
+    /// Whether the state was already expanded with its required writes, so that only optional ones remain to be tried.
     only_optional_left: bool,
 }
 
@@ -99,7 +100,7 @@ impl<'a> BestFirstSearch<'a> {
             pending: PendingOps::default(),
             visited: VisitedStates::new(layout.write_words, layout.read_words, layout.word_count()),
             queue: BinaryHeap::new(),
-            stored: Vec::new(),
+            stored_states: Vec::new(),
             stored_bits: Vec::new(),
             farthest_position: 0,
             steps: 0,
@@ -154,7 +155,7 @@ impl<'a> BestFirstSearch<'a> {
         if let Some(bits) = bits {
             state.bits.copy_from_slice(bits);
         }
-        let Some(stored) = self.stored.get(state_index) else {
+        let Some(stored) = self.stored_states.get(state_index) else {
             return false;
         };
         (state.position, state.value) = (stored.position, stored.value);
@@ -194,16 +195,16 @@ impl<'a> BestFirstSearch<'a> {
                 return Progress::Stopped;
             }
             self.defer_optional_writes(state, event.at_us);
-            let first = self.stored.len();
+            let first = self.stored_states.len();
             self.store_successors(state, event.at_us);
             if self.steps > self.steps_max {
                 return Progress::OutOfSteps;
             }
-            match self.stored.len() - first {
+            match self.stored_states.len() - first {
                 0 => return Progress::Stopped,
                 1 => {
                     self.load(first, state);
-                    self.stored.truncate(first);
+                    self.stored_states.truncate(first);
                     self.stored_bits.truncate(first * state.bits.len());
                 }
                 _ => {
@@ -229,7 +230,7 @@ impl<'a> BestFirstSearch<'a> {
         self.apply_effect(effect, value)
     }
 
-    /// The result of applying an operation to `value`.
+    /// The result of applying an operation to `value`; `None` if that contradicts the operation's observed outcome.
     fn apply_effect(&mut self, effect: Effect, value: ValueId) -> Option<ValueId> {
         let after = match effect {
             Effect::Sees(read_value) => return (read_value == value).then_some(value),
@@ -240,11 +241,11 @@ impl<'a> BestFirstSearch<'a> {
         Some(alias.copied().unwrap_or(after))
     }
 
-    /// Queues the stored states from this index on.
+    /// Queues the stored states from index `first` on.
     fn enqueue(&mut self, first: usize) {
         let words = self.layout.word_count();
-        for state_index in first..self.stored.len() {
-            let Some(stored) = self.stored.get(state_index).copied() else {
+        for state_index in first..self.stored_states.len() {
+            let Some(stored) = self.stored_states.get(state_index).copied() else {
                 continue;
             };
             let bits = self
@@ -296,8 +297,8 @@ impl<'a> BestFirstSearch<'a> {
         if !self.layout.optional_writes.iter().any(has_started) {
             return;
         }
-        let state_index = self.stored.len();
-        self.stored.push(StoredState {
+        let state_index = self.stored_states.len();
+        self.stored_states.push(StoredState {
             position: state.position,
             value: state.value,
             only_optional_left: true,
@@ -313,7 +314,7 @@ impl<'a> BestFirstSearch<'a> {
             return;
         };
         self.pending.seek(parent.position, layout);
-        let first = self.stored.len();
+        let first = self.stored_states.len();
         for optional_writes in &layout.optional_writes {
             let started_count = optional_writes
                 .starts_us
@@ -339,6 +340,7 @@ impl<'a> BestFirstSearch<'a> {
     fn store_successors(&mut self, parent: &SearchState, at_us: i64) {
         let layout = self.layout;
         self.pending.seek(parent.position, layout);
+        // Large bit sets are slower to copy and compare, so every 16 words count as another step.
         self.steps += 1 + layout.word_count() as u64 / 16;
         if parent.value != ABSENT
             && let Some(expires_us) = self.features.changes().expires_us(parent.value)
@@ -372,17 +374,17 @@ impl<'a> BestFirstSearch<'a> {
     }
 
     /// Stores a successor and linearizes all pending reads that it satisfies. A successor that changes nothing or is a
-    /// dead end is dropped.
+    /// dead end is dropped. `write_bit` is the bit of the write that produces `value`; `None` for an expiry.
     fn store_successor(
         &mut self,
         parent: &SearchState,
         value: ValueId,
-        bit: Option<usize>,
-        required: bool,
+        write_bit: Option<usize>,
+        is_required_write: bool,
     ) {
         let bits_offset = self.stored_bits.len();
         self.stored_bits.extend_from_slice(&parent.bits);
-        let mut makes_progress = required || value != parent.value;
+        let mut makes_progress = is_required_write || value != parent.value;
         if value != parent.value {
             let layout = self.layout;
             let reads = layout
@@ -417,7 +419,7 @@ impl<'a> BestFirstSearch<'a> {
             }
         }
         let bits = self.stored_bits.get_mut(bits_offset..).unwrap_or_default();
-        if let Some(bit) = bit {
+        if let Some(bit) = write_bit {
             set(bits, bit);
         }
         let change = (parent.value, value);
@@ -429,7 +431,7 @@ impl<'a> BestFirstSearch<'a> {
             self.stored_bits.truncate(bits_offset);
             return;
         }
-        self.stored.push(StoredState {
+        self.stored_states.push(StoredState {
             position: parent.position,
             value,
             only_optional_left: false,

@@ -18,28 +18,30 @@ use crate::register::{ABSENT, Changes, Effect, Op, ValueId};
 pub(crate) struct ItemFeatures<'a, 't> {
     changes: &'a mut ItemChanges<'t>,
     /// The attributes whose absence is a feature: those that updates write.
-    updated: BTreeSet<String>,
+    updated_attributes: BTreeSet<String>,
+    /// Assigns ids to attribute names and to serialised attribute values.
     texts: StringInterner,
     features_by_value: BTreeMap<ValueId, Rc<[Feature]>>,
 }
 
 impl<'a, 't> ItemFeatures<'a, 't> {
     pub fn new(changes: &'a mut ItemChanges<'t>, ops: &[Op]) -> Self {
-        let mut updated = BTreeSet::new();
+        let mut updated_attributes = BTreeSet::new();
         for op in ops {
-            // An expiry removes attributes without any write.
+            // An expiry removes attributes without any write, so their absence is a feature only if the item cannot expire.
             if let (Effect::Changes(change), false) = (op.effect, changes.may_expire()) {
-                updated.extend(changes.updated_attributes(change));
+                updated_attributes.extend(changes.updated_attributes(change));
             }
         }
         Self {
             changes,
-            updated,
+            updated_attributes,
             texts: StringInterner::default(),
             features_by_value: BTreeMap::new(),
         }
     }
 
+    /// The feature "attribute `name` has `value`", or "attribute `name` is missing" for `None`.
     fn feature(&mut self, name: &str, value: Option<&AttributeValue>) -> Feature {
         let single_attribute: Item = value
             .map(|value| (String::new(), value.clone()))
@@ -65,9 +67,13 @@ impl<'a, 't> ItemFeatures<'a, 't> {
             .collect()
     }
 
+    /// The features that an item must have to satisfy the condition. Only top-level equality tests are considered.
     fn of_condition(&mut self, condition: &Condition<'_>) -> Vec<Feature> {
         match condition {
-            Condition::And(both) => both.iter().flat_map(|it| self.of_condition(it)).collect(),
+            Condition::And(operands) => operands
+                .iter()
+                .flat_map(|it| self.of_condition(it))
+                .collect(),
             Condition::Compare(Comparator::Equal, Operand::Path(path), Operand::Value(value))
                 if path.steps.is_empty() =>
             {
@@ -80,18 +86,19 @@ impl<'a, 't> ItemFeatures<'a, 't> {
     /// The features of the new item that the response of a write returns.
     fn of_returned_item(&mut self, observed: Observed) -> Vec<Feature> {
         match observed {
-            Observed::Done {
-                returned: ReturnValues::AllNew,
+            Observed::Succeeded {
+                return_values: ReturnValues::AllNew,
                 attributes: Some(item),
             } => self.of_value(item).to_vec(),
-            Observed::Done {
-                returned: ReturnValues::UpdatedNew,
+            Observed::Succeeded {
+                return_values: ReturnValues::UpdatedNew,
                 attributes: Some(partial_item),
             } => self.of_partial_item(partial_item),
             _ => Vec::new(),
         }
     }
 
+    /// The features that an update gives the attributes that it changes.
     fn of_update(&mut self, update: &Update<'_>, observed: Observed) -> Vec<Feature> {
         let returned_features = self.of_returned_item(observed);
         let results = update.actions.iter().map(|action| {
@@ -130,12 +137,12 @@ impl Features for ItemFeatures<'_, '_> {
     }
 
     fn of_value(&mut self, value: ValueId) -> Rc<[Feature]> {
-        if let Some(known) = self.features_by_value.get(&value) {
-            return Rc::clone(known);
+        if let Some(cached) = self.features_by_value.get(&value) {
+            return Rc::clone(cached);
         }
         let item = self.changes.item(value).unwrap_or_default();
         let missing = self
-            .updated
+            .updated_attributes
             .iter()
             .filter(|name| item.get(name.as_str()).is_none());
         let missing: Vec<String> = missing.cloned().collect();
@@ -163,27 +170,29 @@ impl Features for ItemFeatures<'_, '_> {
             return Vec::new();
         };
         let mut required = match change.observed {
-            Observed::Rejected { item } => {
+            Observed::ConditionFailed { item } => {
                 return item.map_or_else(Vec::new, |item| self.of_value(item).to_vec());
             }
-            Observed::Done {
-                returned: ReturnValues::AllOld,
+            Observed::Succeeded {
+                return_values: ReturnValues::AllOld,
                 attributes,
             } => self.of_value(attributes.unwrap_or(ABSENT)).to_vec(),
-            Observed::Done {
-                returned: ReturnValues::UpdatedOld,
+            Observed::Succeeded {
+                return_values: ReturnValues::UpdatedOld,
                 attributes: Some(partial_item),
             }
             | Observed::Projection(Some(partial_item))
             | Observed::IndexEntry(partial_item) => self.of_partial_item(partial_item),
             observed => {
+                // Returned attributes that the write did not change must have been there before it.
                 let written = self.provided_by(effect);
-                let mut kept = self.of_returned_item(observed);
-                kept.retain(|feature| written.iter().all(|it| it.attribute != feature.attribute));
-                kept
+                let mut unchanged = self.of_returned_item(observed);
+                unchanged
+                    .retain(|feature| written.iter().all(|it| it.attribute != feature.attribute));
+                unchanged
             }
         };
-        if let Some(parsed) = self.changes.parsed(change.expressions)
+        if let Some(parsed) = self.changes.parsed_expressions(change.expressions)
             && let Ok(Some(condition)) = &parsed.condition
         {
             required.extend(self.of_condition(condition));
@@ -202,7 +211,7 @@ impl Features for ItemFeatures<'_, '_> {
             return self.of_value(change.writes().unwrap_or(ABSENT)).to_vec();
         };
         let mut provided = self.of_partial_item(key);
-        if let Some(parsed) = self.changes.parsed(change.expressions)
+        if let Some(parsed) = self.changes.parsed_expressions(change.expressions)
             && let Ok(update) = &parsed.update
         {
             provided.extend(self.of_update(update, change.observed));

@@ -18,7 +18,7 @@ impl Resolver {
     ) -> BTreeMap<u32, DuplicateSource> {
         let mut confirmed = BTreeMap::new();
         for duplicate in std::mem::take(&mut builder.duplicate_items) {
-            match self.duplicated_item(builder, artefacts, &duplicate) {
+            match self.confirmed_duplicate_item(builder, artefacts, &duplicate) {
                 Some(item) => {
                     confirmed.entry(item).or_insert(duplicate.found_in);
                 }
@@ -30,7 +30,8 @@ impl Resolver {
         confirmed
     }
 
-    fn duplicated_item(
+    /// The index of the item that was returned twice; `None` if a change of the item or its table may explain that.
+    fn confirmed_duplicate_item(
         &self,
         builder: &Builder,
         artefacts: &[TracedArtefact],
@@ -39,7 +40,7 @@ impl Resolver {
         let table = match &duplicate.found_in {
             DuplicateSource::Artefact(index) => artefacts.get(*index)?.table?,
             DuplicateSource::Page(call) | DuplicateSource::Pages { last: call, .. } => {
-                self.only_table(duplicate.name, call.interval_us.0, call.interval_us.1)?
+                self.unique_table(duplicate.name_id, call.interval_us.0, call.interval_us.1)?
             }
         };
         // If the name was reused with another key schema, the keys may have been extracted with the wrong one.
@@ -47,7 +48,7 @@ impl Resolver {
         let table_schema = schema(&table)?;
         let mut schemas = self
             .tables_by_name
-            .get(duplicate.name as usize)?
+            .get(duplicate.name_id as usize)?
             .iter()
             .filter_map(schema);
         if schemas.any(|other| other != table_schema) {

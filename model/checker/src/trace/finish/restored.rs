@@ -1,8 +1,8 @@
 //! Derives the content of a restore from the reads of the restored table, and adds it to the trace as an *artefact* (the
 //! content of a backup, restore or export).
 //!
-//! The value that a read returns before the first write to the item is its restored value. It is checked against the
-//! source table, and is the initial value for all calls on the restored table.
+//! The value that a read returns before the first write to the item is its restored value. That value is checked against
+//! the source table, and is the initial value for all calls on the restored table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,9 +17,9 @@ use crate::trace::restores::{Origin, Restore};
 #[derive(Clone, Copy, Default)]
 struct FirstAccess {
     /// When the first write began.
-    write_us: Option<i64>,
+    first_write_us: Option<i64>,
     /// When the first read of the whole item ended, and the value that it returned.
-    read: Option<(i64, ValueId)>,
+    first_read: Option<(i64, ValueId)>,
 }
 
 /// The first operations on each item of one table, by key id.
@@ -40,6 +40,7 @@ impl Resolver {
                 origin,
             ))
         };
+        // For each restore: the index of the new table, the id of its name, and the call that determines its content.
         let restores: Vec<_> = restores.into_iter().filter_map(resolve_target).collect();
         let mut accesses_by_table =
             self.first_accesses(builder, &restores.iter().map(|restore| restore.0).collect());
@@ -48,8 +49,8 @@ impl Resolver {
             .iter()
             .filter_map(|restore| Some(restore.2.as_ref()?.call.id))
             .collect();
-        let is_unmatched = |recorded: &&UnresolvedArtefact| {
-            recorded
+        let is_unmatched = |recorded_content: &&UnresolvedArtefact| {
+            recorded_content
                 .call
                 .is_none_or(|call| !origin_call_ids.contains(&call))
         };
@@ -73,7 +74,11 @@ impl Resolver {
                 lifetime.rules = None;
             }
             if let Some(first_accesses) = first_accesses {
-                unknown_items.extend(first_accesses.keys().map(|key| self.item(table, *key)));
+                unknown_items.extend(
+                    first_accesses
+                        .keys()
+                        .map(|key| self.intern_item(table, *key)),
+                );
                 builder.skip_unchecked(&format!(
                     "{} was restored from a table whose content is not known",
                     self.table_name(table)
@@ -104,7 +109,7 @@ impl Resolver {
     /// The table that was backed up or restored from; `None` if it is ambiguous or its content is unknown.
     fn source_table(&self, origin: &Origin) -> Option<u32> {
         let (from_us, to_us) = origin.call.interval_us;
-        let table = self.only_table(origin.table, from_us, to_us)?;
+        let table = self.unique_table(origin.source_name_id, from_us, to_us)?;
         self.tables
             .get(table as usize)?
             .rules
@@ -113,30 +118,31 @@ impl Resolver {
     }
 
     fn table_read_by(&self, range_read: &RangeRead) -> Option<u32> {
-        self.only_table(range_read.name, range_read.lo_us, range_read.hi_us)
+        self.unique_table(range_read.name_id, range_read.lo_us, range_read.hi_us)
     }
 
     /// By restored table: the first operations on its items. Tables that no call accessed have no entry.
     fn first_accesses(
         &self,
         builder: &Builder,
-        restored: &BTreeSet<u32>,
+        restored_tables: &BTreeSet<u32>,
     ) -> BTreeMap<u32, FirstAccesses> {
         let mut accesses_by_table: BTreeMap<u32, FirstAccesses> = BTreeMap::new();
-        if restored.is_empty() {
+        if restored_tables.is_empty() {
             return accesses_by_table;
         }
-        let scanned = builder
+        let scanned_tables = builder
             .range_reads
             .iter()
             .filter_map(|range_read| self.table_read_by(range_read));
-        accesses_by_table.extend(scanned.map(|table| (table, FirstAccesses::new())));
+        accesses_by_table.extend(scanned_tables.map(|table| (table, FirstAccesses::new())));
         for item_op in &self.ops {
             let item = self
                 .items
                 .get_index(item_op.item as usize)
                 .map(|(item, _)| *item);
-            let Some((table, key)) = item.filter(|(table, _)| restored.contains(table)) else {
+            let Some((table, key)) = item.filter(|(table, _)| restored_tables.contains(table))
+            else {
                 continue;
             };
             let first_access = accesses_by_table
@@ -146,14 +152,18 @@ impl Resolver {
                 .or_default();
             let op = item_op.traced.op;
             if let Effect::Sees(value) = op.effect {
-                first_access.read = first_access
-                    .read
+                first_access.first_read = first_access
+                    .first_read
                     .into_iter()
                     .chain([(op.hi_us, value)])
                     .min();
             } else if !is_read(builder, op.effect) {
-                first_access.write_us =
-                    Some(first_access.write_us.unwrap_or(UNBOUNDED_US).min(op.lo_us));
+                first_access.first_write_us = Some(
+                    first_access
+                        .first_write_us
+                        .unwrap_or(UNBOUNDED_US)
+                        .min(op.lo_us),
+                );
             }
         }
         accesses_by_table
@@ -173,7 +183,7 @@ impl Resolver {
             .filter(|(table, _)| tables.contains(table));
         let paired = items.filter_map(|(_, key)| {
             let key = builder.keys.get_index(*key as usize)?.1.clone();
-            Some(name_ids.map(|name_id| builder.key(name_id, key.clone())))
+            Some(name_ids.map(|name_id| builder.intern_key(name_id, key.clone())))
         });
         paired.collect()
     }
@@ -186,13 +196,13 @@ impl Resolver {
         (source, origin): (u32, &Origin),
         first_accesses: &FirstAccesses,
     ) -> Vec<u32> {
-        let keys = self.paired_keys(builder, [source, table], [origin.table, name_id]);
+        let keys = self.paired_keys(builder, [source, table], [origin.source_name_id, name_id]);
         let lifetime = self.tables.get(table as usize);
         let has_ttl = lifetime.is_some_and(|lifetime| !lifetime.ttl_attributes.is_empty());
         let from_us = lifetime.map_or(UNBOUNDED_US, |lifetime| lifetime.from_us);
         // From this time on, an absent item may have expired instead of being missing from the restore.
-        let ttl_since_us = match builder
-            .ttl_since_us
+        let expiry_possible_from_us = match builder
+            .expiry_possible_from_us
             .range((name_id, from_us)..=(name_id, UNBOUNDED_US))
             .next()
         {
@@ -213,45 +223,48 @@ impl Resolver {
         let scans: Vec<&RangeRead> = scans
             .filter(|range_read| self.table_read_by(range_read) == Some(table))
             .collect();
-        let recorded = builder
+        // The history may also list the content of this backup or restore explicitly.
+        let recorded_content = builder
             .artefacts
             .iter()
-            .find(|recorded| recorded.call == Some(origin.call.id));
+            .find(|recorded_content| recorded_content.call == Some(origin.call.id));
         let (mut items, mut unknown_items) = (Vec::new(), Vec::new());
         for [source_key, key] in keys {
             let first_access = first_accesses.get(&key).copied().unwrap_or_default();
             let unmodified_until_us = first_access
-                .write_us
+                .first_write_us
                 .unwrap_or(UNBOUNDED_US)
                 .min(first_unknown_write_us);
             let proves_absent = |range_read: &&RangeRead| {
-                range_read.hi_us <= unmodified_until_us.min(ttl_since_us)
+                range_read.hi_us <= unmodified_until_us.min(expiry_possible_from_us)
                     && range_read.proves_absent(builder, key)
             };
-            let read = first_access
-                .read
+            let first_read = first_access
+                .first_read
                 .filter(|(at_us, _)| *at_us <= unmodified_until_us);
-            let value = read
-                .filter(|(at_us, value)| *value != ABSENT || *at_us <= ttl_since_us)
+            let value = first_read
+                .filter(|(at_us, value)| *value != ABSENT || *at_us <= expiry_possible_from_us)
                 .map(|(_, value)| value)
                 .or_else(|| scans.iter().any(proves_absent).then_some(ABSENT))
-                .or_else(|| recorded?.value_of(source_key));
+                .or_else(|| recorded_content?.value_of(source_key));
             match value {
                 Some(value) => {
                     self.items.insert((table, key), value);
                     items.push((source_key, value));
                 }
-                None => unknown_items.push(self.item(table, key)),
+                None => unknown_items.push(self.intern_item(table, key)),
             }
         }
         let ids = builder
             .artefacts
             .iter()
-            .map(|recorded| recorded.metadata.id);
+            .map(|recorded_content| recorded_content.metadata.id);
         let metadata = TracedArtefact {
             id: ids.max().unwrap_or(0).saturating_add(1),
-            kind: recorded
-                .map_or(origin.kind, |recorded| &recorded.metadata.kind)
+            kind: recorded_content
+                .map_or(origin.kind, |recorded_content| {
+                    &recorded_content.metadata.kind
+                })
                 .to_owned(),
             name: Some(format!("in {}", self.table_name(table))),
             table: None,
@@ -260,18 +273,21 @@ impl Resolver {
                 .artefact_requests
                 .get(&origin.call.id)
                 .and_then(|request| request.time_us),
-            anchor_us: recorded.map_or(origin.anchor_us, |recorded| recorded.metadata.anchor_us),
-            position: recorded.and_then(|recorded| recorded.metadata.position),
+            anchor_us: recorded_content.map_or(origin.point_in_time_us, |recorded_content| {
+                recorded_content.metadata.anchor_us
+            }),
+            position: recorded_content
+                .and_then(|recorded_content| recorded_content.metadata.position),
             group: None,
             indexes: Vec::new(),
             unreadable: 0,
         };
         builder.artefacts.push(UnresolvedArtefact {
             metadata,
-            name: origin.table,
+            name_id: origin.source_name_id,
             items,
             call: None,
-            complete: false,
+            is_complete: false,
         });
         if !unknown_items.is_empty() {
             builder.skip_unchecked(&format!(
