@@ -33,8 +33,8 @@ pub struct Op {
     pub hi_us: i64,
     /// What the operation writes or reads.
     pub effect: Effect,
-    /// Whether every linearization must include the operation: true for acknowledged writes and all reads. Other operations are
-    /// optional: they took effect once or not at all.
+    /// Whether every linearization must include the operation: true for acknowledged writes and all reads. Other
+    /// operations are optional: they took effect once or not at all.
     pub must: bool,
 }
 

@@ -13,7 +13,8 @@
 //! - `visited` prunes a state if an earlier one had the same position, value and required writes, a superset of its reads
 //!   and a subset of its optional writes.
 //!
-//! `search_with_strategy` also uses `lookahead`, which prunes a state as soon as a later operation can no longer be satisfied.
+//! `search_with_strategy` also uses `lookahead`, which prunes a state as soon as a later operation can no longer be
+//! satisfied.
 
 mod layout;
 mod lookahead;

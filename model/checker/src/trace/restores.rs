@@ -171,8 +171,8 @@ impl Builder {
                     self.record_listed_system_backup(summary, completed.at_us);
                 }
             }
-            // Not-found counts as a deletion too: a client that retries internally logs only its last attempt, and an earlier
-            // one may have deleted the backup.
+            // Not-found counts as a deletion too: a client that retries internally logs only its last attempt, and an
+            // earlier one may have deleted the backup.
             (
                 "DeleteBackup",
                 Outcome::Answered(_)
@@ -189,7 +189,7 @@ impl Builder {
                     .tables
                     .intern_name(string_at(&input, "/TargetTableName").unwrap_or_default());
                 let backup_exists = completed.call.at_us >= backup.acknowledged_us;
-                // If the target name was used before, the service may reject it with a nonstandard error, which is legitimate.
+                // If the target name was used before, the service may rightly reject it with a nonstandard error.
                 let target_is_unused = self.tables.creation_count(target) == 0;
                 backup.attempts.record_failure(
                     completed,
