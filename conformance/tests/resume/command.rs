@@ -68,6 +68,7 @@ impl Run {
         let state = self.state();
         let cases = state["cases"].as_object().unwrap().values();
         let created_tables = cases.flat_map(|case| {
+            // `made` holds the resources that the case created. A table's name is the second element of its entry.
             case["made"]["tables"]
                 .as_array()
                 .cloned()
@@ -95,11 +96,12 @@ impl Run {
         self.invoke_with(service, &args)
     }
 
-    /// Invokes the program so that it advances the service's clock instead of waiting.
+    /// Invokes the program without `--resume`, so that it advances the service's clock instead of waiting.
     pub fn invoke_with_movable_clock(&self, service: &Service) -> Invocation {
         self.invoke_with(service, &["--endpoint", &service.url()])
     }
 
+    /// Invokes `lookback check` on the run's corpus with further arguments, and reads its JSON report.
     pub fn invoke_with(&self, service: &Service, extra_args: &[&str]) -> Invocation {
         let report = self.folder.join("report.json");
         drop(std::fs::remove_file(&report));

@@ -35,7 +35,10 @@ async fn run_to_completion(run: &Run, service: &Service) -> Invocation {
         let due_s = run.first_due_s().expect(&invocation.text);
         service.advance_to(due_s + 0.5).await;
     }
-    panic!("there is always something left: {}", run.state());
+    panic!(
+        "the run is unfinished after 20 invocations: {}",
+        run.state()
+    );
 }
 
 /// Runs each test in its own thread and runtime, because invoking the program blocks.
@@ -50,6 +53,7 @@ fn run_concurrently<T: Future<Output = ()> + Send + 'static>(tests: impl IntoIte
     }
 }
 
+/// Lets pending deletions finish, and asserts that no table or USER backup remains.
 async fn assert_clean(service: &Service) {
     service.advance_s(60.0).await;
     assert_eq!(service.tables().await, Vec::<String>::new());
@@ -63,9 +67,9 @@ async fn resumed_verdicts_match_those_on_a_movable_clock() {
         let run = Run::new(&format!("verdicts-{loses_backups}"), &CASES);
         let first = run.invoke(&service);
         assert_eq!(first.status, 0, "{}", first.text);
-        let figures = &first.report["figures"];
+        let verdict_counts = &first.report["figures"];
         assert_eq!(
-            (&figures["pass"], &figures["pending"]),
+            (&verdict_counts["pass"], &verdict_counts["pending"]),
             (&1.into(), &3.into()),
             "{}",
             first.text
@@ -102,19 +106,21 @@ async fn resumed_verdicts_match_those_on_a_movable_clock() {
         assert_eq!(last.status, i32::from(loses_backups), "{}", last.text);
         // A complete run reports its verdicts again without sending a request.
         let requests = service.requests();
-        let again = run.invoke(&service);
+        let repeated_invocation = run.invoke(&service);
         assert_eq!(
-            (again.status, service.requests()),
+            (repeated_invocation.status, service.requests()),
             (last.status, requests),
             "{}",
-            again.text
+            repeated_invocation.text
         );
         assert!(
-            again.text.starts_with("nothing is left: all 4 cases in "),
+            repeated_invocation
+                .text
+                .starts_with("nothing is left: all 4 cases in "),
             "{}",
-            again.text
+            repeated_invocation.text
         );
-        assert_eq!(again.verdicts(), last.verdicts());
+        assert_eq!(repeated_invocation.verdicts(), last.verdicts());
     }
 }
 
@@ -134,14 +140,14 @@ async fn kill_and_resume(request_number: u64) {
     let killed = run.invoke(&service);
     assert_eq!(
         killed.status, -1,
-        "it never sent request {request_number}: {}",
+        "the program never sent request {request_number}: {}",
         killed.text
     );
     let recorded_tables = run.tables();
     for table in service.tables().await {
         assert!(
             recorded_tables.contains(&table),
-            "request {request_number}: {table} is not in FILE"
+            "request {request_number}: {table} is not in the state file"
         );
     }
     let last = run_to_completion(&run, &service).await;
@@ -172,7 +178,7 @@ async fn kill_after_wait_and_resume(request_number: u64) {
     let killed = run.invoke(&service);
     assert_eq!(
         killed.status, -1,
-        "it never sent request {request_number}: {}",
+        "the program never sent request {request_number}: {}",
         killed.text
     );
     let is_still_suspended = run.first_due_s() == Some(due_s);
@@ -265,7 +271,7 @@ async fn sweep_keeps_the_resources_of_suspended_cases() {
         invocation.text
     );
     assert_eq!(service.tables().await, tables);
-    // An explicit prefix deletes them.
+    // `lb-r` starts the names of a resumable run's resources. Given as an explicit prefix, it deletes them.
     let invocation = sweep(&["--prefix", "lb-r"]);
     assert!(
         invocation.text.contains("1 deleted, 0 left"),
@@ -273,7 +279,7 @@ async fn sweep_keeps_the_resources_of_suspended_cases() {
         invocation.text
     );
     assert_clean(&service).await;
-    // With all its tables gone, the file appears to belong to another service.
+    // With all its tables gone, the state file appears to belong to another service.
     let before = std::fs::read(run.state_file()).unwrap();
     let invocation = run.invoke(&service);
     assert_eq!(invocation.status, 2, "{}", invocation.text);
@@ -301,6 +307,7 @@ async fn a_case_that_lost_its_table_restarts() {
     let tables = run.tables();
     assert!(tables.len() >= 2, "{tables:?}");
     service.delete_table(&tables[0]).await;
+    // The remaining 8 s are within `--max-wait`, so the next invocation continues the case.
     service.advance_to(run.first_due_s().unwrap() - 8.0).await;
     let invocation = run.invoke(&service);
     assert!(
@@ -337,7 +344,7 @@ async fn a_damaged_or_mismatched_state_file_is_rejected_and_left_unchanged() {
         assert_eq!(service.requests(), requests, "{message}");
     };
     let (url, state_file) = (service.url(), run.state_file().display().to_string());
-    let aws = [
+    let args_without_region = [
         "--aws",
         "--i-accept-costs",
         "--endpoint",
@@ -346,8 +353,14 @@ async fn a_damaged_or_mismatched_state_file_is_rejected_and_left_unchanged() {
         &state_file,
         "--region",
     ];
-    let same_region: Vec<&str> = aws.into_iter().chain(["us-east-1"]).collect();
-    let other_region: Vec<&str> = aws.into_iter().chain(["eu-west-1"]).collect();
+    let same_region: Vec<&str> = args_without_region
+        .into_iter()
+        .chain(["us-east-1"])
+        .collect();
+    let other_region: Vec<&str> = args_without_region
+        .into_iter()
+        .chain(["eu-west-1"])
+        .collect();
     assert_rejected(
         &intact_file,
         &other_region,
@@ -389,11 +402,11 @@ async fn a_damaged_or_mismatched_state_file_is_rejected_and_left_unchanged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_edited_case_is_reported() {
+async fn resuming_is_refused_while_a_suspended_case_differs_from_its_original() {
     let service = Service::start().await;
     let run = Run::new("changed", &[]);
     let corpus = run.corpus();
-    let text = |wait_s: u32| {
+    let case_json = |wait_s: u32| {
         format!(
             r#"{{ "title": "One", "clauses": ["WIRE-001"], "tables": {{ "t": {{}} }}, "steps": [
                  {{ "each": {{ "n": [1, 2] }}, "do": [
@@ -406,8 +419,8 @@ async fn an_edited_case_is_reported() {
         std::fs::create_dir_all(corpus.join(folder)).unwrap();
     }
     let case = corpus.join("cases/own/waits.json");
-    std::fs::write(&case, text(3600)).unwrap();
-    // The expectation file declares that the clock is not movable, so the program does not move it.
+    std::fs::write(&case, case_json(3600)).unwrap();
+    // The file for `--target still` declares that the service's clock cannot be advanced, so the case is suspended.
     let expectations = r#"{ "target": "still", "lacks": ["movable-clock"] }"#;
     std::fs::write(corpus.join("targets/still.json"), expectations).unwrap();
     let (url, state_file) = (service.url(), run.state_file().display().to_string());
@@ -422,7 +435,7 @@ async fn an_edited_case_is_reported() {
     let first = run.invoke_with(&service, &args);
     assert_eq!(first.verdicts()["own/waits"], "pending", "{}", first.text);
     let before = std::fs::read(run.state_file()).unwrap();
-    std::fs::write(&case, text(3601)).unwrap();
+    std::fs::write(&case, case_json(3601)).unwrap();
     let refused = run.invoke_with(&service, &args);
     assert_eq!(refused.status, 2);
     assert!(
@@ -433,7 +446,7 @@ async fn an_edited_case_is_reported() {
         refused.text
     );
     assert_eq!(std::fs::read(run.state_file()).unwrap(), before);
-    std::fs::write(&case, text(3600)).unwrap();
+    std::fs::write(&case, case_json(3600)).unwrap();
     // The case is suspended once in each of its two loop iterations, and then reads both items.
     for verdict in ["pending", "pass"] {
         service.advance_to(run.first_due_s().unwrap() + 0.5).await;
@@ -449,7 +462,7 @@ async fn an_edited_case_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn resume_is_rejected_on_a_movable_clock() {
+async fn resume_is_rejected_on_a_movable_clock_or_without_an_endpoint() {
     let service = Service::start().await;
     let run = Run::new("refused", &["survival/forty-days-later"]);
     let state_file = run.state_file().display().to_string();

@@ -35,7 +35,7 @@ impl Shared {
             match self.client_pid.load(Ordering::SeqCst) {
                 0 => assert!(
                     started.elapsed() < Duration::from_secs(60),
-                    "no request arrived"
+                    "the test never stored the client's process id"
                 ),
                 client_pid => return client_pid,
             }
@@ -83,7 +83,7 @@ fn kill(client_pid: u32) {
     assert!(sent.unwrap().success());
 }
 
-/// A running service.
+/// A running reference server, with controls for its clock and for fault injection.
 pub struct Service {
     server: Running,
     shared: Arc<Shared>,
@@ -127,6 +127,7 @@ impl Service {
         self.shared.loses_backups.store(true, Ordering::SeqCst);
     }
 
+    /// The number of requests received so far.
     pub fn requests(&self) -> u64 {
         self.shared.requests.load(Ordering::SeqCst)
     }

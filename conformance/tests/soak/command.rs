@@ -41,10 +41,10 @@ fn start_long_soak(args: &[&str], history: &Path) -> Guarded {
     let started = Instant::now();
     while std::fs::metadata(history).map_or(0, |file| file.len()) < 50_000 {
         let exit_status = process.child().try_wait().unwrap();
-        assert_eq!(exit_status, None, "it ended by itself");
+        assert_eq!(exit_status, None, "the soak exited early");
         assert!(
             started.elapsed() < Duration::from_secs(300),
-            "nothing is written"
+            "timed out waiting for the history file to grow"
         );
         std::thread::sleep(Duration::from_millis(20));
     }
@@ -55,6 +55,7 @@ fn start_long_soak(args: &[&str], history: &Path) -> Guarded {
 fn a_killed_run_leaves_a_history_that_can_be_read() {
     let folder = folder("killed");
     let history = folder.join("history.jsonl");
+    // Dropping the guard kills the process.
     drop(start_long_soak(&[], &history));
     let parsed = read(&std::fs::read(&history).unwrap()).unwrap();
     assert!(parsed.entries.len() > 50);
@@ -74,7 +75,7 @@ async fn an_interrupted_run_deletes_its_resources() {
         process.output().status
     });
     let status = status.await.unwrap();
-    // An interrupted run has the outcome unknown.
+    // Exit status 3 means that the outcome is unknown.
     assert_eq!(status.code(), Some(3));
     let target = endpoint(&running.url(), None).await;
     for (operation, member) in [
@@ -92,7 +93,7 @@ async fn an_interrupted_run_deletes_its_resources() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_violation_is_saved_and_found_again() {
+async fn a_violation_is_saved_as_a_regression_and_rerun_by_the_next_soak() {
     let folder = folder("regressions");
     let backend = Box::new(with_defect(Defect::ValueInvented));
     let running = serve(ClockKind::Real, backend).await;
@@ -121,10 +122,11 @@ async fn a_violation_is_saved_and_found_again() {
     let page = std::fs::read_to_string(folder.join("run.html")).unwrap();
     assert!(
         page.contains("<title>on-demand-backup "),
-        "no backup is drawn"
+        "the HTML timeline shows no backup"
     );
     assert!(page.contains("The broken rule is item-order"), "{page}");
     let text = String::from_utf8_lossy(&second.stdout);
+    // The second invocation runs two soaks: the saved regression and its own seed.
     assert_eq!(text.matches("soak      http").count(), 2, "{text}");
     assert_eq!(second.status.code(), Some(1));
     std::fs::remove_dir_all(&folder).unwrap();

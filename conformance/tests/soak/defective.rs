@@ -12,7 +12,7 @@ pub enum Defect {
     ValueInvented,
     /// A point-in-time restore uses a time ten seconds too early.
     RestoreTooEarly,
-    /// Every fifth plain PutItem is acknowledged but not applied.
+    /// Every fifth PutItem without a condition or ReturnValues is acknowledged but not applied.
     WriteLost,
     /// A backup reports a creation time ten minutes too early.
     WrongBackupTime,
@@ -43,7 +43,7 @@ pub enum Defect {
 pub struct DefectiveService {
     inner: Box<dyn Backend>,
     defect: Defect,
-    /// The number of plain puts so far. For `RestoresFlaky`, 1 once the first restore has failed.
+    /// For `WriteLost`, the number of eligible puts so far. For `RestoresFlaky`, 1 once the first restore has failed.
     trigger_count: u64,
 }
 
@@ -76,10 +76,10 @@ impl Backend for DefectiveService {
         let is_ion = input["ExportFormat"] == "ION";
         match (self.defect, operation) {
             (Defect::PitrDeclined, "UpdateContinuousBackups") => {
-                return error(400, "NotInThisEditionException");
+                return error_response(400, "NotInThisEditionException");
             }
             (Defect::IonUnsupported, _) if is_ion => {
-                return error(400, "UnsupportedOperationException");
+                return error_response(400, "UnsupportedOperationException");
             }
             (Defect::IonIgnored, _) if is_ion => {
                 input["ExportFormat"] = "DYNAMODB_JSON".into();
@@ -93,29 +93,31 @@ impl Backend for DefectiveService {
                     let mut answer =
                         self.inner
                             .answer(now_us, caller, target, input.to_string().as_bytes());
-                    edit(&mut answer, |output| {
+                    edit_response(&mut answer, |output| {
                         output["ExportDescription"]["ExportTime"] = time_s.into()
                     });
                     return answer;
                 }
             }
-            (Defect::NoBackups, "CreateBackup") => return error(400, "UnknownOperationException"),
+            (Defect::NoBackups, "CreateBackup") => {
+                return error_response(400, "UnknownOperationException");
+            }
             (Defect::ControlCharactersInError, "CreateBackup") => {
-                return error(400, "Odd\u{1b}[31m\u{fffe}\n::warning::x");
+                return error_response(400, "Odd\u{1b}[31m\u{fffe}\n::warning::x");
             }
             (Defect::BackupsVanish, "RestoreTableFromBackup") => {
-                return error(400, "BackupNotFoundException");
+                return error_response(400, "BackupNotFoundException");
             }
             (Defect::RestoresFlaky, "RestoreTableFromBackup") if self.trigger_count == 0 => {
                 self.trigger_count = 1;
-                return error(500, "InternalServerError");
+                return error_response(500, "InternalServerError");
             }
             (Defect::RestoreTooEarly, "RestoreTableToPointInTime") => {
                 if let Some(time_s) = input["RestoreDateTime"].as_f64() {
                     input["RestoreDateTime"] = (time_s - 10.0).into();
                     let body = input.to_string().into_bytes();
                     let mut answer = self.inner.answer(now_us, caller, target, &body);
-                    edit(&mut answer, |output| {
+                    edit_response(&mut answer, |output| {
                         output["TableDescription"]["RestoreSummary"]["RestoreDateTime"] =
                             time_s.into();
                     });
@@ -138,31 +140,37 @@ impl Backend for DefectiveService {
         }
         let mut answer = self.inner.answer(now_us, caller, target, body);
         match (self.defect, operation) {
-            (Defect::KeysSanitised, "Scan") if is_restored_table => edit(&mut answer, |output| {
-                for item in output["Items"].as_array_mut().unwrap() {
-                    if let Some(Value::String(key)) = item.pointer_mut("/pk/S") {
-                        key.retain(|character| matches!(character, 'a'..='z' | '0'..='9'));
+            (Defect::KeysSanitised, "Scan") if is_restored_table => {
+                edit_response(&mut answer, |output| {
+                    for item in output["Items"].as_array_mut().unwrap() {
+                        if let Some(Value::String(key)) = item.pointer_mut("/pk/S") {
+                            key.retain(|character| matches!(character, 'a'..='z' | '0'..='9'));
+                        }
                     }
-                }
-            }),
-            (Defect::ItemLost, "Scan") if is_restored_table => edit(&mut answer, |output| {
-                output["Items"].as_array_mut().and_then(Vec::pop);
-            }),
-            (Defect::ValueInvented, "Scan") if is_restored_table => edit(&mut answer, |output| {
-                if let Some(item) = output["Items"].get_mut(0) {
-                    item["v"] = json!({ "S": "never written" });
-                }
-            }),
-            (Defect::SystemBackupsHidden, "ListBackups") => edit(&mut answer, |output| {
+                })
+            }
+            (Defect::ItemLost, "Scan") if is_restored_table => {
+                edit_response(&mut answer, |output| {
+                    output["Items"].as_array_mut().and_then(Vec::pop);
+                })
+            }
+            (Defect::ValueInvented, "Scan") if is_restored_table => {
+                edit_response(&mut answer, |output| {
+                    if let Some(item) = output["Items"].get_mut(0) {
+                        item["v"] = json!({ "S": "never written" });
+                    }
+                })
+            }
+            (Defect::SystemBackupsHidden, "ListBackups") => edit_response(&mut answer, |output| {
                 output["BackupSummaries"]
                     .as_array_mut()
                     .unwrap()
                     .retain(|it| it["BackupType"] != "SYSTEM");
             }),
-            (Defect::CursorRepeated, "Scan") => edit(&mut answer, |output| {
+            (Defect::CursorRepeated, "Scan") => edit_response(&mut answer, |output| {
                 output["LastEvaluatedKey"] = json!({ "pk": { "S": "k0" } });
             }),
-            (Defect::WrongBackupTime, "CreateBackup") => edit(&mut answer, |output| {
+            (Defect::WrongBackupTime, "CreateBackup") => edit_response(&mut answer, |output| {
                 let created = &mut output["BackupDetails"]["BackupCreationDateTime"];
                 if let Some(time_s) = created.as_f64() {
                     *created = (time_s - 600.0).into();
@@ -182,14 +190,15 @@ impl Backend for DefectiveService {
     }
 }
 
-fn error(status: u16, name: &str) -> Answer {
+fn error_response(status: u16, name: &str) -> Answer {
     let body = json!({ "__type": format!("com.amazon.coral.service#{name}") })
         .to_string()
         .into_bytes();
     Answer { status, body }
 }
 
-fn edit(answer: &mut Answer, change: impl FnOnce(&mut Value)) {
+/// Changes the JSON body of a successful response. Errors are left alone.
+fn edit_response(answer: &mut Answer, change: impl FnOnce(&mut Value)) {
     if answer.status == 200 {
         let mut output: Value = serde_json::from_slice(&answer.body).unwrap();
         change(&mut output);

@@ -54,6 +54,7 @@ fn plan(seed: u64) -> Plan {
     }
 }
 
+/// Starts a local server for `backend`.
 async fn serve(clock: ClockKind, backend: Box<dyn Backend>) -> Running {
     let config = Config {
         clock,
@@ -90,6 +91,7 @@ fn with_defect(defect: defective::Defect) -> defective::DefectiveService {
     )
 }
 
+/// Connects a client to `url`. `clock_url` overrides the address at which it advances the server's clock.
 async fn endpoint(url: &str, clock_url: Option<&str>) -> Arc<dyn Target> {
     let identities = Identities::default();
     Arc::new(
@@ -102,8 +104,8 @@ async fn endpoint(url: &str, clock_url: Option<&str>) -> Arc<dyn Target> {
 /// Runs the soak and returns its history and notes.
 async fn record(plan: &Plan, running: &Running) -> Recorded {
     let target = endpoint(&running.url(), None).await;
-    let never = std::future::pending();
-    soak(plan, target, None, &Progress::default(), never)
+    let never_stop = std::future::pending();
+    soak(plan, target, None, &Progress::default(), never_stop)
         .await
         .unwrap()
 }
@@ -157,6 +159,7 @@ async fn assert_reference_passes(choices: Choices) {
             recorded.notes
         );
     }
+    // No unsupported operation, no violation outside the history, and no table that disappeared.
     assert_eq!(recorded.notes.lacks, BTreeSet::new());
     assert_eq!(recorded.notes.contradictions, BTreeMap::new());
     assert!(stats.ended && recorded.lost.is_empty());
@@ -198,7 +201,7 @@ async fn a_frozen_clock_is_advanced() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_deleted_table_comes_back_from_its_system_backup() {
+async fn a_deleted_table_is_restored_from_its_system_backup() {
     use lookback_traffic::AdminOperationKind::{DeleteTable, RecoveryOn};
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let mut plan = plan(5);
@@ -227,8 +230,8 @@ async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
     let target = Arc::new(damaged::CorruptingTarget(
         endpoint(&running.url(), None).await,
     ));
-    let never = std::future::pending();
-    let recorded = soak(&plan, target, None, &Progress::default(), never)
+    let never_stop = std::future::pending();
+    let recorded = soak(&plan, target, None, &Progress::default(), never_stop)
         .await
         .unwrap();
     let findings: Vec<&String> = recorded.notes.contradictions.keys().collect();
@@ -266,18 +269,19 @@ async fn an_unimplemented_operation_is_noted_and_skipped() {
 async fn faults_are_recorded_and_cause_no_violation() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let url = running.url();
+    // The proxy injects network faults; 8 is its random seed.
     let proxy = Proxy::start(&url, 8).await.unwrap();
     let clock = format!("{url}/_lookback/clock");
     let faulty_target = endpoint(&proxy.url(), Some(&clock)).await;
     let target = endpoint(&url, None).await;
-    let never = std::future::pending();
+    let never_stop = std::future::pending();
     let (plan, progress) = (plan(8), Progress::default());
     let recorded = soak(
         &plan,
         target,
         Some((faulty_target, &proxy)),
         &progress,
-        never,
+        never_stop,
     );
     let recorded = recorded.await.unwrap();
     let mut faults_by_call: BTreeMap<u64, String> = BTreeMap::new();

@@ -25,6 +25,7 @@ fn lookback(args: &[&str]) -> (i32, String) {
 }
 
 /// Runs a short soak of the embedded or a defective server, checks its outcome, and returns its history.
+/// `reason` is a text that the output must contain.
 async fn assert_soak_outcome(defect: Option<Defect>, outcome: (i32, &str), reason: &str) -> String {
     assert_soak_outcome_with(&[], defect, outcome, reason).await
 }
@@ -89,6 +90,7 @@ async fn assert_soak_outcome_with(
     history
 }
 
+// Each outcome as its exit status and its name in reports.
 const PASS: (i32, &str) = (0, "pass");
 const VIOLATION: (i32, &str) = (1, "violation");
 const UNKNOWN: (i32, &str) = (3, "unknown");
@@ -119,7 +121,7 @@ async fn a_wrong_ion_export_is_a_violation() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_service_without_ion_passes_only_if_that_is_reported_or_declared() {
+async fn a_service_without_ion_passes_only_if_it_rejects_ion_or_ion_is_declared_missing() {
     assert_soak_outcome(Some(Defect::IonIgnored), UNKNOWN, "add --lacks ion").await;
     assert_soak_outcome_with(
         &["--lacks=ion"],
@@ -134,9 +136,14 @@ async fn a_service_without_ion_passes_only_if_that_is_reported_or_declared() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn capabilities_declared_missing_are_not_used() {
     assert_soak_outcome(Some(Defect::PitrDeclined), UNKNOWN, "add --lacks pitr").await;
-    let lacks = ["--lacks", "pitr,transactions,global-indexes,Query"];
-    let history =
-        assert_soak_outcome_with(&lacks, Some(Defect::PitrDeclined), PASS, lacks[1]).await;
+    let missing_feature_args = ["--lacks", "pitr,transactions,global-indexes,Query"];
+    let history = assert_soak_outcome_with(
+        &missing_feature_args,
+        Some(Defect::PitrDeclined),
+        PASS,
+        missing_feature_args[1],
+    )
+    .await;
     for unused in [
         "ContinuousBackups",
         "TransactItems",
@@ -203,7 +210,7 @@ async fn a_rejected_backup_is_inconclusive_and_its_error_is_sanitised() {
 }
 
 #[test]
-fn an_empty_history_is_unknown_in_the_exit_status_and_the_html() {
+fn an_empty_history_has_the_outcome_unknown_in_the_exit_status_and_the_html() {
     let folder = folder("nothing");
     let [history, html] = ["jsonl", "html"].map(|name| folder.join(name).display().to_string());
     std::fs::write(&history, "{\"history\":{\"version\":1}}\n").unwrap();

@@ -10,7 +10,7 @@ use crate::defective::Defect;
 use crate::{findings, plan, record, serve, verdict, with_defect};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn planted_defects_are_found() {
+async fn injected_defects_are_found() {
     for (defect, operation, seconds, rule) in [
         // During the first minute, a backup may legally show the empty table.
         (Defect::ItemLost, Backup, 130.0, Rule::ItemOrder),

@@ -46,6 +46,7 @@ pub fn isolated_lookback(args: &[&str]) -> Lookback {
         .env("AWS_EC2_METADATA_DISABLED", "true")
         .env_remove("AWS_SESSION_TOKEN")
         .env_remove("AWS_PROFILE")
+        // Requests that would go to AWS by default go to a local dummy address instead.
         .env("AWS_ENDPOINT_URL", nowhere::url())
         .env("AWS_EC2_METADATA_SERVICE_ENDPOINT", nowhere::url())
         .env_remove("AWS_CA_BUNDLE")
@@ -147,7 +148,7 @@ impl Running {
 
     /// Sends a signal, such as `INT`.
     pub fn signal(&self, name: &str) {
-        let id = self.child.id().expect("it has ended already");
+        let id = self.child.id().expect("the process has already exited");
         // Use the shell builtin: not every machine has a `kill` program.
         let args = format!("kill -s {name} {id}");
         let sent = std::process::Command::new("sh")
@@ -166,7 +167,7 @@ impl Running {
                     return;
                 }
             }
-            panic!("it never said {text}: {}", self.printed);
+            panic!("standard error never contained {text}: {}", self.printed);
         };
         tokio::time::timeout(Duration::from_secs(120), waiting)
             .await
@@ -189,7 +190,7 @@ impl Running {
         };
         let status = tokio::time::timeout(TIMEOUT, wait_for_process).await;
         let text = format!("{}{output}", self.printed);
-        let status = status.unwrap_or_else(|_| panic!("it does not end: {text}"));
+        let status = status.unwrap_or_else(|_| panic!("the process did not exit in time: {text}"));
         let report = self.report.and_then(|path| std::fs::read(path).ok());
         CommandOutput {
             status: status.code().unwrap_or(-1),

@@ -14,6 +14,7 @@ use crate::command::{CommandOutput, Running};
 use crate::gateway::{Gateway, PausedRequest};
 use crate::policy;
 
+/// The command line of every drill in these tests.
 const DRILL: &str = "drill --table orders --bucket drills";
 
 /// An account with the table and the bucket of docs/drill.md.
@@ -67,7 +68,7 @@ impl Account {
     }
 
     /// Starts a drill, and returns once the gateway has paused its first request for `operation`.
-    async fn drill_until(&self, operation: &'static str) -> (Running, PausedRequest) {
+    async fn start_drill_paused_at(&self, operation: &'static str) -> (Running, PausedRequest) {
         let arrived = self.gateway.pause(operation);
         let running = self.gateway.lookback(DRILL).start();
         let request = timeout(Duration::from_secs(120), arrived).await;
@@ -84,7 +85,7 @@ impl Account {
         (tables.len() - 1, objects.len())
     }
 
-    /// Asserts that nothing is left, and that the documented policy has allowed every request.
+    /// Asserts that no restored table or export file is left, and that the documented policy has allowed every request.
     async fn assert_clean(&self) {
         assert_eq!(self.leftovers().await, (0, 0));
         assert_eq!(
@@ -118,10 +119,10 @@ async fn a_drill_passes_within_the_documented_policy() {
 #[tokio::test]
 async fn one_interrupt_does_not_stop_the_clean_up() {
     let account = Account::start().await;
-    let (mut drill, deletion) = account.drill_until("DeleteTable").await;
+    let (mut drill, paused_deletion) = account.start_drill_paused_at("DeleteTable").await;
     drill.signal("INT");
     drill.wait_for_stderr("interrupted: cleaning up").await;
-    drop(deletion);
+    drop(paused_deletion);
     drill
         .wait_for_exit()
         .await
@@ -132,7 +133,7 @@ async fn one_interrupt_does_not_stop_the_clean_up() {
 #[tokio::test]
 async fn a_second_interrupt_stops_the_clean_up_and_says_what_is_left() {
     let account = Account::start().await;
-    let (mut drill, _deletion) = account.drill_until("DeleteTable").await;
+    let (mut drill, _paused_deletion) = account.start_drill_paused_at("DeleteTable").await;
     drill.signal("INT");
     drill.wait_for_stderr("interrupted: cleaning up").await;
     drill.signal("INT");
@@ -145,7 +146,7 @@ async fn a_second_interrupt_stops_the_clean_up_and_says_what_is_left() {
 #[ignore = "a sweep watches the copy for 45 s; .ci/run full runs it"]
 async fn the_printed_sweep_cleans_up_after_a_kill() {
     let account = Account::start().await;
-    let (drill, _lookup) = account.drill_until("GetItem").await;
+    let (drill, _paused_lookup) = account.start_drill_paused_at("GetItem").await;
     drill.signal("KILL");
     account
         .assert_printed_cleanup_works(&drill.wait_for_exit().await)
@@ -156,9 +157,9 @@ async fn the_printed_sweep_cleans_up_after_a_kill() {
 #[ignore = "a sweep watches the copy for 45 s; .ci/run full runs it"]
 async fn the_printed_sweep_cleans_up_after_expired_credentials() {
     let account = Account::start().await;
-    let (drill, lookup) = account.drill_until("GetItem").await;
+    let (drill, paused_lookup) = account.start_drill_paused_at("GetItem").await;
     account.gateway.log().token_requests_max = Some(0);
-    drop(lookup);
+    drop(paused_lookup);
     let output = drill.wait_for_exit().await;
     output.assert_exit(2, &["ExpiredToken", "to delete what is left"]);
     account.gateway.log().token_requests_max = None;

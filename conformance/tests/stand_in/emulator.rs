@@ -19,7 +19,7 @@ const ACCESS_KEY: &str = "000000000000";
 /// A TLS proxy for a reference server, with the client configuration files that it writes at start.
 pub struct Emulator {
     folder: TempDir,
-    /// Where it listens.
+    /// The proxy's HTTPS URL.
     pub url: String,
     _upstream: Running,
 }
@@ -61,7 +61,7 @@ impl Emulator {
         }
     }
 
-    /// One of its files: `ca.pem`, `config` or `credentials`.
+    /// The path of a client configuration file: `ca.pem`, `config` or `credentials`.
     pub fn file(&self, name: &str) -> PathBuf {
         let folder: &Path = self.folder.path();
         folder.join(name)
@@ -93,6 +93,7 @@ async fn proxy_connection(client: impl AsyncRead + AsyncWrite, server: TcpStream
         let mut bytes = vec![0; 1 << 16];
         while let Ok(count) = from_client.read(&mut bytes).await {
             let text = String::from_utf8_lossy(&bytes[..count]);
+            // A SigV4 credential scope is `key/date/region/service/aws4_request`.
             let scope = text.split_once("Credential=").map(|(_, scope)| scope);
             let mut parts = scope.into_iter().flat_map(|scope| scope.split('/'));
             let (key, region) = (parts.next(), parts.nth(1));

@@ -1,5 +1,5 @@
-//! A proxy that imitates AWS's front end for a reference server: it accepts one AWS partition, expires session tokens, and
-//! records the IAM permissions that requests need.
+//! A proxy that imitates AWS's front end for a reference server: it accepts the regions of one AWS partition (such as
+//! `aws-cn`), expires session tokens, and records the IAM permissions that requests need.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -21,8 +21,9 @@ use tokio::sync::oneshot;
 use crate::command::{Lookback, isolated_lookback};
 use crate::policy::{self, Access};
 
-/// The account, which is also the access key.
+/// The AWS account id, which is also the access key.
 pub const ACCOUNT: &str = "210987654321";
+/// The session token of the test's credentials.
 pub const TOKEN: &str = "session-token-of-the-test";
 
 /// A handle to a request that the gateway holds back. Dropping it lets the request continue.
@@ -84,6 +85,7 @@ impl Gateway {
         }
     }
 
+    /// Locks the recorded requests and the fault settings, for reading or changing.
     pub fn log(&self) -> MutexGuard<'_, Log> {
         self.shared.log.lock().unwrap()
     }
@@ -161,6 +163,7 @@ async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Respons
         .await
         .unwrap_or_default();
     let header = |name: &str| head.headers.get(name).map_or("", |it| it.to_str().unwrap());
+    // A SigV4 credential scope is `key/date/region/service/aws4_request`.
     let mut scope = header("authorization").split('/').skip(2);
     let (region, service) = (
         scope.next().unwrap_or(shared.region),

@@ -11,8 +11,8 @@ use crate::gateway::ACCOUNT;
 /// An IAM action and its resource.
 pub type Access = (String, String);
 
-/// The policy of docs/aws.md for this AWS partition: its variant either for an existing bucket that Lookback shares, or
-/// for buckets that Lookback creates.
+/// The policy of docs/aws.md for this AWS partition. `has_shared_bucket` selects the variant for an existing bucket
+/// (`--bucket`) instead of the one for buckets that Lookback creates.
 fn documented_policy(partition: &str, has_shared_bucket: bool) -> Vec<Access> {
     let page =
         include_str!("../../../docs/aws.md").replace("arn:aws:", &format!("arn:{partition}:"));
@@ -24,8 +24,8 @@ fn documented_policy(partition: &str, has_shared_bucket: bool) -> Vec<Access> {
     allowed_by(&page, excluded_sid_prefix)
 }
 
-/// The pairs of action and resource pattern in a page's policy, without the statements whose Sid starts with
-/// `excluded_sid_prefix`.
+/// The pairs of action and resource pattern in the IAM policy on a Markdown page, without the statements whose Sid
+/// starts with `excluded_sid_prefix`.
 fn allowed_by(page: &str, excluded_sid_prefix: &str) -> Vec<Access> {
     let page = page.replace("111122223333", ACCOUNT);
     let policy = page
@@ -67,7 +67,7 @@ pub fn denied(
     not_allowed(&documented_policy(partition, has_shared_bucket), accesses)
 }
 
-/// The accesses that the policy of docs/drill.md does not allow to a drill with a bucket.
+/// The accesses that the policy of docs/drill.md does not allow to `lookback drill --bucket`, a trial restore.
 pub fn denied_by_drill_policy(accesses: &BTreeSet<Access>) -> Vec<Access> {
     let page = include_str!("../../../docs/drill.md");
     not_allowed(&allowed_by(page, "OnlyWithoutBucket"), accesses)
@@ -185,6 +185,7 @@ pub fn s3_access(method: &str, path: &str, partition: &str) -> Access {
 fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
     fn step_actions(step: &Step) -> Vec<String> {
         match step {
+            // An operation name that starts with `$` is a variable, and is skipped.
             Step::Call(step) if !step.call.starts_with('$') => actions(&step.call),
             Step::Pages(step) => actions(&step.pages),
             Step::Each(each) => each.steps.iter().flat_map(step_actions).collect(),
@@ -212,20 +213,20 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
 
 #[test]
 fn the_policy_denies_access_to_resources_that_lookback_did_not_create() {
-    let mut foreign = BTreeSet::from_iter(dynamodb_accesses(
+    let mut foreign_accesses = BTreeSet::from_iter(dynamodb_accesses(
         "DeleteTable",
         &serde_json::json!({ "TableName": "orders" }),
         "aws",
         "eu-west-1",
     ));
-    foreign.extend(
+    foreign_accesses.extend(
         ["/my-bucket/payroll", "/my-bucket", "/other/lb-1"]
             .map(|path| s3_access("DELETE", path, "aws")),
     );
     for has_shared_bucket in [false, true] {
         assert_eq!(
-            denied(&foreign, "aws", has_shared_bucket).len(),
-            foreign.len()
+            denied(&foreign_accesses, "aws", has_shared_bucket).len(),
+            foreign_accesses.len()
         );
     }
 }

@@ -19,7 +19,7 @@ use crate::command::{CommandOutput, Running};
 
 /// The factor of the accelerated clock: a restore of 200 s takes half a second.
 const SPEEDUP: i64 = 400;
-/// Every n-th call of a rate-limited operation is throttled, regardless of the rate.
+/// Every n-th request is throttled if its operation is rate-limited, regardless of the rate.
 const THROTTLE_EVERY: u64 = 9;
 
 /// The state shared between the service and the test.
@@ -48,8 +48,8 @@ impl ThrottlingModel {
         } else {
             1
         };
-        let passed_us = (clock_us - self.last_us.0).max(0) * speed;
-        self.last_us = (clock_us, self.last_us.1 + passed_us);
+        let elapsed_us = (clock_us - self.last_us.0).max(0) * speed;
+        self.last_us = (clock_us, self.last_us.1 + elapsed_us);
         self.last_us.1
     }
 }
@@ -64,7 +64,7 @@ fn may_be_throttled(operation: &str) -> bool {
         "RestoreTable",
     ]
     .iter()
-    .any(|part| operation.contains(part))
+    .any(|name_fragment| operation.contains(name_fragment))
 }
 
 impl Backend for ThrottlingModel {
@@ -174,7 +174,7 @@ impl StandIn {
             );
             assert!(
                 started.elapsed() < Duration::from_secs(180),
-                "{} requests came",
+                "timed out after {} requests",
                 self.requests()
             );
             tokio::time::sleep(Duration::from_millis(2)).await;
@@ -213,19 +213,19 @@ impl StandIn {
     /// Every table and USER backup, in both regions that cases use.
     pub async fn leftovers(&self) -> Vec<String> {
         let endpoint = self.endpoint();
-        let mut left = Vec::new();
+        let mut leftovers = Vec::new();
         for caller in [ClientCaller::Own, ClientCaller::OtherRegion] {
             for name in list(&endpoint, caller, "ListTables", "TableNames").await {
                 let name = json!({ "TableName": name });
                 let table = send(&endpoint, caller, "DescribeTable", &name).await;
                 let status = table.at("/Table/TableStatus").and_then(Value::as_str);
                 let name = name["TableName"].as_str().unwrap();
-                left.push(format!("{name} {}", status.unwrap_or("GONE")));
+                leftovers.push(format!("{name} {}", status.unwrap_or("GONE")));
             }
             let backups = list(&endpoint, caller, "ListBackups", "BackupSummaries").await;
-            left.extend(backups.iter().map(|it| it["BackupArn"].to_string()));
+            leftovers.extend(backups.iter().map(|it| it["BackupArn"].to_string()));
         }
-        left
+        leftovers
     }
 }
 

@@ -20,7 +20,8 @@ use lookback_runner::recording::{Recorder, Recording};
 use crate::command::{CommandOutput, isolated_lookback, table_name_with_age};
 use crate::gateway::{ACCOUNT, Gateway, TOKEN};
 
-/// A command line for export and import cases that need no waits. The last case in id order sends no S3 prefix.
+/// A command line for export and import cases that need no waits. The last case in id order sends no S3
+/// prefix, so it is unsupported in a shared bucket.
 const CHECK_EXPORTS_AND_IMPORTS: &str = "check --case export-format/checksums-of-manifests --case export-format/members-of-a-full-summary \
     --case import/defaults-are-told --case import/without-a-prefix";
 
@@ -74,9 +75,15 @@ async fn a_run_and_a_sweep_stay_below_the_prefix_of_a_shared_bucket() {
     let client = gateway.client(&gateway.server.url());
     let s3 = client.buckets().unwrap();
     s3.create("my-bucket").await.unwrap();
-    let old = table_name_with_age(7200.0);
-    let kept = [format!("{old}/x"), "lookback/lb-production/x".to_owned()];
-    for key in kept.iter().chain([&format!("lookback/{old}/x")]) {
+    let stale_name = table_name_with_age(7200.0);
+    let keys_to_keep = [
+        format!("{stale_name}/x"),
+        "lookback/lb-production/x".to_owned(),
+    ];
+    for key in keys_to_keep
+        .iter()
+        .chain([&format!("lookback/{stale_name}/x")])
+    {
         s3.put("my-bucket", key, Vec::new()).await.unwrap();
     }
     let output = run(CHECK_EXPORTS_AND_IMPORTS)
@@ -101,7 +108,7 @@ async fn a_run_and_a_sweep_stay_below_the_prefix_of_a_shared_bucket() {
                 .into_iter()
                 .map(|it| it.key)
         ),
-        kept
+        keys_to_keep
     );
     gateway.assert_clean(true).await;
 }
@@ -189,8 +196,8 @@ async fn a_credential_process_renews_expired_credentials() {
     gateway.assert_clean(false).await;
 }
 
-/// The rate-limited client that `--aws` uses. The runner takes its clock for a real one, but each wait advances the
-/// server's clock instead of sleeping.
+/// The rate-limited client that `--aws` uses. The case runner treats it as running in real time, but each wait advances
+/// the server's clock instead of sleeping.
 struct FastForwardingTarget(RateLimitedTarget, MovableClock);
 
 impl Target for FastForwardingTarget {
@@ -217,7 +224,7 @@ impl Target for FastForwardingTarget {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes minutes; .ci/run full runs it"]
-async fn the_whole_catalogue_runs_within_the_policy_and_replays() {
+async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
     let (corpus, mut args) = (
         Corpus::load(&Source::BuiltIn).unwrap(),
         CheckArgs::default(),
@@ -248,7 +255,8 @@ async fn the_whole_catalogue_runs_within_the_policy_and_replays() {
         ));
         let (mut problems, file) = (Vec::new(), tempfile::NamedTempFile::new().unwrap());
         for case in cases.chunks(1) {
-            // The recorder gets the real wait limit. The run itself gets none, so each wait is a single clock advance.
+            // The recorder gets the real wait limit. The run itself has no limit, so each wait is a single clock
+            // advance.
             let mut options = Options {
                 wait_s_max: args.wait_s_max(),
                 poll_s_max: Some(args.wait_s_max()),

@@ -1,8 +1,8 @@
 //! Classifies the keys in which a restored table differs from a full export of the same instant.
 //!
-//! A restore may read each item at any instant of a time window, the *band*. Incremental exports show the table's state at
-//! several sample instants, the *cuts*, in and around that window. Because an export period lasts at least 15 minutes, the
-//! periods cannot run from cut to cut: they all share one end, the *base*, and have their cut at the other.
+//! A restore may read each item at any instant of an allowed time window. Incremental exports show the table's state at
+//! several sample instants in and around that window. Because an export period lasts at least 15 minutes, the periods cannot
+//! run from one sample instant to the next: they all share one end, the base time, and have a sample instant at the other.
 //!
 //! A change that is undone within a period may leave no record (EXPORT-INCR-015, -018). So a difference without a record is
 //! only a violation if the table shows no sign of such changes.
@@ -59,7 +59,7 @@ pub struct Judgement {
 #[derive(Default)]
 struct Tally {
     count: u64,
-    kept: BTreeSet<KeyDifference>,
+    examples: BTreeSet<KeyDifference>,
 }
 
 /// Provisional counts. Keys without a change record are classified at the end, from evidence across the whole table.
@@ -68,12 +68,12 @@ struct Tallies {
     explained: Tally,
     undecided: Tally,
     violations: Tally,
-    /// No record, and the item should not exist.
+    /// Keys without a change record whose item should not exist.
     unrecorded_absent: Tally,
-    /// No record, and the item should exist.
+    /// Keys without a change record whose item should exist.
     unrecorded_present: Tally,
-    /// No record, and only the full export has the item. That export also reads within a time window, and may have caught a
-    /// short-lived item.
+    /// Keys without a change record whose item only the full export has. That export also reads within a time window, and may
+    /// have caught a short-lived item.
     unrecorded_missing: Tally,
     /// Whether any key has a change record in a shorter period but none in a longer one that contains it.
     has_lost_records: bool,
@@ -86,8 +86,8 @@ struct Tallies {
 struct Classifier<'j> {
     band: &'j Band,
     /// The indexes of the exports whose sample instants are within the allowed window, shortest period first.
-    exports_in_band: Vec<u16>,
-    kept_max: usize,
+    exports_in_window: Vec<u16>,
+    examples_max: usize,
     tallies: Tallies,
 }
 
@@ -113,7 +113,7 @@ impl Verified {
             ));
         };
         band.cuts
-            .sort_by_key(|(cut_us, _)| cut_us.abs_diff(band.base_us));
+            .sort_by_key(|(sample_us, _)| sample_us.abs_diff(band.base_us));
         let (findings, bar, key) = (
             Findings::new(1),
             ProgressBar::hidden(),
@@ -126,8 +126,8 @@ impl Verified {
             findings: &findings,
         };
         let mut exports = Vec::new();
-        for (cut_us, location) in &band.cuts {
-            let period = (band.base_us.min(*cut_us), band.base_us.max(*cut_us));
+        for (sample_us, location) in &band.cuts {
+            let period = (band.base_us.min(*sample_us), band.base_us.max(*sample_us));
             let export = loader.load_single(location)?.filter(|export| {
                 matches!(export.kind, ExportKind::Incremental { from, to, view: View::NewAndOldImages } if (from.0, to.0) == period)
             });
@@ -148,24 +148,24 @@ impl Verified {
                 finding.check.name()
             )));
         }
-        let exports_in_band = (FIRST_INCREMENTAL..)
+        let exports_in_window = (FIRST_INCREMENTAL..)
             .zip(&band.cuts)
-            .filter(|(_, (cut_us, _))| band.instants_us.contains(cut_us));
+            .filter(|(_, (sample_us, _))| band.instants_us.contains(sample_us));
         let mut classifier = Classifier {
             band: &band,
-            exports_in_band: exports_in_band.map(|(number, _)| number).collect(),
-            kept_max: options.differences_max,
+            exports_in_window: exports_in_window.map(|(number, _)| number).collect(),
+            examples_max: options.differences_max,
             tallies: Tallies::default(),
         };
         differing.for_each_key(&mut |records| {
             classifier.classify_key(records);
             Ok(())
         })?;
-        let (mut judgement, kept) = classifier.tallies.finish();
+        let (mut judgement, examples) = classifier.tallies.finish();
         judgement.examples = lookup::describe(
             &self.sides,
             key,
-            &kept.into_iter().take(options.differences_max).collect(),
+            &examples.into_iter().take(options.differences_max).collect(),
         )?;
         Ok(judgement)
     }
@@ -173,7 +173,7 @@ impl Verified {
 
 impl Classifier<'_> {
     /// The item's state at the shared end of the periods, and at the sample instant of this record's export.
-    fn states(&self, change: &RecordDigests) -> (Option<Digest>, Option<Digest>) {
+    fn base_and_sample_states(&self, change: &RecordDigests) -> (Option<Digest>, Option<Digest>) {
         if self.band.base_us < *self.band.instants_us.start() {
             (change.old, change.new)
         } else {
@@ -181,35 +181,45 @@ impl Classifier<'_> {
         }
     }
 
+    /// Counts one key in its class. `records` has the key's records from the full export, the table and the incremental
+    /// exports.
     fn classify_key(&mut self, records: &[RecordDigests]) {
-        let record = |number: u16| records.iter().find(|record| record.spot.export == number);
+        let record = |input_index: u16| {
+            records
+                .iter()
+                .find(|record| record.spot.export == input_index)
+        };
         let (exported, restored) = (record(0), record(1));
         let first_record = records
             .iter()
             .find(|record| record.spot.export >= FIRST_INCREMENTAL);
-        let base = first_record.map_or(exported.and_then(|it| it.new), |change| {
-            self.states(change).0
+        let base_state = first_record.map_or(exported.and_then(|it| it.new), |change| {
+            self.base_and_sample_states(change).0
         });
-        let states: BTreeSet<_> = self
-            .exports_in_band
+        let window_states: BTreeSet<_> = self
+            .exports_in_window
             .iter()
-            .map(|number| record(*number).map_or(base, |change| self.states(change).1))
+            .map(|input_index| {
+                record(*input_index)
+                    .map_or(base_state, |change| self.base_and_sample_states(change).1)
+            })
             .collect();
+        // With `Scan::stores_write_times`, `line` holds the time of the write instead of a line number.
         let mut last_writes_us = self
-            .exports_in_band
+            .exports_in_window
             .iter()
-            .filter_map(|number| Some(record(*number)?.spot.line.cast_signed()));
-        let is_written =
-            states.len() > 1 || last_writes_us.any(|at_us| at_us >= *self.band.instants_us.start());
+            .filter_map(|input_index| Some(record(*input_index)?.spot.line.cast_signed()));
+        let is_written_in_window = window_states.len() > 1
+            || last_writes_us.any(|at_us| at_us >= *self.band.instants_us.start());
         // A longer period covers every write of a shorter one.
         let end = FIRST_INCREMENTAL + self.band.cuts.len() as u16;
         let has_lost_record = first_record.is_some_and(|first_record| {
-            (first_record.spot.export..end).any(|number| record(number).is_none())
+            (first_record.spot.export..end).any(|input_index| record(input_index).is_none())
         });
         let tallies = &mut self.tallies;
         tallies.has_lost_records |= has_lost_record;
-        tallies.may_hide_items |= is_written || has_lost_record;
-        tallies.may_hide_changes |= has_lost_record && base.is_some();
+        tallies.may_hide_items |= is_written_in_window || has_lost_record;
+        tallies.may_hide_changes |= has_lost_record && base_state.is_some();
 
         let (kind, key) = match (exported, restored) {
             (None, None) => return,
@@ -217,28 +227,28 @@ impl Classifier<'_> {
             (None, Some(digests)) => (DifferenceKind::Unexpected, digests.key),
             (Some(digests), Some(_)) => (DifferenceKind::Differs, digests.key),
         };
-        let tally = if states.contains(&restored.and_then(|it| it.new)) {
+        let tally = if window_states.contains(&restored.and_then(|it| it.new)) {
             &mut tallies.explained
-        } else if is_written {
+        } else if is_written_in_window {
             &mut tallies.undecided
         } else if self
-            .exports_in_band
+            .exports_in_window
             .last()
-            .is_some_and(|number| record(*number).is_some())
+            .is_some_and(|input_index| record(*input_index).is_some())
         {
-            // The period covers the whole band, and its last write precedes the band.
+            // The longest period covers the whole window, and its record shows that the last write precedes the window.
             &mut tallies.violations
         } else if first_record.is_none() && restored.is_none() {
             &mut tallies.unrecorded_missing
-        } else if base.is_some() {
+        } else if base_state.is_some() {
             &mut tallies.unrecorded_present
         } else {
             &mut tallies.unrecorded_absent
         };
         tally.count += 1;
-        if tally.kept.len() < self.kept_max {
+        if tally.examples.len() < self.examples_max {
             let position = |record: &RecordDigests| (record.spot, Side::New);
-            tally.kept.insert(KeyDifference {
+            tally.examples.insert(KeyDifference {
                 key,
                 kind,
                 expected: exported.map(position),
@@ -249,8 +259,9 @@ impl Classifier<'_> {
 }
 
 impl Tallies {
+    /// Classifies the keys without a change record. Returns the counts, and the differences to show as examples.
     fn finish(mut self) -> (Judgement, BTreeSet<KeyDifference>) {
-        let recorded = self.violations.count;
+        let recorded_violations = self.violations.count;
         for (tally, is_doubtful) in [
             (self.unrecorded_absent, self.may_hide_items),
             (self.unrecorded_missing, self.has_lost_records),
@@ -262,21 +273,21 @@ impl Tallies {
                 &mut self.violations
             };
             total.count += tally.count;
-            total.kept.extend(tally.kept);
+            total.examples.extend(tally.examples);
         }
         let judgement = Judgement {
             explained: self.explained.count,
             undecided: self.undecided.count,
             violations: self.violations.count,
-            unrecorded: self.violations.count - recorded,
+            unrecorded: self.violations.count - recorded_violations,
             examples: Vec::new(),
         };
         (
             judgement,
             if self.violations.count > 0 {
-                self.violations.kept
+                self.violations.examples
             } else {
-                self.undecided.kept
+                self.undecided.examples
             },
         )
     }

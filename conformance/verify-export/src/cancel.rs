@@ -7,7 +7,7 @@ use lookback_command::CommandError;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-/// A flag that all its clones share.
+/// A cancellation flag, shared by all its clones.
 #[derive(Clone, Debug, Default)]
 pub struct Cancel(watch::Sender<bool>);
 
@@ -21,6 +21,7 @@ impl Cancel {
         self.0.send_replace(true);
     }
 
+    /// Returns an error if the work has been cancelled.
     pub(crate) fn check(&self) -> Result<(), CommandError> {
         if *self.0.borrow() {
             Err(cancelled())
@@ -51,17 +52,17 @@ impl Cancel {
         jobs: impl Iterator<Item = J>,
         run: impl Fn(J) -> Result<(), CommandError> + Sync,
     ) -> Result<(), CommandError> {
-        let cause = OnceLock::new();
+        let first_error = OnceLock::new();
         thread::scope(|scope| {
             for job in jobs {
                 scope.spawn(|| {
                     if let Some(error) = run(job).err().filter(|error| error.0 != cancelled().0) {
-                        cause.get_or_init(|| error);
+                        first_error.get_or_init(|| error);
                         self.cancel();
                     }
                 });
             }
         });
-        cause.into_inner().map_or_else(|| self.check(), Err)
+        first_error.into_inner().map_or_else(|| self.check(), Err)
     }
 }

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::finding::{Check, Finding, Findings};
 use super::manifests::Export;
-use super::overlap::{self, Join};
+use super::overlap::{self, Continuity};
 use super::spill::{
     IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError,
 };
@@ -22,7 +22,7 @@ use crate::sides::Sides;
 #[allow(deprecated)]
 pub use crate::compat::{Found, Law, Stands};
 
-/// How many bytes of entries are sorted at once, by all threads together.
+/// How many bytes of encoded record digests (entries) are sorted at once, by all threads together.
 const SORTED_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// How a key differs.
@@ -52,7 +52,7 @@ pub enum Side {
 #[derive(Clone, Copy, Debug)]
 struct Image {
     digest: Digest,
-    spot: RecordPosition,
+    position: RecordPosition,
     side: Side,
 }
 
@@ -68,9 +68,9 @@ pub type ImagePosition = (RecordPosition, Side);
 /// A difference, given by the positions of its images. Ordered by key digest, so that reports are deterministic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct KeyDifference {
-    /// The key.
+    /// The digest of the item's key.
     pub key: Digest,
-    /// How it differs.
+    /// How the item differs.
     pub kind: DifferenceKind,
     /// The expected image.
     pub expected: Option<ImagePosition>,
@@ -89,7 +89,7 @@ pub struct Differences {
     pub undecided: u64,
     /// The first of the undecided keys.
     pub undecided_first: Option<KeyDifference>,
-    /// If the key is unknown, the number of items that equal an earlier item of the same export.
+    /// If the key attributes are unknown, the number of items that equal an earlier item of the same export.
     pub repeated: u64,
     /// How many items were not compared, because there are more identical items than can be sorted in memory.
     pub uncompared: u64,
@@ -126,7 +126,7 @@ impl Relation {
                 let has_new_image_only = |export: &Export| {
                     matches!(export.kind, ExportKind::Incremental { view: View::NewImage, .. })
                 };
-                Ok(Self::Composed(if exports.iter().any(has_new_image_only) || overlap::joins(&Sides::of(exports).kinds()).contains(&Join::Overlaps) {
+                Ok(Self::Composed(if exports.iter().any(has_new_image_only) || overlap::classify_periods(&Sides::of(exports).kinds()).contains(&Continuity::Overlapping) {
                     View::NewImage
                 } else {
                     View::NewAndOldImages
@@ -167,10 +167,11 @@ pub fn compare<const N: usize>(
     compare_inputs(input, spill, threads, differences_max, findings)
 }
 
-/// What is compared.
+/// The exports and tables to compare, and how to compare them.
 pub(crate) struct ComparisonInput<'s> {
     pub sides: &'s Sides,
-    /// Without a key, full exports are multisets of items, since a projection can make items equal.
+    /// Whether the key attributes are known. If not, full exports are compared as multisets of items, since a projection can
+    /// make items equal.
     pub has_key: bool,
     pub relation: Option<Relation>,
     /// Receives the expected and the actual image of every key whose final state differs.
@@ -192,25 +193,25 @@ pub(crate) fn compare_inputs<const N: usize>(
 ) -> Result<Differences, SpillError> {
     let comparison = Comparison {
         has_key,
-        joins: overlap::joins(&sides.kinds()),
+        continuities: overlap::classify_periods(&sides.kinds()),
         kinds: sides.kinds(),
         sides,
         differing,
-        failure: OnceLock::new(),
+        spill_error: OnceLock::new(),
         relation,
         entries_max: SORTED_BYTES_MAX / N as u64 / threads.get() as u64,
         differences_max,
         findings,
         differences: Mutex::default(),
     };
-    let next = AtomicUsize::new(0);
+    let next_partition = AtomicUsize::new(0);
     let worker = || {
         loop {
-            let number = next.fetch_add(1, Ordering::Relaxed);
-            if number >= PARTS {
+            let partition = next_partition.fetch_add(1, Ordering::Relaxed);
+            if partition >= PARTS {
                 return Ok(());
             }
-            comparison.compare_partition(spill, number)?;
+            comparison.compare_partition(spill, partition)?;
         }
     };
     let results: Result<Vec<()>, SpillError> = thread::scope(|scope| {
@@ -226,7 +227,7 @@ pub(crate) fn compare_inputs<const N: usize>(
         joined.collect()
     });
     results?;
-    comparison.failure.into_inner().map_or(Ok(()), Err)?;
+    comparison.spill_error.into_inner().map_or(Ok(()), Err)?;
     let differences = comparison.differences.into_inner();
     Ok(differences.unwrap_or_else(PoisonError::into_inner))
 }
@@ -234,12 +235,14 @@ pub(crate) fn compare_inputs<const N: usize>(
 struct Comparison<'c> {
     has_key: bool,
     /// For each input, how its period relates to those before it.
-    joins: Vec<Join>,
+    continuities: Vec<Continuity>,
     sides: &'c Sides,
+    /// The export type of each input.
     kinds: Vec<ExportKind>,
+    /// Receives the expected and the actual image of every key whose final state differs.
     differing: Option<&'c Spill<IMAGES_BYTES>>,
     /// The first failure to write to `differing`.
-    failure: OnceLock<SpillError>,
+    spill_error: OnceLock<SpillError>,
     relation: Option<Relation>,
     /// The most entries that one thread sorts in memory.
     entries_max: u64,
@@ -252,13 +255,13 @@ impl Comparison<'_> {
     fn compare_partition<const N: usize>(
         &self,
         spill: &Spill<N>,
-        number: usize,
+        partition: usize,
     ) -> Result<(), SpillError> {
-        match spill.take(number, self.entries_max)? {
+        match spill.take(partition, self.entries_max)? {
             PartitionContent::Sorted(entries) => self.compare_entries(&entries),
-            PartitionContent::Parted(finer) => {
-                for number in 0..PARTS {
-                    self.compare_partition(&finer, number)?;
+            PartitionContent::Parted(subpartitions) => {
+                for partition in 0..PARTS {
+                    self.compare_partition(&subpartitions, partition)?;
                 }
             }
             PartitionContent::OneKey { entries, left_out } if self.are_keyless_items(&entries) => {
@@ -277,6 +280,7 @@ impl Comparison<'_> {
     }
 
     fn compare_entries<const N: usize>(&self, entries: &[[u8; N]]) {
+        // An entry begins with the 16 bytes of its key digest.
         let key = |entry: &[u8; N]| entry.first_chunk::<16>().copied();
         for key_entries in entries.chunk_by(|left, right| key(left) == key(right)) {
             self.compare_key(key_entries);
@@ -285,8 +289,8 @@ impl Comparison<'_> {
 
     /// Checks all records of one key, which are ordered by export, file and line.
     fn compare_key<const N: usize>(&self, entries: &[[u8; N]]) {
-        let single = entries.len() == 1;
-        if single && self.relation.is_none() {
+        let is_single_record = entries.len() == 1;
+        if is_single_record && self.relation.is_none() {
             return;
         }
         if self.is_unchanged(entries) {
@@ -305,7 +309,7 @@ impl Comparison<'_> {
             }
         }
         records.retain(|entry| {
-            self.joins.get(usize::from(entry.spot.export)) != Some(&Join::Redundant)
+            self.continuities.get(usize::from(entry.spot.export)) != Some(&Continuity::Redundant)
         });
         self.check_relation(&records);
     }
@@ -357,10 +361,10 @@ impl Comparison<'_> {
 
     /// Checks the relation for one key, of which each export has at most one record.
     fn check_relation(&self, records: &[RecordDigests]) {
-        let has_record = |number| {
+        let has_record = |input_index| {
             records
                 .iter()
-                .any(|entry| usize::from(entry.spot.export) == number)
+                .any(|entry| usize::from(entry.spot.export) == input_index)
         };
         if let (Some(relation), Some(first)) = (self.relation, records.first()) {
             for mismatch in self.mismatches(relation, records) {
@@ -369,19 +373,19 @@ impl Comparison<'_> {
                 {
                     continue;
                 }
-                let is_undecided = overlap::explains(&self.joins, &mismatch, has_record);
+                let is_undecided = overlap::may_explain(&self.continuities, &mismatch, has_record);
                 self.record_difference(first.key, mismatch, is_undecided);
             }
         }
     }
 
     fn report_duplicate(&self, first: RecordPosition, duplicate: RecordPosition) {
-        let object = |spot| self.sides.object(spot);
+        let location_of = |position| self.sides.location_of(position);
         let is_file = self.sides.table(duplicate.export).is_none();
         let first_location = if first.file == duplicate.file {
             "line".to_owned()
         } else {
-            format!("{} line", object(first))
+            format!("{} line", location_of(first))
         };
         self.findings.add(Finding {
             export: usize::from(duplicate.export),
@@ -389,7 +393,7 @@ impl Comparison<'_> {
             line: is_file.then_some(duplicate.line),
             offset: None,
             check: Check::Duplicate,
-            object: object(duplicate),
+            object: location_of(duplicate),
             what: if is_file {
                 format!("has the key of {first_location} {}", first.line)
             } else {
@@ -406,17 +410,17 @@ impl Comparison<'_> {
             };
             Some(Image {
                 digest,
-                spot: entry.spot,
+                position: entry.spot,
                 side,
             })
         };
-        let record = |number: usize| {
+        let record = |input_index: usize| {
             let record = records.iter();
-            let mut record = record.filter(|entry| usize::from(entry.spot.export) == number);
+            let mut record = record.filter(|entry| usize::from(entry.spot.export) == input_index);
             record.next()
         };
-        let change = |number: usize| {
-            record(number).map(|entry| ImageChange {
+        let change = |input_index: usize| {
+            record(input_index).map(|entry| ImageChange {
                 old: image(entry, Side::Old),
                 new: image(entry, Side::New),
             })
@@ -424,20 +428,25 @@ impl Comparison<'_> {
         let last = self.kinds.len().saturating_sub(1);
         match relation {
             Relation::LaterFull => {
-                let item = |number| record(number).and_then(|entry| image(entry, Side::New));
+                let item =
+                    |input_index| record(input_index).and_then(|entry| image(entry, Side::New));
                 let changes: Vec<_> = (1..last).map(change).collect();
-                let chain = self.kinds.iter().zip(&self.joins).skip(1);
-                let views = chain.map(|(kind, join)| match (*kind, join) {
-                    (ExportKind::Incremental { view, .. }, Join::Adjoins) => view,
+                let chain = self.kinds.iter().zip(&self.continuities).skip(1);
+                let views = chain.map(|(kind, continuity)| match (*kind, continuity) {
+                    (ExportKind::Incremental { view, .. }, Continuity::Adjacent) => view,
                     _ => View::NewImage,
                 });
                 let changes = views.zip(changes.iter().map(Option::as_ref));
                 check_replay_for_key(item(0).as_ref(), changes, item(last).as_ref())
             }
             Relation::Composed(view) => {
-                let parts: Vec<_> = (0..last).map(change).collect();
-                let whole = change(last);
-                composed_key(view, parts.iter().map(Option::as_ref), whole.as_ref())
+                let partial_changes: Vec<_> = (0..last).map(change).collect();
+                let overall_change = change(last);
+                composed_key(
+                    view,
+                    partial_changes.iter().map(Option::as_ref),
+                    overall_change.as_ref(),
+                )
             }
         }
     }
@@ -449,7 +458,7 @@ impl Comparison<'_> {
     }
 
     fn record_difference(&self, key: Digest, mismatch: Mismatch<Image>, is_undecided: bool) {
-        let position = |image: Image| (image.spot, image.side);
+        let position = |image: Image| (image.position, image.side);
         let (kind, expected, found) = match mismatch {
             Mismatch::Missing { expected } => (DifferenceKind::Missing, Some(expected), None),
             Mismatch::Unexpected { found } => (DifferenceKind::Unexpected, None, Some(found)),
@@ -463,22 +472,25 @@ impl Comparison<'_> {
             } => (DifferenceKind::OldImage, expected, old_image),
         };
         if let Some(differing) = self.differing.filter(|_| kind != DifferenceKind::OldImage) {
-            for Image { digest, spot, .. } in expected.into_iter().chain(found) {
+            for Image {
+                digest, position, ..
+            } in expected.into_iter().chain(found)
+            {
                 if let Err(error) = differing.put(
                     RecordDigests {
                         key,
-                        spot,
+                        spot: position,
                         old: None,
                         new: Some(digest),
                     }
                     .to_bytes(),
                 ) {
-                    self.failure.get_or_init(|| error);
+                    self.spill_error.get_or_init(|| error);
                 }
             }
         }
         let mut differences = self.differences();
-        let found = KeyDifference {
+        let difference = KeyDifference {
             key,
             kind,
             expected: expected.map(position),
@@ -489,12 +501,12 @@ impl Comparison<'_> {
             differences.undecided_first = Some(
                 differences
                     .undecided_first
-                    .map_or(found, |first| first.min(found)),
+                    .map_or(difference, |first| first.min(difference)),
             );
             return;
         }
         *differences.counts.entry(kind).or_default() += 1;
-        differences.kept.insert(found);
+        differences.kept.insert(difference);
         if differences.kept.len() > self.differences_max {
             differences.kept.pop_last();
         }

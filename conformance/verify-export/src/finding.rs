@@ -57,9 +57,9 @@ pub struct Finding {
     /// The byte offset: in the compressed file for gzip damage, in the decompressed text for an invalid record.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offset: Option<u64>,
-    /// What was checked.
+    /// The check that failed.
     pub check: Check,
-    /// The object.
+    /// The location of the affected file or table.
     pub object: String,
     /// What is wrong.
     pub what: String,
@@ -132,10 +132,10 @@ impl Findings {
         std::mem::take(&mut self.inner().remarks)
     }
 
-    /// Counts `more` findings without recording their details.
-    pub fn count(&self, check: Check, more: u64) {
-        if more > 0 {
-            *self.inner().counts.entry(check).or_default() += more;
+    /// Adds to the number of findings of a check, without recording their details.
+    pub fn count(&self, check: Check, additional: u64) {
+        if additional > 0 {
+            *self.inner().counts.entry(check).or_default() += additional;
         }
     }
 

@@ -23,7 +23,7 @@ pub struct LineBatch {
     pub lines: Vec<u8>,
     /// The number of the first line, from 1.
     pub first_line: u64,
-    /// Where it begins, in bytes of the decompressed file.
+    /// The byte offset of the first line in the decompressed file.
     pub offset: u64,
 }
 
@@ -60,66 +60,66 @@ pub struct Damage {
     pub line: u64,
     /// The offset in the stored bytes, if decompression failed.
     pub offset: Option<u64>,
-    /// The description.
+    /// What is wrong with the file.
     pub what: String,
 }
 
 /// Whether a data file that begins with these bytes holds JSON or Ion without compression.
-pub(crate) fn is_plain(beginning: &[u8]) -> bool {
+pub(crate) fn is_uncompressed(beginning: &[u8]) -> bool {
     matches!(beginning.first(), Some(b'{' | b'$'))
 }
 
-/// The stored bytes, behind a decoder if they need one. Boxed, since it moves from thread to thread.
+/// A reader of the stored bytes, with a gzip decoder if they are compressed. Boxed, since it moves from thread to thread.
 enum Source<B> {
     Gzip(Box<MultiGzDecoder<B>>),
-    Plain(Box<B>),
+    Uncompressed(Box<B>),
 }
 
 impl<B: BufRead> Source<B> {
     fn new(mut stored: B) -> Self {
-        match stored.fill_buf().is_ok_and(is_plain) {
-            true => Self::Plain(Box::new(stored)),
+        match stored.fill_buf().is_ok_and(is_uncompressed) {
+            true => Self::Uncompressed(Box::new(stored)),
             false => Self::Gzip(Box::new(MultiGzDecoder::new(stored))),
         }
     }
 
-    fn text(&mut self) -> &mut dyn Read {
+    fn decompressed(&mut self) -> &mut dyn Read {
         match self {
             Self::Gzip(gzip) => gzip,
-            Self::Plain(stored) => stored,
+            Self::Uncompressed(stored) => stored,
         }
     }
 
     fn get_ref(&self) -> &B {
         match self {
             Self::Gzip(gzip) => gzip.get_ref(),
-            Self::Plain(stored) => stored,
+            Self::Uncompressed(stored) => stored,
         }
     }
 
     fn get_mut(&mut self) -> &mut B {
         match self {
             Self::Gzip(gzip) => gzip.get_mut(),
-            Self::Plain(stored) => stored,
+            Self::Uncompressed(stored) => stored,
         }
     }
 
     fn into_inner(self) -> B {
         match self {
             Self::Gzip(gzip) => gzip.into_inner(),
-            Self::Plain(stored) => *stored,
+            Self::Uncompressed(stored) => *stored,
         }
     }
 }
 
-/// Reads one data file, as it was exported or decompressed.
+/// Reads one data file in batches of lines. The file may be gzipped, as exported, or already decompressed.
 pub struct Inflater<R> {
     source: Source<BufReader<Md5Reader<R>>>,
     /// Decompressed bytes that have not been returned in a batch yet.
     pending: Vec<u8>,
     lines: u64,
     plain_bytes: u64,
-    ended: bool,
+    is_at_end: bool,
     damage: Option<Damage>,
 }
 
@@ -133,7 +133,7 @@ pub enum Step {
 }
 
 impl<R: Read> Inflater<R> {
-    /// Reads an object.
+    /// Starts reading a data file from `object`.
     pub fn new(object: R) -> Self {
         let reader = Md5Reader {
             inner: object,
@@ -146,7 +146,7 @@ impl<R: Read> Inflater<R> {
             pending: Vec::new(),
             lines: 0,
             plain_bytes: 0,
-            ended: false,
+            is_at_end: false,
             damage: None,
         }
     }
@@ -161,16 +161,16 @@ impl<R: Read> Inflater<R> {
     /// # Errors
     /// An I/O error, which does not imply that the file is damaged.
     pub fn step(mut self) -> io::Result<(Option<Self>, Step)> {
-        while !self.ended {
+        while !self.is_at_end {
             self.inflate()?;
             let complete_bytes = match memchr::memrchr(b'\n', &self.pending) {
-                Some(_) if self.ended => self.pending.len(),
+                Some(_) if self.is_at_end => self.pending.len(),
                 Some(last) => last + 1,
-                None if self.ended => self.pending.len(),
+                None if self.is_at_end => self.pending.len(),
                 None => 0,
             };
             if complete_bytes > 0 {
-                let batch = self.batch(complete_bytes);
+                let batch = self.take_batch(complete_bytes);
                 return Ok((Some(self), Step::Piece(batch)));
             }
             if self.pending.len() > LINE_BYTES_MAX {
@@ -196,12 +196,12 @@ impl<R: Read> Inflater<R> {
     fn inflate(&mut self) -> io::Result<()> {
         let length_before = self.pending.len();
         self.pending.reserve(BATCH_BYTES);
-        let mut batch = self.source.text().take(BATCH_BYTES as u64);
+        let mut batch = self.source.decompressed().take(BATCH_BYTES as u64);
         let read = batch.read_to_end(&mut self.pending);
         self.plain_bytes += (self.pending.len() - length_before) as u64;
         match read {
             Ok(0) => {
-                self.ended = true;
+                self.is_at_end = true;
                 if self.pending.last().is_some_and(|byte| *byte != b'\n') {
                     self.record_damage("the last line has no line feed at its end", false);
                 }
@@ -217,10 +217,11 @@ impl<R: Read> Inflater<R> {
         Ok(())
     }
 
+    /// Notes the damage and stops decompressing. `with_offset` also records the current offset in the stored bytes.
     fn record_damage(&mut self, description: &str, with_offset: bool) {
         let buffered = self.source.get_ref().buffer().len() as u64;
         let line_feeds = memchr::memchr_iter(b'\n', &self.pending).count() as u64;
-        self.ended = true;
+        self.is_at_end = true;
         self.damage = Some(Damage {
             line: self.lines + line_feeds + 1,
             offset: with_offset.then(|| self.stored_bytes().saturating_sub(buffered)),
@@ -229,10 +230,10 @@ impl<R: Read> Inflater<R> {
     }
 
     /// Removes the first `complete_bytes` of `pending` and returns them as a batch.
-    fn batch(&mut self, complete_bytes: usize) -> LineBatch {
+    fn take_batch(&mut self, complete_bytes: usize) -> LineBatch {
         let offset = self.plain_bytes - self.pending.len() as u64;
-        let left = self.pending.split_off(complete_bytes);
-        let lines = mem::replace(&mut self.pending, left);
+        let remainder = self.pending.split_off(complete_bytes);
+        let lines = mem::replace(&mut self.pending, remainder);
         let first_line = self.lines + 1;
         let line_feeds = memchr::memchr_iter(b'\n', &lines).count() as u64;
         let is_unterminated = lines.last().is_some_and(|byte| *byte != b'\n');
@@ -273,8 +274,8 @@ impl<R: Read> Read for Md5Reader<R> {
             }
         };
         self.bytes += read as u64;
-        let passed = buffer.get(..read).unwrap_or_default();
-        self.digest.write_all(passed)?;
+        let bytes_read = buffer.get(..read).unwrap_or_default();
+        self.digest.write_all(bytes_read)?;
         Ok(read)
     }
 }
@@ -286,7 +287,7 @@ mod tests {
 
     use super::*;
 
-    fn zipped(text: &[u8]) -> Vec<u8> {
+    fn gzipped(text: &[u8]) -> Vec<u8> {
         let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
         gzip.write_all(text).unwrap();
         gzip.finish().unwrap()
@@ -304,13 +305,13 @@ mod tests {
                 (_, Step::Ended(totals)) => return (batches, totals),
             }
         }
-        panic!("no end");
+        panic!("the reader stopped without returning totals");
     }
 
     #[test]
     fn batches_hold_whole_lines_and_their_positions() {
         let text: String = (0..40_000).map(|n| format!("line {n}\n")).collect();
-        let stored = zipped(text.as_bytes());
+        let stored = gzipped(text.as_bytes());
         let (batches, totals) = read_all(&stored);
         assert!(batches.len() > 1);
         let mut joined = Vec::new();
@@ -331,7 +332,7 @@ mod tests {
 
     #[test]
     fn an_empty_file_has_no_lines() {
-        let (batches, totals) = read_all(&zipped(b""));
+        let (batches, totals) = read_all(&gzipped(b""));
         assert!(batches.is_empty());
         assert_eq!(totals.lines, 0);
         assert!(totals.damage.is_none());
@@ -339,7 +340,7 @@ mod tests {
 
     #[test]
     fn an_unterminated_last_line_is_returned_and_reported() {
-        let (batches, totals) = read_all(&zipped(b"a\nb"));
+        let (batches, totals) = read_all(&gzipped(b"a\nb"));
         let lines: Vec<u8> = batches.into_iter().flat_map(|batch| batch.lines).collect();
         assert_eq!(lines, b"a\nb");
         assert_eq!(totals.lines, 2);
@@ -351,7 +352,7 @@ mod tests {
     #[test]
     fn a_corrupt_file_is_reported_and_hashed_in_full() {
         let text: String = (0..1_000).map(|n| format!("line {n}\n")).collect();
-        let stored = zipped(text.as_bytes());
+        let stored = gzipped(text.as_bytes());
         for bad in [
             stored[..stored.len() / 2].to_vec(),
             stored[..stored.len() - 1].to_vec(),
@@ -372,7 +373,7 @@ mod tests {
 
     #[test]
     fn an_endless_line_does_not_exhaust_memory() {
-        let stored = zipped(&vec![b'x'; 3 * LINE_BYTES_MAX]);
+        let stored = gzipped(&vec![b'x'; 3 * LINE_BYTES_MAX]);
         let (batches, totals) = read_all(&stored);
         assert!(batches.is_empty());
         assert!(

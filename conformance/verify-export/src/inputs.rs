@@ -1,4 +1,4 @@
-//! Turns the locations of a verification into exports and tables.
+//! Resolves the locations that the user gave into exports and live tables.
 
 use lookback_command::CommandError;
 use lookback_formats::manifest::Summary;
@@ -22,11 +22,11 @@ pub struct Loader<'l> {
 /// Which exports to select when a location holds several.
 #[derive(Clone, Copy, PartialEq)]
 enum Selection {
-    /// Its only full export, and all incremental ones.
+    /// The only full export, and all incremental ones.
     Chain,
-    /// Its incremental exports.
+    /// All incremental exports.
     Incrementals,
-    /// None: exactly one export is expected, so several are an error.
+    /// Exactly one export is expected, so several are an error.
     Single,
 }
 
@@ -41,8 +41,8 @@ impl Loader<'_> {
             ..
         } = self.options;
         let mut sides = Sides {
-            first_table: self.table(export),
-            last_table: against.as_ref().and_then(|name| self.table(name)),
+            first_table: self.live_table(export),
+            last_table: against.as_ref().and_then(|name| self.live_table(name)),
             ..Sides::default()
         };
         if sides.first_table.is_some() && (against.is_none() || !incrementals.is_empty()) {
@@ -69,11 +69,11 @@ impl Loader<'_> {
             .chain(last)
         {
             for objects in self.find_exports(name, selection)? {
-                let number = usize::from(sides.offset()) + locations.len();
+                let input_index = usize::from(sides.offset()) + locations.len();
                 locations.push(objects.shown(&objects.place.folder));
                 sides
                     .exports
-                    .extend(manifests::load(number, objects, name, self.findings)?);
+                    .extend(manifests::load(input_index, objects, name, self.findings)?);
             }
         }
         Ok(if sides.exports.len() == locations.len() {
@@ -92,7 +92,8 @@ impl Loader<'_> {
         manifests::load(0, objects, name, self.findings)
     }
 
-    fn table(&self, name: &str) -> Option<TableSide> {
+    /// The live table that a location names, if it names one.
+    fn live_table(&self, name: &str) -> Option<TableSide> {
         let scan = self
             .extras
             .tables

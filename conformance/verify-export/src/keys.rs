@@ -1,4 +1,5 @@
-//! Infers the table's key from records. The manifests name neither the key nor a projection that leaves it out.
+//! Infers the table's key attributes from records. The manifests neither name them nor say whether the export's
+//! ProjectionExpression left them out.
 
 use lookback_command::CommandError;
 use lookback_formats::laws::KeyNames;
@@ -8,8 +9,8 @@ use crate::inflate::{Inflater, Step};
 use crate::manifests::Export;
 use crate::sides::Sides;
 
-/// Determines the key attribute names. Those of `--key` and of any live tables must agree; without either, they are inferred
-/// from the exports.
+/// Determines the key attribute names. The names given by `--key` and those of any live tables must agree. Without either,
+/// the names are inferred from the exports.
 pub fn resolve(
     sides: &Sides,
     user_key: Option<&KeyNames>,
@@ -45,10 +46,10 @@ fn infer_key(exports: &[Export]) -> Result<Option<KeyNames>, CommandError> {
     Ok(None)
 }
 
-/// Whether a key attribute is in none of the export's images. A projection removes it from every image; if only some lack it,
-/// that is corruption.
+/// Whether a projection has removed a key attribute, so that none of the export's item images has it. If only some images
+/// lack the attribute, that is corruption.
 pub fn is_projected(export: &Export, key: &KeyNames) -> Result<bool, CommandError> {
-    let mut unseen: Vec<&str> = key.iter().collect();
+    let mut missing_attributes: Vec<&str> = key.iter().collect();
     let mut has_images = false;
     find_map(export, |record| {
         let image = match record {
@@ -56,13 +57,13 @@ pub fn is_projected(export: &Export, key: &KeyNames) -> Result<bool, CommandErro
             ExportRecord::Change(change) => change.new_image.or(change.old_image)?,
         };
         has_images = true;
-        unseen.retain(|name| image.get(*name).is_none());
-        unseen.is_empty().then_some(())
+        missing_attributes.retain(|name| image.get(*name).is_none());
+        missing_attributes.is_empty().then_some(())
     })?;
-    Ok(has_images && !unseen.is_empty())
+    Ok(has_images && !missing_attributes.is_empty())
 }
 
-/// Reads records until one gives a value. What cannot be read is skipped: the scan reports it.
+/// Reads records until `extract` returns a value. Unreadable data is skipped here; the full validation pass reports it.
 fn find_map<T>(
     export: &Export,
     mut extract: impl FnMut(ExportRecord) -> Option<T>,

@@ -11,10 +11,10 @@ use crate::objects::Objects;
 const LISTED_EXPORTS_MAX: usize = 10;
 /// The maximum number of exports at one location.
 const EXPORTS_MAX: usize = 10_000;
-/// How many folders are searched, apart from those that lead to exports: in S3 each costs three requests.
+/// The most folders to search, since each costs three requests in S3. Every export found raises the limit by three.
 const FOLDERS_MAX: usize = 1_000;
 
-/// The folder of the export, if there is one.
+/// The folder of the only export at or below the location, if there is one. Several exports are an error.
 pub fn find(objects: &Objects, location: &str) -> Result<Option<String>, CommandError> {
     let mut exports = search(objects, location, LISTED_EXPORTS_MAX)?;
     match exports.len() {
@@ -23,7 +23,7 @@ pub fn find(objects: &Objects, location: &str) -> Result<Option<String>, Command
     }
 }
 
-/// The folders of all exports.
+/// The folders of all exports at or below the location.
 pub fn find_all(objects: &Objects, location: &str) -> Result<Vec<String>, CommandError> {
     let exports = search(objects, location, EXPORTS_MAX)?;
     if exports.len() > EXPORTS_MAX {
@@ -42,7 +42,7 @@ fn search(
 ) -> Result<Vec<String>, CommandError> {
     let mut exports = Vec::new();
     let mut queue = VecDeque::from([(objects.place.folder.clone(), 0)]);
-    let (mut searched, mut has_direct_export) = (0, false);
+    let (mut folders_searched, mut has_direct_export) = (0, false);
     while let Some((folder, depth)) = queue.pop_front() {
         // An export directly under the given prefix takes precedence over deeper ones.
         if has_direct_export && depth > 1 {
@@ -51,8 +51,8 @@ fn search(
         if exports.len() > exports_max {
             break;
         }
-        searched += 1;
-        if searched > FOLDERS_MAX + 3 * exports.len() && depth > 1 {
+        folders_searched += 1;
+        if folders_searched > FOLDERS_MAX + 3 * exports.len() && depth > 1 {
             return Err(CommandError(format!(
                 "{location}: there are more than {FOLDERS_MAX} folders to search; give the folder AWSDynamoDB/<export id>"
             )));
@@ -68,6 +68,7 @@ fn search(
             .into_iter()
             .filter(|child| *child != folder)
         {
+            // DynamoDB puts exports in an `AWSDynamoDB` folder, so that is searched first and adds no depth.
             match child.rsplit('/').next() {
                 Some("AWSDynamoDB") => queue.push_front((child, depth)),
                 _ => queue.push_back((child, depth + 1)),

@@ -77,7 +77,8 @@ pub(crate) fn describe(
     differences: &BTreeSet<KeyDifference>,
 ) -> Result<Vec<Difference>, CommandError> {
     let mut records = BTreeMap::new();
-    let mut wanted: BTreeMap<(u16, u32), BTreeSet<u64>> = BTreeMap::new();
+    // The line numbers to reread, by input index and file index.
+    let mut lines_by_file: BTreeMap<(u16, u32), BTreeSet<u64>> = BTreeMap::new();
     for position in differences
         .iter()
         .flat_map(|difference| [difference.expected, difference.found])
@@ -93,10 +94,12 @@ pub(crate) fn describe(
             );
             continue;
         }
-        let lines = wanted.entry((position.export, position.file)).or_default();
+        let lines = lines_by_file
+            .entry((position.export, position.file))
+            .or_default();
         lines.insert(position.line);
     }
-    for ((export, file), lines) in wanted {
+    for ((export, file), lines) in lines_by_file {
         read_lines(sides, export, file, lines.into_iter(), |line, record| {
             records.insert(RecordPosition { export, file, line }, record);
             Ok(())
@@ -116,13 +119,13 @@ pub(crate) fn describe(
 /// Visits the records on some lines of a data file, given in ascending order.
 pub(crate) fn read_lines(
     sides: &Sides,
-    number: u16,
+    input_index: u16,
     file: u32,
     lines: impl Iterator<Item = u64>,
     mut visit: impl FnMut(u64, ExportRecord) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {
     let Some((export, data_file)) = sides
-        .export(number)
+        .export(input_index)
         .and_then(|export| Some((export, export.files.get(file as usize)?)))
     else {
         return Ok(());
@@ -182,7 +185,7 @@ impl Lookup<'_> {
             expected_at: difference.expected.map(|position| self.location(position)),
             found_at: difference.found.map(|position| self.location(position)),
             attributes: match (expected, actual) {
-                (Some(expected), Some(actual)) => attributes(expected, actual),
+                (Some(expected), Some(actual)) => differing_attributes(expected, actual),
                 _ => Vec::new(),
             },
         }
@@ -209,7 +212,7 @@ impl Lookup<'_> {
 
     fn location(&self, (position, _): ImagePosition) -> Location {
         Location {
-            object: self.sides.object(position),
+            object: self.sides.location_of(position),
             line: self
                 .sides
                 .table(position.export)
@@ -218,6 +221,7 @@ impl Lookup<'_> {
     }
 }
 
+/// An item in DynamoDB JSON.
 pub(crate) fn json(item: &Item) -> Value {
     let attributes = item.iter();
     let attributes = attributes.map(|(name, value)| (name.clone(), value_json(value)));
@@ -229,7 +233,7 @@ fn value_json(value: &AttributeValue) -> Value {
 }
 
 /// The attributes in which two items differ.
-fn attributes(expected: &Item, found: &Item) -> Vec<AttributeDifference> {
+fn differing_attributes(expected: &Item, found: &Item) -> Vec<AttributeDifference> {
     let names: BTreeSet<&String> = expected
         .iter()
         .chain(found.iter())

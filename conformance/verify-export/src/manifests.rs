@@ -12,8 +12,11 @@ use super::objects::{ListedFile, Objects};
 use crate::{locate, reformatted};
 use lookback_command::CommandError;
 
+/// The manifest that describes the export as a whole.
 pub(crate) const SUMMARY: &str = "manifest-summary.json";
+/// The manifest that lists the data files.
 const FILES: &str = "manifest-files.json";
+/// The empty marker file that DynamoDB writes when an export starts.
 pub(crate) const STARTED: &str = "_started";
 /// The files of an export other than data files (EXPORT-FORMAT-002).
 const METADATA_FILES: [&str; 5] = [
@@ -56,7 +59,8 @@ pub struct DataFile {
     pub listed: Option<ListedFile>,
 }
 
-/// Finds and reads the manifests of an export. Returns `None`, after adding findings, if they are unusable.
+/// Finds and reads the manifests of an export. Returns `None`, after adding findings, if they are unusable. `number` is
+/// the export's index in the report.
 ///
 /// # Errors
 /// There is not exactly one export at the location, or reading fails.
@@ -74,7 +78,7 @@ pub fn load(
         findings,
         listed: objects.list(&folder)?,
     };
-    let Some((summary, files)) = loader.manifests()? else {
+    let Some((summary, files)) = loader.read_manifests()? else {
         return Ok(None);
     };
     let report = |message: String| loader.add_finding(SUMMARY, None, Check::Manifest, message);
@@ -105,17 +109,19 @@ pub(crate) fn join_path(folder: &str, name: &str) -> String {
     }
 }
 
-/// Whether a file is one that desktops put into every folder.
+/// Whether a file is hidden or file manager metadata, such as `.DS_Store`.
 fn is_desktop_metadata(name: &str) -> bool {
     let name = name.rsplit('/').next().unwrap_or(name);
     name.starts_with('.') || matches!(name, "Thumbs.db" | "desktop.ini")
 }
 
 struct ManifestLoader<'l> {
+    /// The index of the export in the report.
     number: usize,
     objects: &'l Objects,
     folder: &'l str,
     findings: &'l Findings,
+    /// The files that exist in the export's folder, by path.
     listed: BTreeMap<String, ListedFile>,
 }
 
@@ -145,31 +151,32 @@ impl ManifestLoader<'_> {
         let stem = name.strip_suffix(".json").unwrap_or(name);
         let md5_name = format!("{stem}.md5");
         // AWS documents the suffix .checksum; the service has been seen to write .md5 (EXPORT-FORMAT-003).
-        let found = match self.objects.read_manifest(&self.path(&md5_name))? {
-            Some(found) => Some(found),
+        let checksum_file = match self.objects.read_manifest(&self.path(&md5_name))? {
+            Some(checksum_file) => Some(checksum_file),
             None => self
                 .objects
                 .read_manifest(&self.path(&format!("{stem}.checksum")))?,
         };
-        let (shown, is_json_lines) = (self.objects.shown(&self.path(name)), name == FILES);
-        let Some(found) = found else {
+        let (manifest_location, is_json_lines) =
+            (self.objects.shown(&self.path(name)), name == FILES);
+        let Some(checksum_file) = checksum_file else {
             self.findings.note(format!(
-                "{md5_name} is missing: {shown} is checked by its content alone"
+                "{md5_name} is missing: {manifest_location} is checked by its content alone"
             ));
             return Ok(Some(reformatted::compact(&bytes, is_json_lines).into()));
         };
-        let text = String::from_utf8_lossy(&found);
-        let expected = Md5::from_base64(text.trim_start_matches('\u{feff}'));
+        let text = String::from_utf8_lossy(&checksum_file);
+        let expected_md5 = Md5::from_base64(text.trim_start_matches('\u{feff}'));
         let md5 = Md5::of(&bytes);
-        if expected == Some(md5) {
+        if expected_md5 == Some(md5) {
             return Ok(Some(bytes));
         }
         if let Some(original) =
-            expected.and_then(|md5| reformatted::original(&bytes, is_json_lines, md5))
+            expected_md5.and_then(|md5| reformatted::recover_original(&bytes, is_json_lines, md5))
         {
-            let cause = reformatted::cause(&bytes, &original);
+            let cause = reformatted::describe_change(&bytes, &original);
             self.findings.note(format!(
-                "{shown} was reformatted ({cause}); with that undone its MD5 is right"
+                "{manifest_location} was reformatted ({cause}); with that undone its MD5 is right"
             ));
             return Ok(Some(original.into()));
         }
@@ -182,7 +189,7 @@ impl ManifestLoader<'_> {
         Ok(Some(reformatted::compact(&bytes, is_json_lines).into()))
     }
 
-    fn manifests(&self) -> Result<Option<(Summary, Vec<FileEntry>)>, CommandError> {
+    fn read_manifests(&self) -> Result<Option<(Summary, Vec<FileEntry>)>, CommandError> {
         // A missing `_started` is fine: it may be deleted once the export has begun.
         if let Some(started) = self.listed.get(&self.path(STARTED))
             && started.size > 0
@@ -228,7 +235,7 @@ impl ManifestLoader<'_> {
     ) -> Result<Vec<DataFile>, CommandError> {
         let id = summary.export_arn.rsplit('/').next().unwrap_or_default();
         let layout = ExportLayout::new(summary.s3_prefix.as_deref(), id, kind.is_incremental());
-        let key_folder = layout.data_file("");
+        let s3_key_prefix = layout.data_file("");
         let folder = self.data_folder(kind);
         let mut existing = self.listed.clone();
         if kind.is_incremental() {
@@ -236,27 +243,27 @@ impl ManifestLoader<'_> {
         }
         // A copy in another bucket has ETags of its own.
         let is_original = self.objects.place.bucket.as_ref() == Some(&summary.s3_bucket);
-        let mut listed_keys = BTreeSet::new();
+        let mut manifest_keys = BTreeSet::new();
         let mut files = Vec::new();
-        for (number, entry) in entries.into_iter().enumerate() {
-            let line = Some(number as u64 + 1);
+        for (entry_index, entry) in entries.into_iter().enumerate() {
+            let line = Some(entry_index as u64 + 1);
             let report = |check, message| self.add_finding(FILES, line, check, message);
             for fault in entry_faults(&entry, &layout, format) {
                 report(Check::Manifest, fault);
             }
-            if !listed_keys.insert(entry.data_file_s3_key.clone()) {
+            if !manifest_keys.insert(entry.data_file_s3_key.clone()) {
                 let message = format!("{} is listed twice", entry.data_file_s3_key);
                 report(Check::Manifest, message);
                 continue;
             }
             // A copy may have a different prefix than the original, but keeps the file names.
-            let name = entry.data_file_s3_key.strip_prefix(&key_folder);
+            let name = entry.data_file_s3_key.strip_prefix(&s3_key_prefix);
             let name = name.or_else(|| entry.data_file_s3_key.rsplit('/').next());
             let path = self.data_path(&folder, name.unwrap_or_default(), &existing);
             let listed = existing.get(&path).cloned();
             let shown = self.objects.shown(&path);
             match &listed {
-                None => self.report_missing(number + 1, &shown),
+                None => self.report_missing(entry_index + 1, &shown),
                 Some(ListedFile {
                     etag: Some(etag), ..
                 }) if is_original
@@ -290,7 +297,8 @@ impl ManifestLoader<'_> {
         Ok(files)
     }
 
-    /// Where a data file is: in its usual folder or where a download puts it, with or without `.gz`.
+    /// Finds a data file, with or without `.gz`: in the `usual` data folder or, as a downloaded copy may have it, in the
+    /// export's folder or its `data` subfolder.
     fn data_path(
         &self,
         usual: &str,
@@ -316,14 +324,15 @@ impl ManifestLoader<'_> {
         join_path(usual, name)
     }
 
-    fn report_missing(&self, order: usize, shown: &str) {
+    /// Reports a missing data file. `order` is its 1-based position in manifest-files.json.
+    fn report_missing(&self, order: usize, location: &str) {
         self.findings.add(Finding {
             export: self.number,
             order,
             line: None,
             offset: None,
             check: Check::Layout,
-            object: shown.to_owned(),
+            object: location.to_owned(),
             what: format!("is missing, and {FILES} lists it"),
         });
     }
@@ -340,7 +349,8 @@ impl ManifestLoader<'_> {
         join_path(parent_folder, "data")
     }
 
-    /// Objects that the manifests do not list. A data file is a finding, since an import of `data/` would read it.
+    /// Reports files that the manifests do not list. An unlisted data file is a finding, since an import of `data/` would
+    /// read it; other files only get a note.
     fn check_unlisted_files(&self, files: &[DataFile]) {
         let known: BTreeSet<&str> = files
             .iter()

@@ -26,7 +26,7 @@ const PREFETCH_CHUNKS: usize = 16;
 /// A blocking reader for the objects at a location.
 #[derive(Clone, Debug)]
 pub struct Objects {
-    /// The location.
+    /// The store and the folder within it.
     pub place: ExportLocation,
     /// The runtime that drives the store's asynchronous I/O.
     pub runtime: Handle,
@@ -84,7 +84,7 @@ impl Objects {
         }
     }
 
-    /// Lists a folder recursively, by path.
+    /// Lists the files below a folder, recursively, keyed by path.
     ///
     /// # Errors
     /// The listing fails or does not end.
@@ -123,21 +123,21 @@ impl Objects {
     /// The object cannot be opened.
     pub fn open(&self, path: &str) -> Result<Option<Object>, CommandError> {
         let location = self.path(path)?;
-        let got = match self.runtime.block_on(self.place.store.get(&location)) {
-            Ok(got) => got,
+        let response = match self.runtime.block_on(self.place.store.get(&location)) {
+            Ok(response) => response,
             Err(Error::NotFound { .. }) => return Ok(None),
             Err(error) => return Err(self.read_error(path, &error)),
         };
-        let mut chunks = match got.payload {
+        let mut chunks = match response.payload {
             GetResultPayload::File(file, _) => return Ok(Some(Object::File(file))),
             GetResultPayload::Stream(chunks) => chunks,
         };
-        let (send, receive) = mpsc::channel(PREFETCH_CHUNKS);
+        let (sender, receive) = mpsc::channel(PREFETCH_CHUNKS);
         self.runtime.spawn(async move {
             while let Some(chunk) = chunks.next().await {
                 let has_failed = chunk.is_err();
                 let chunk = chunk.map_err(|error| chain(&error));
-                if send.send(chunk).await.is_err() || has_failed {
+                if sender.send(chunk).await.is_err() || has_failed {
                     break;
                 }
             }
@@ -152,9 +152,9 @@ impl Objects {
 /// An object being read.
 #[derive(Debug)]
 pub enum Object {
-    /// On disk.
+    /// A local file.
     File(File),
-    /// Over a network.
+    /// A download that arrives in chunks.
     Pieces {
         /// Prefetched chunks.
         receive: mpsc::Receiver<Result<Bytes, String>>,
@@ -171,7 +171,7 @@ impl Read for Object {
                 while rest.is_empty() {
                     match receive.blocking_recv() {
                         Some(Ok(chunk)) => *rest = chunk,
-                        Some(Err(why)) => return Err(io::Error::other(why)),
+                        Some(Err(message)) => return Err(io::Error::other(message)),
                         None => return Ok(0),
                     }
                 }

@@ -1,8 +1,8 @@
 //! Splits the reading across sharded jobs. Each job saves the record digests of its data files and Scan segments in a shared
 //! folder, and a final run compares them.
 //!
-//! The saved result of shard K (a *part*) is `K.digests`, a file of keys per segment, and `K.json`, written last. The final
-//! run records in `compared.json` which parts it has used.
+//! The folder is given by `--parts`, and messages call a shard's result a "part". Shard K saves `K.digests`, a file of keys
+//! per segment, and finally `K.json`. The final run records in `compared.json` which results it has used.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek, Write};
@@ -20,19 +20,19 @@ use crate::spill::{PARTS, Spill, Writer};
 
 /// The format version. Increase it when the digests or their encoding change.
 const VERSION: u32 = 2;
-/// The final run keeps a file open for each segment of each part.
-const PARTS_MAX: u64 = 1_000;
+/// The most shards. The limit exists because the final run keeps a file open for each Scan segment of each shard.
+const SHARDS_MAX: u64 = 1_000;
 
 /// The content of `K.json`: the metadata of one shard's saved result.
 #[derive(Serialize, Deserialize)]
-struct Index {
-    /// A fingerprint of the inputs and options, which all parts must share.
+struct ShardMetadata {
+    /// A fingerprint of the inputs and options, which all shards must share.
     subject: String,
     /// The index of the shard.
     part: u64,
     /// The number of shards.
     parts: u64,
-    /// The number of entries in `K.digests`.
+    /// The number of entries (the encoded digests of one record each) in `K.digests`.
     entries: u64,
     /// When the job finished reading, in microseconds since the Unix epoch.
     #[serde(default)]
@@ -53,14 +53,14 @@ pub struct ShardResults<'p, const N: usize> {
 
 /// Removes an earlier result of this job, so that a stale result cannot survive a failure.
 pub fn clear_shard_result(folder: &Path, shard: Shard) -> Result<(), CommandError> {
-    let (part, parts) = (shard.index(), shard.count());
-    if parts > PARTS_MAX {
+    let (shard_index, shard_count) = (shard.index(), shard.count());
+    if shard_count > SHARDS_MAX {
         return Err(CommandError(format!(
-            "--parts takes at most {PARTS_MAX} shards"
+            "--parts takes at most {SHARDS_MAX} shards"
         )));
     }
     match fs::create_dir_all(folder)
-        .and_then(|()| fs::remove_file(folder.join(format!("{part}.json"))))
+        .and_then(|()| fs::remove_file(folder.join(format!("{shard_index}.json"))))
     {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(cannot_write(folder, &error)),
         _ => Ok(()),
@@ -75,6 +75,8 @@ fn cannot_write(folder: &Path, error: &io::Error) -> CommandError {
 }
 
 impl<const N: usize> ShardResults<'_, N> {
+    /// A text that identifies the inputs, the key attributes and the format, so that results of different runs are not
+    /// mixed.
     fn fingerprint(&self) -> String {
         let exports: Vec<_> = self
             .sides
@@ -85,9 +87,9 @@ impl<const N: usize> ShardResults<'_, N> {
         let tables: Vec<_> = self
             .sides
             .tables()
-            .map(|(number, table)| {
+            .map(|(table_index, table)| {
                 (
-                    number,
+                    table_index,
                     &table.scan.name,
                     &table.scan.id,
                     table.scan.segments_used(),
@@ -104,9 +106,9 @@ impl<const N: usize> ShardResults<'_, N> {
         .to_string()
     }
 
-    fn keys_path(&self, side: u16, segment: u32) -> PathBuf {
+    fn keys_path(&self, input_index: u16, segment: u32) -> PathBuf {
         self.folder
-            .join(format!("side-{side}-segment-{segment}.keys"))
+            .join(format!("side-{input_index}-segment-{segment}.keys"))
     }
 
     /// Saves this shard's digests, table keys and totals.
@@ -117,8 +119,10 @@ impl<const N: usize> ShardResults<'_, N> {
             .filter_map(|it| it.read.as_ref())
             .map(|it| [it.records, it.stored_bytes, it.plain_bytes])
             .collect();
-        let entries = (0..PARTS).map(|number| self.spill.entries(number)).sum();
-        self.write(Index {
+        let entries = (0..PARTS)
+            .map(|partition| self.spill.entries(partition))
+            .sum();
+        self.write(ShardMetadata {
             subject: self.fingerprint(),
             part,
             parts,
@@ -132,24 +136,29 @@ impl<const N: usize> ShardResults<'_, N> {
         .map_err(|error| cannot_write(self.folder, &error))
     }
 
-    fn write(&self, mut index: Index) -> io::Result<()> {
-        let mut digests = File::create(self.folder.join(format!("{}.digests", index.part)))?;
-        for number in 0..PARTS {
+    fn write(&self, mut metadata: ShardMetadata) -> io::Result<()> {
+        let mut digests = File::create(self.folder.join(format!("{}.digests", metadata.part)))?;
+        for partition in 0..PARTS {
             self.spill
-                .drain(number, |block| Ok(digests.write_all(block.as_flattened())?))
+                .drain(partition, |batch| {
+                    Ok(digests.write_all(batch.as_flattened())?)
+                })
                 .map_err(|error| error.0)?;
         }
         digests.sync_all()?;
-        for (side, table) in self.sides.tables() {
+        for (input_index, table) in self.sides.tables() {
             for (segment, keys) in table.key_files().iter_mut() {
                 keys.rewind()?;
-                io::copy(keys, &mut File::create(self.keys_path(side, *segment))?)?;
-                index.segments.push((side, *segment));
+                io::copy(
+                    keys,
+                    &mut File::create(self.keys_path(input_index, *segment))?,
+                )?;
+                metadata.segments.push((input_index, *segment));
             }
         }
         lookback_command::replace(
-            &self.folder.join(format!("{}.json", index.part)),
-            &serde_json::to_vec(&index)?,
+            &self.folder.join(format!("{}.json", metadata.part)),
+            &serde_json::to_vec(&metadata)?,
         )
         .map(drop)
     }
@@ -157,17 +166,17 @@ impl<const N: usize> ShardResults<'_, N> {
     /// Loads the digests of every shard, and adds their totals to `reports`. If an input is a live table, returns a note on
     /// when it was read.
     pub fn load_all(&self, reports: &mut [ExportReport]) -> Result<Option<String>, CommandError> {
-        let (mut parts, mut stored_us) = (None, Vec::new());
-        for part in 0..PARTS_MAX {
-            let index = self.read(part, parts).map_err(|error| {
-                CommandError(format!("part {part} in {} cannot be used: {error}; run the same command with --shard {part}/N, where N is at least 2", self.folder.display()))
+        let (mut shard_count, mut stored_us) = (None, Vec::new());
+        for shard_index in 0..SHARDS_MAX {
+            let metadata = self.read(shard_index, shard_count).map_err(|error| {
+                CommandError(format!("part {shard_index} in {} cannot be used: {error}; run the same command with --shard {shard_index}/N, where N is at least 2", self.folder.display()))
             })?;
             for (read, totals) in reports
                 .iter_mut()
                 .filter_map(|it| it.read.as_mut())
-                .zip(index.totals)
+                .zip(metadata.totals)
             {
-                for (sum, more) in [
+                for (sum, amount) in [
                     &mut read.records,
                     &mut read.stored_bytes,
                     &mut read.plain_bytes,
@@ -175,11 +184,11 @@ impl<const N: usize> ShardResults<'_, N> {
                 .into_iter()
                 .zip(totals)
                 {
-                    *sum = sum.saturating_add(more);
+                    *sum = sum.saturating_add(amount);
                 }
             }
-            stored_us.push(index.stored_us);
-            if *parts.insert(index.parts) == part + 1 {
+            stored_us.push(metadata.stored_us);
+            if *shard_count.insert(metadata.parts) == shard_index + 1 {
                 break;
             }
         }
@@ -207,29 +216,30 @@ impl<const N: usize> ShardResults<'_, N> {
             return Ok(());
         }
         let mut pairs = earlier_us.iter().zip(stored_us);
-        if let Some(part) = pairs.position(|(earlier_us, stored_us)| earlier_us == stored_us) {
+        if let Some(shard_index) = pairs.position(|(earlier_us, stored_us)| earlier_us == stored_us)
+        {
             return Err(CommandError(format!(
-                "part {part} in {} belongs to an earlier comparison, and others are newer; run all jobs again",
+                "part {shard_index} in {} belongs to an earlier comparison, and others are newer; run all jobs again",
                 self.folder.display()
             )));
         }
         lookback_command::write(&path, &serde_json::json!(stored_us).to_string())
     }
 
-    /// Validates and loads one shard's result. `parts` is the shard count in the results loaded so far.
-    fn read(&self, part: u64, parts: Option<u64>) -> io::Result<Index> {
-        let index: Index = serde_json::from_str(&lookback_command::read(
-            &self.folder.join(format!("{part}.json")),
+    /// Validates and loads one shard's result. `shard_count` comes from the results loaded so far.
+    fn read(&self, shard_index: u64, shard_count: Option<u64>) -> io::Result<ShardMetadata> {
+        let metadata: ShardMetadata = serde_json::from_str(&lookback_command::read(
+            &self.folder.join(format!("{shard_index}.json")),
         )?)?;
-        if index.subject != self.fingerprint()
-            || index.part != part
-            || !(2..=PARTS_MAX).contains(&index.parts)
-            || parts.is_some_and(|parts| parts != index.parts)
+        if metadata.subject != self.fingerprint()
+            || metadata.part != shard_index
+            || !(2..=SHARDS_MAX).contains(&metadata.parts)
+            || shard_count.is_some_and(|shard_count| shard_count != metadata.parts)
         {
             return Err(io::Error::other("it was made from other inputs or options"));
         }
-        let digests = File::open(self.folder.join(format!("{part}.digests")))?;
-        if index.entries.checked_mul(N as u64) != Some(digests.metadata()?.len()) {
+        let digests = File::open(self.folder.join(format!("{shard_index}.digests")))?;
+        if metadata.entries.checked_mul(N as u64) != Some(digests.metadata()?.len()) {
             return Err(io::Error::other("its file of digests has the wrong size"));
         }
         let (mut digests, mut writer, mut entry) = (
@@ -237,18 +247,19 @@ impl<const N: usize> ShardResults<'_, N> {
             Writer::new(self.spill),
             [0; N],
         );
-        for _ in 0..index.entries {
+        for _ in 0..metadata.entries {
             digests.read_exact(&mut entry)?;
             writer.put(entry).map_err(io::Error::other)?;
         }
         writer.finish().map_err(io::Error::other)?;
-        for (side, segment) in &index.segments {
-            if let Some(table) = self.sides.table(*side) {
-                table
-                    .key_files()
-                    .insert(*segment, File::open(self.keys_path(*side, *segment))?);
+        for (input_index, segment) in &metadata.segments {
+            if let Some(table) = self.sides.table(*input_index) {
+                table.key_files().insert(
+                    *segment,
+                    File::open(self.keys_path(*input_index, *segment))?,
+                );
             }
         }
-        Ok(index)
+        Ok(metadata)
     }
 }

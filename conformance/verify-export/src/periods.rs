@@ -6,13 +6,13 @@ use lookback_formats::manifest::{ExportKind, ManifestTime, View};
 use crate::compare::Relation;
 use crate::finding::{Check, Finding, Findings};
 use crate::manifests::Export;
-use crate::overlap::{self, Join};
+use crate::overlap::{self, Continuity};
 use crate::sides::Sides;
 
 /// The allowed mismatch between the ends of periods: users give whole seconds, whereas manifests have fractions.
 const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
 
-/// Sorts the incremental exports, and returns the invariant to check, if any, with notes for the report. `has_against` says
+/// Sorts the incremental exports, and returns the relation to check, if any, with notes for the report. `has_against` says
 /// whether `--against` names an export or table to compare with.
 pub fn sort_and_choose_comparison(
     sides: &mut Sides,
@@ -92,7 +92,7 @@ fn check_chain_without_final_export(
         if sides.ends_with_incremental_export {
             relation = None;
             findings.note("old images are not compared in a chain with a gap".to_owned());
-            let what = format!("follows a gap: no export covers {from} to {to}");
+            let message = format!("follows a gap: no export covers {from} to {to}");
             findings.add(Finding {
                 export: export.number,
                 order: 0,
@@ -100,7 +100,7 @@ fn check_chain_without_final_export(
                 offset: None,
                 check: Check::Layout,
                 object: location_of(export),
-                what,
+                what: message,
             });
         } else {
             return Err(gap_error(from, to));
@@ -138,23 +138,23 @@ struct Coverage<'s> {
 }
 
 impl<'s> Coverage<'s> {
-    /// Follows the exports from `first` up to the one before `end`.
+    /// Computes the coverage of `sides.exports[..end]`, of which `first` is the first.
     fn of(sides: &'s Sides, first: &Export, end: usize) -> Self {
         let (mut covered_until, mut gaps, mut notes) = (first.kind.ends(), Vec::new(), Vec::new());
-        for (export, join) in sides
+        for (export, continuity) in sides
             .exports
             .iter()
-            .zip(overlap::joins(&sides.kinds()))
+            .zip(overlap::classify_periods(&sides.kinds()))
             .take(end)
             .skip(1)
         {
             let ExportKind::Incremental { from, to, .. } = export.kind else {
                 continue;
             };
-            match join {
-            Join::Adjoins => {}
-            Join::Overlaps => notes.push(format!("periods overlap from {from} to {covered_until}: the old images of {from} are not compared")),
-            Join::Redundant => {
+            match continuity {
+            Continuity::Adjacent => {}
+            Continuity::Overlapping => notes.push(format!("periods overlap from {from} to {covered_until}: the old images of {from} are not compared")),
+            Continuity::Redundant => {
                 notes.push(format!("other exports cover {from} to {to}: the export of that period is checked, but not applied"));
                 continue;
             }

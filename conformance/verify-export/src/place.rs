@@ -34,7 +34,7 @@ pub struct ExportLocation {
     pub folder: String,
     /// The prefix that turns a store path into a location for messages.
     pub shown: String,
-    /// The bucket, in S3.
+    /// The S3 bucket, or `None` for a folder on disk.
     pub bucket: Option<String>,
 }
 
@@ -58,7 +58,7 @@ impl ExportLocation {
         Self::find_as(text, s3, None)
     }
 
-    /// Like [`Self::find`], with a provider that refreshes credentials.
+    /// Like [`Self::find`], but `provider`, if given, supplies refreshable credentials in place of those in `s3`.
     ///
     /// # Errors
     /// As for [`ExportLocation::find`].
@@ -68,7 +68,9 @@ impl ExportLocation {
         provider: Option<&AwsCredentialProvider>,
     ) -> Result<Self, CommandError> {
         match text.split_once("://") {
-            Some(("s3", rest)) => Self::in_s3(text, rest, s3, provider, KeyRoot::Bucket),
+            Some(("s3", bucket_and_prefix)) => {
+                Self::in_s3(text, bucket_and_prefix, s3, provider, KeyRoot::Bucket)
+            }
             Some((scheme, _)) => Err(CommandError(format!(
                 "{text}: objects are not read through {scheme}; give a folder or s3://BUCKET/PREFIX"
             ))),
@@ -83,22 +85,23 @@ impl ExportLocation {
         }
     }
 
-    /// The locations that `text` may refer to, the literal one first: the keys of an export in S3 may begin with a slash.
+    /// The locations that `text` may refer to. In S3 there are two, because an export's keys may begin with a slash. The
+    /// variant with the slash comes first if the path in `text` has a double slash.
     pub(crate) fn candidates(
         text: &str,
         s3: &S3,
         provider: Option<&AwsCredentialProvider>,
     ) -> Result<Vec<Self>, CommandError> {
         let mut locations = vec![Self::find_as(text, s3, provider)?];
-        if let Some(rest) = text.strip_prefix("s3://") {
+        if let Some(bucket_and_prefix) = text.strip_prefix("s3://") {
             locations.push(Self::in_s3(
                 text,
-                rest,
+                bucket_and_prefix,
                 s3,
                 provider,
                 KeyRoot::LeadingSlash,
             )?);
-            if rest.contains("//") {
+            if bucket_and_prefix.contains("//") {
                 locations.reverse();
             }
         }
@@ -106,9 +109,9 @@ impl ExportLocation {
     }
 
     fn on_disk(text: &str) -> Result<Self, CommandError> {
-        let invalid = |why: &dyn std::fmt::Display| {
+        let invalid = |reason: &dyn std::fmt::Display| {
             CommandError(format!(
-                "{text}: {why}; give the folder of an export, or one that it lies in"
+                "{text}: {reason}; give the folder of an export, or one that it lies in"
             ))
         };
         let path_argument = FilePath::new(text);
@@ -139,15 +142,17 @@ impl ExportLocation {
 
     fn in_s3(
         text: &str,
-        rest: &str,
+        bucket_and_prefix: &str,
         s3: &S3,
         provider: Option<&AwsCredentialProvider>,
         root: KeyRoot,
     ) -> Result<Self, CommandError> {
-        let invalid = |why: &dyn std::fmt::Display| {
-            CommandError(format!("{text}: {why}; give s3://BUCKET/PREFIX"))
+        let invalid = |reason: &dyn std::fmt::Display| {
+            CommandError(format!("{text}: {reason}; give s3://BUCKET/PREFIX"))
         };
-        let (bucket, folder) = rest.split_once('/').unwrap_or((rest, ""));
+        let (bucket, folder) = bucket_and_prefix
+            .split_once('/')
+            .unwrap_or((bucket_and_prefix, ""));
         if bucket.is_empty() {
             return Err(invalid(&"there is no bucket in it"));
         }

@@ -61,13 +61,16 @@ enum Task {
 }
 
 struct State {
-    files: usize,
-    next: usize,
+    file_count: usize,
+    /// The index of the next file to open.
+    next_file: usize,
+    /// Decompressed lines that await processing, each batch with the index of its file.
     lines: VecDeque<(usize, LineBatch)>,
+    /// The readers of open files that no thread is decompressing, each with the index of its file.
     inflaters: Vec<(usize, Inflater<Object>)>,
     /// The number of threads that are decompressing, and so may produce more tasks.
-    inflating: usize,
-    failed: Option<CommandError>,
+    inflating_threads: usize,
+    first_error: Option<CommandError>,
 }
 
 struct Pool<'w, W> {
@@ -76,24 +79,24 @@ struct Pool<'w, W> {
     task_available: Condvar,
 }
 
-/// Processes the files with indexes `0..files` on `threads` threads.
+/// Processes the files with indexes `0..file_count` on `threads` threads.
 ///
 /// # Errors
 /// The first error of a callback or a read, which stops all threads.
 pub fn run<W: FileProcessor>(
     processor: &W,
-    files: usize,
+    file_count: usize,
     threads: usize,
 ) -> Result<(), CommandError> {
     let pool = Pool {
         processor,
         state: Mutex::new(State {
-            files,
-            next: 0,
+            file_count,
+            next_file: 0,
             lines: VecDeque::new(),
             inflaters: Vec::new(),
-            inflating: 0,
-            failed: None,
+            inflating_threads: 0,
+            first_error: None,
         }),
         task_available: Condvar::new(),
     };
@@ -103,8 +106,8 @@ pub fn run<W: FileProcessor>(
         }
     });
     let state = pool.state.into_inner();
-    match state.unwrap_or_else(PoisonError::into_inner).failed {
-        Some(failed) => Err(failed),
+    match state.unwrap_or_else(PoisonError::into_inner).first_error {
+        Some(error) => Err(error),
         None => Ok(()),
     }
 }
@@ -116,42 +119,42 @@ impl<W: FileProcessor> Pool<'_, W> {
 
     fn run(&self) {
         let mut thread_state = self.processor.own();
-        while let Some(task) = self.next() {
-            if let Err(failed) = self.perform(&mut thread_state, task) {
-                self.fail(failed);
+        while let Some(task) = self.next_task() {
+            if let Err(error) = self.perform(&mut thread_state, task) {
+                self.fail(error);
             }
         }
-        if let Err(failed) = self.processor.finish(thread_state) {
-            self.fail(failed);
+        if let Err(error) = self.processor.finish(thread_state) {
+            self.fail(error);
         }
     }
 
-    fn fail(&self, failed: CommandError) {
-        self.state().failed.get_or_insert(failed);
+    fn fail(&self, error: CommandError) {
+        self.state().first_error.get_or_insert(error);
         self.task_available.notify_all();
     }
 
-    /// Waits for a task. Pending lines come first, to bound memory; then open files, to bound file handles.
-    fn next(&self) -> Option<Task> {
+    /// Waits for a task. Pending lines come first, to bound memory; then files that are already open, to bound file handles.
+    fn next_task(&self) -> Option<Task> {
         let mut state = self.state();
         loop {
-            if state.failed.is_some() {
+            if state.first_error.is_some() {
                 return None;
             }
             if let Some((file, batch)) = state.lines.pop_front() {
                 return Some(Task::Lines(file, batch));
             }
             if let Some((file, inflater)) = state.inflaters.pop() {
-                state.inflating += 1;
+                state.inflating_threads += 1;
                 return Some(Task::Inflate(file, inflater));
             }
-            if state.next < state.files {
-                let file = state.next;
-                state.next += 1;
-                state.inflating += 1;
+            if state.next_file < state.file_count {
+                let file = state.next_file;
+                state.next_file += 1;
+                state.inflating_threads += 1;
                 return Some(Task::Open(file));
             }
-            if state.inflating == 0 {
+            if state.inflating_threads == 0 {
                 return None;
             }
             state = self
@@ -167,7 +170,7 @@ impl<W: FileProcessor> Pool<'_, W> {
             Task::Open(file) => match self.processor.open(file)? {
                 Some(object) => self.inflate(file, Inflater::new(object)),
                 None => {
-                    self.put_back(None, None);
+                    self.finish_inflate_task(None, None);
                     Ok(())
                 }
             },
@@ -176,32 +179,39 @@ impl<W: FileProcessor> Pool<'_, W> {
     }
 
     fn inflate(&self, file: usize, inflater: Inflater<Object>) -> Result<(), CommandError> {
-        let before = inflater.stored_bytes();
+        let stored_bytes_before = inflater.stored_bytes();
         let step = inflater.step();
-        let (rest, step) = step.map_err(|error| self.processor.broken(file, &error))?;
+        let (next_inflater, step) = step.map_err(|error| self.processor.broken(file, &error))?;
         match step {
             Step::Piece(batch) => {
-                let read = rest.as_ref().map_or(before, Inflater::stored_bytes);
-                self.processor.read(read - before);
-                self.put_back(Some((file, batch)), rest.map(|rest| (file, rest)));
+                let stored_bytes_after = next_inflater
+                    .as_ref()
+                    .map_or(stored_bytes_before, Inflater::stored_bytes);
+                self.processor
+                    .read(stored_bytes_after - stored_bytes_before);
+                self.finish_inflate_task(
+                    Some((file, batch)),
+                    next_inflater.map(|next_inflater| (file, next_inflater)),
+                );
             }
             Step::Ended(totals) => {
-                self.processor.read(totals.stored_bytes - before);
+                self.processor
+                    .read(totals.stored_bytes - stored_bytes_before);
                 self.processor.ended(file, totals);
-                self.put_back(None, None);
+                self.finish_inflate_task(None, None);
             }
         }
         Ok(())
     }
 
     /// Ends a decompression task: queues the lines that it produced, and the file's reader if the file has more.
-    fn put_back(
+    fn finish_inflate_task(
         &self,
         lines: Option<(usize, LineBatch)>,
         inflater: Option<(usize, Inflater<Object>)>,
     ) {
         let mut state = self.state();
-        state.inflating -= 1;
+        state.inflating_threads -= 1;
         state.lines.extend(lines);
         state.inflaters.extend(inflater);
         drop(state);

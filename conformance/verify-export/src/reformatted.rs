@@ -29,28 +29,32 @@ pub fn compact(bytes: &[u8], is_json_lines: bool) -> Vec<u8> {
 }
 
 /// Recovers the original bytes: a formatting of the same content whose MD5 is `md5`, if there is one.
-pub fn original(bytes: &[u8], is_json_lines: bool, md5: Md5) -> Option<Vec<u8>> {
-    let mut unix = bytes
+pub fn recover_original(bytes: &[u8], is_json_lines: bool, md5: Md5) -> Option<Vec<u8>> {
+    let mut with_lf_endings = bytes
         .strip_prefix(BYTE_ORDER_MARK)
         .unwrap_or(bytes)
         .to_vec();
-    unix.retain(|byte| *byte != b'\r');
+    with_lf_endings.retain(|byte| *byte != b'\r');
     let compact = compact(bytes, is_json_lines);
-    let content = values(bytes)?;
+    let content = parse_json_values(bytes)?;
     let reordered = match is_json_lines {
         true => FileEntry::read_all(&compact).map(|entries| FileEntry::write_all(&entries)),
         false => Summary::read(&compact).map(|summary| summary.write()),
     };
-    let layouts = [unix.trim_ascii_end().to_vec(), unix, compact];
-    layouts
+    let candidates = [
+        with_lf_endings.trim_ascii_end().to_vec(),
+        with_lf_endings,
+        compact,
+    ];
+    candidates
         .into_iter()
         .chain(reordered)
-        .find(|layout| Md5::of(layout) == md5)
+        .find(|candidate| Md5::of(candidate) == md5)
         // Reserialising drops unknown members, which would hide a corrupted member name.
-        .filter(|layout| values(layout) == Some(content))
+        .filter(|candidate| parse_json_values(candidate) == Some(content))
 }
 
-fn values(bytes: &[u8]) -> Option<Vec<serde_json::Value>> {
+fn parse_json_values(bytes: &[u8]) -> Option<Vec<serde_json::Value>> {
     let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
     serde_json::Deserializer::from_slice(bytes)
         .into_iter()
@@ -58,8 +62,8 @@ fn values(bytes: &[u8]) -> Option<Vec<serde_json::Value>> {
         .collect()
 }
 
-/// The most visible change from the original.
-pub fn cause(bytes: &[u8], original: &[u8]) -> &'static str {
+/// Names the most visible formatting difference between `bytes` and `original`, for a note in the report.
+pub fn describe_change(bytes: &[u8], original: &[u8]) -> &'static str {
     if bytes.starts_with(BYTE_ORDER_MARK) {
         "a byte-order mark"
     } else if bytes.contains(&b'\r') {

@@ -15,8 +15,8 @@ use crate::lookup;
 use crate::sides::Sides;
 use crate::spill::{IMAGES_BYTES, Spill};
 
-/// The output file of `--repair`. It appears under its name only when it is complete. It holds items, so only its owner can
-/// read it.
+/// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so only
+/// its owner can read it.
 pub struct RepairFile<'p> {
     path: &'p Path,
     file: BufWriter<NamedTempFile>,
@@ -33,7 +33,10 @@ fn cannot_write(path: &Path, error: impl std::fmt::Display) -> CommandError {
 
 impl<'p> RepairFile<'p> {
     pub fn create(path: &'p Path) -> Result<Self, CommandError> {
-        if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+        if path
+            .symlink_metadata()
+            .is_ok_and(|metadata| !metadata.is_file())
+        {
             return Err(cannot_write(path, "it is not a regular file"));
         }
         let folder = path
@@ -50,48 +53,55 @@ impl<'p> RepairFile<'p> {
         })
     }
 
-    /// Writes one line for each differing key, and returns a note for the report.
+    /// Writes one line for each key in `differing`, which holds the digests of the expected and the actual items. Returns a
+    /// note for the report.
     pub fn write(
         mut self,
         sides: &Sides,
         key: &KeyNames,
         differing: &Spill<IMAGES_BYTES>,
     ) -> Result<String, CommandError> {
-        let last = sides.kinds().len().saturating_sub(1) as u16;
-        // One bit for each line of a data file, so that every file is read once.
-        let mut wanted: BTreeMap<(u16, u32), Vec<u64>> = BTreeMap::new();
+        let repaired_input = sides.kinds().len().saturating_sub(1) as u16;
+        // The lines to reread, as a bitmap for each input index and file index, so that every file is read once.
+        let mut line_bitmaps: BTreeMap<(u16, u32), Vec<u64>> = BTreeMap::new();
         differing.for_each_key(&mut |records| {
-            // The expected image sorts first. Without one, the item should not exist.
+            // The expected image sorts first. If the first record is from the input being repaired, no image is expected,
+            // and the item must be deleted.
             let Some(position) = records.first().map(|record| record.spot) else {
                 return Ok(());
             };
             match sides.table(position.export) {
-                Some(table) if position.export == last => self.delete(&table.key(position)?),
+                Some(table) if position.export == repaired_input => {
+                    self.delete(&table.key(position)?)
+                }
                 Some(table) => match table.item(position)? {
                     Some(item) => self.put(&item),
                     None => self.delete(&table.key(position)?),
                 },
                 None => {
-                    let (bits, word) = (
-                        wanted.entry((position.export, position.file)).or_default(),
+                    let (bitmap, word) = (
+                        line_bitmaps
+                            .entry((position.export, position.file))
+                            .or_default(),
                         position.line as usize / 64,
                     );
-                    bits.resize(bits.len().max(word + 1), 0);
-                    if let Some(word) = bits.get_mut(word) {
+                    bitmap.resize(bitmap.len().max(word + 1), 0);
+                    if let Some(word) = bitmap.get_mut(word) {
                         *word |= 1 << (position.line % 64);
                     }
                     Ok(())
                 }
             }
         })?;
-        for ((number, file), bits) in wanted {
+        for ((input_index, file), bitmap) in line_bitmaps {
             let is_wanted = |line: &u64| {
-                bits.get(*line as usize / 64)
+                bitmap
+                    .get(*line as usize / 64)
                     .is_some_and(|word| word >> (line % 64) & 1 == 1)
             };
-            let lines = (0..bits.len() as u64 * 64).filter(is_wanted);
-            lookup::read_lines(sides, number, file, lines, |_, record| match record {
-                ExportRecord::Item(item) if number == last => {
+            let lines = (0..bitmap.len() as u64 * 64).filter(is_wanted);
+            lookup::read_lines(sides, input_index, file, lines, |_, record| match record {
+                ExportRecord::Item(item) if input_index == repaired_input => {
                     self.delete(&lookup::json(&key.of_item(&item).map_err(CommandError)?))
                 }
                 ExportRecord::Item(item) => self.put(&item),

@@ -35,7 +35,7 @@ pub struct Report {
 pub struct ExportReport {
     /// The export's folder or S3 URL, or the location of a live table.
     pub place: String,
-    /// Its statistics, or `None` if unusable manifests prevented reading the data.
+    /// The identity and size of the export, or `None` if unusable manifests prevented reading the data.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read: Option<ExportRead>,
 }
@@ -73,7 +73,8 @@ pub struct Comparison {
 }
 
 impl Report {
-    /// Whether there is a finding or a difference. A report that is neither sound nor damaged is incomplete: its notes say why.
+    /// Whether there is a finding or a difference. If there is none but `sound` is false, some data could not be checked, and
+    /// the notes say why.
     pub fn is_damaged(&self) -> bool {
         !self.finding_counts.is_empty()
             || self

@@ -10,7 +10,7 @@ use lookback_formats::verify::{Digest, ETag, KeyKinds, RecordRules, Shape};
 use lookback_protocol::key::KeyType;
 
 use super::finding::{Check, Finding, Findings};
-use super::inflate::{FileTotals, LineBatch, is_plain};
+use super::inflate::{FileTotals, LineBatch, is_uncompressed};
 use super::manifests::{DataFile, Export};
 use super::objects::Object;
 use super::pool::FileProcessor;
@@ -25,19 +25,21 @@ pub struct Scan<'s, const N: usize> {
     exports: &'s [Export],
     /// Export and file indexes. The largest files come first, so that the threads finish at about the same time.
     files: Vec<(usize, usize)>,
+    /// How to validate the records of each export.
     rules: Vec<RecordRules>,
     /// The indexes of the exports from which a ProjectionExpression removed the key attributes.
     pub(crate) projected: Vec<usize>,
     /// Whether `RecordPosition::line` stores a change's WriteTimestampMicros instead of its line number.
     pub(crate) stores_write_times: bool,
     /// The index of the first export among all inputs of a comparison.
-    offset: u16,
+    first_input_index: u16,
+    /// The share of the keys that this job processes.
     shard: Shard,
     cancel: Cancel,
     totals: Vec<Totals>,
     spill: &'s Spill<N>,
     findings: &'s Findings,
-    bar: &'s ProgressBar,
+    progress_bar: &'s ProgressBar,
 }
 
 /// Running totals of one export.
@@ -50,7 +52,7 @@ pub struct Totals {
     /// The decompressed size.
     pub plain_bytes: AtomicU64,
     /// The first type seen for each key attribute, as `KeyType` plus 1; 0 until then.
-    kinds: [AtomicU8; 2],
+    key_type_codes: [AtomicU8; 2],
 }
 
 impl<'s, const N: usize> Scan<'s, N> {
@@ -60,11 +62,12 @@ impl<'s, const N: usize> Scan<'s, N> {
         key: Option<&KeyNames>,
         spill: &'s Spill<N>,
         findings: &'s Findings,
-        bar: &'s ProgressBar,
+        progress_bar: &'s ProgressBar,
     ) -> Self {
         let files = exports.iter().enumerate();
-        let files = files
-            .flat_map(|(number, export)| (0..export.files.len()).map(move |file| (number, file)));
+        let files = files.flat_map(|(export_index, export)| {
+            (0..export.files.len()).map(move |file| (export_index, file))
+        });
         let mut files: Vec<(usize, usize)> = files.collect();
         let size = |(export, file): &(usize, usize)| {
             let export = exports.get(*export);
@@ -73,7 +76,7 @@ impl<'s, const N: usize> Scan<'s, N> {
                 .map_or(0, |listed| listed.size)
         };
         files.sort_by_key(|file| (std::cmp::Reverse(size(file)), *file));
-        bar.set_length(files.iter().map(size).sum());
+        progress_bar.set_length(files.iter().map(size).sum());
         let rules = exports.iter().map(|export| RecordRules {
             format: export.format,
             shape: Shape::from(export.kind),
@@ -87,21 +90,21 @@ impl<'s, const N: usize> Scan<'s, N> {
             totals: exports.iter().map(|_| Totals::default()).collect(),
             projected: Vec::new(),
             stores_write_times: false,
-            offset: 0,
+            first_input_index: 0,
             shard: Shard::default(),
             cancel: Cancel::default(),
             spill,
             findings,
-            bar,
+            progress_bar,
         }
     }
 
-    /// Applies the shard and the cancel flag of `extras`, and numbers the exports from `offset`.
-    pub(crate) fn for_comparison(mut self, offset: u16, extras: &Extras) -> Self {
+    /// Applies the shard and the cancel flag of `extras`, and numbers the exports from `first_input_index`.
+    pub(crate) fn for_comparison(mut self, first_input_index: u16, extras: &Extras) -> Self {
         self.files
             .retain(|(export, file)| extras.read_shard().contains((export + file) as u64));
         Self {
-            offset,
+            first_input_index,
             shard: extras.key_shard(),
             cancel: extras.cancel.clone(),
             ..self
@@ -118,11 +121,11 @@ impl<'s, const N: usize> Scan<'s, N> {
         &self.totals
     }
 
-    /// Resolves an index into `files` to the export's index, the file's index within that export, and both objects.
+    /// Resolves an index into `files` to the export's index, the file's index in it, the export and the file.
     fn file_at(&self, file: usize) -> Option<(usize, usize, &Export, &DataFile)> {
-        let (number, file) = *self.files.get(file)?;
-        let export = self.exports.get(number)?;
-        Some((number, file, export, export.files.get(file)?))
+        let (export_index, file) = *self.files.get(file)?;
+        let export = self.exports.get(export_index)?;
+        Some((export_index, file, export, export.files.get(file)?))
     }
 
     fn add_finding(
@@ -131,19 +134,19 @@ impl<'s, const N: usize> Scan<'s, N> {
         check: Check,
         line: Option<u64>,
         offset: Option<u64>,
-        what: String,
+        message: String,
     ) {
-        let Some((number, file, _, data_file)) = self.file_at(file) else {
+        let Some((export_index, file, _, data_file)) = self.file_at(file) else {
             return;
         };
         self.findings.add(Finding {
-            export: number + usize::from(self.offset),
+            export: export_index + usize::from(self.first_input_index),
             order: file + 1,
             line,
             offset,
             check,
             object: data_file.shown.clone(),
-            what,
+            what: message,
         });
     }
 
@@ -154,34 +157,39 @@ impl<'s, const N: usize> Scan<'s, N> {
         };
         let entry = &data_file.entry;
         if Md5::from_base64(&entry.md5_checksum).is_some_and(|listed| listed != md5) {
-            let what = format!(
+            let message = format!(
                 "the MD5 is {}, and md5Checksum {}",
                 md5.to_base64(),
                 entry.md5_checksum
             );
-            self.add_finding(file, Check::Checksum, None, None, what);
+            self.add_finding(file, Check::Checksum, None, None, message);
         } else if export.summary.s3_sse_algorithm == "AES256"
             && ETag::fits(&entry.etag, md5) == Some(false)
         {
-            let what = format!(
+            let message = format!(
                 "the listed etag {} does not follow from the bytes",
                 entry.etag
             );
-            self.add_finding(file, Check::Etag, None, None, what);
+            self.add_finding(file, Check::Etag, None, None, message);
         }
     }
 
     /// Checks that all records of an export have keys of the same types.
-    fn check_key_types(&self, number: usize, kinds: KeyKinds) -> Result<(), String> {
-        let Some(totals) = self.totals.get(number) else {
+    fn check_key_types(&self, export_index: usize, kinds: KeyKinds) -> Result<(), String> {
+        let Some(totals) = self.totals.get(export_index) else {
             return Ok(());
         };
-        for (first_kind, kind) in totals.kinds.iter().zip(kinds) {
+        for (first_type_code, kind) in totals.key_type_codes.iter().zip(kinds) {
             let Some(kind) = kind else { continue };
             let code = kind as u8 + 1;
-            let first = first_kind.load(Ordering::Relaxed);
+            let first = first_type_code.load(Ordering::Relaxed);
             let first = if first == 0 {
-                match first_kind.compare_exchange(0, code, Ordering::Relaxed, Ordering::Relaxed) {
+                match first_type_code.compare_exchange(
+                    0,
+                    code,
+                    Ordering::Relaxed,
+                    Ordering::Relaxed,
+                ) {
                     Ok(_) => code,
                     Err(first) => first,
                 }
@@ -215,11 +223,12 @@ fn is_decompressed(export: &Export, file: &DataFile) -> bool {
     if !has_bytes(&file) && !file.path.ends_with(".gz") {
         return true;
     }
-    // An empty file is taken to be like its neighbours.
+    // An empty file has no first byte to inspect, so the export's first non-empty file is inspected instead.
     let sample = std::iter::once(file).chain(&export.files).find(has_bytes);
     let object = sample.and_then(|file| export.objects.open(&file.path).ok().flatten());
     let mut first = [0];
-    object.is_some_and(|mut object| object.read_exact(&mut first).is_ok()) && is_plain(&first)
+    object.is_some_and(|mut object| object.read_exact(&mut first).is_ok())
+        && is_uncompressed(&first)
 }
 
 impl From<SpillError> for CommandError {
@@ -245,7 +254,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
     }
 
     fn read(&self, bytes: u64) {
-        self.bar.inc(bytes);
+        self.progress_bar.inc(bytes);
     }
 
     fn lines(
@@ -254,13 +263,13 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         file: usize,
         batch: &LineBatch,
     ) -> Result<(), CommandError> {
-        let Some((number, file_index, ..)) = self.file_at(file) else {
+        let Some((export_index, file_index, ..)) = self.file_at(file) else {
             return Ok(());
         };
-        let Some(rules) = self.rules.get(number) else {
+        let Some(rules) = self.rules.get(export_index) else {
             return Ok(());
         };
-        let scan = match self.projected.contains(&number) {
+        let scan = match self.projected.contains(&export_index) {
             true => RecordRules::scan_projected,
             false => RecordRules::scan,
         };
@@ -269,7 +278,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         for (line, bytes) in batch.numbered_lines() {
             let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
             let scanned = scan(rules, text).and_then(|scanned| {
-                self.check_key_types(number, scanned.kinds)?;
+                self.check_key_types(export_index, scanned.kinds)?;
                 Ok(scanned)
             });
             match scanned {
@@ -278,7 +287,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
                     RecordDigests {
                         key: scanned.key,
                         spot: RecordPosition {
-                            export: number as u16 + self.offset,
+                            export: export_index as u16 + self.first_input_index,
                             file: file_index as u32,
                             line: match self
                                 .stores_write_times
@@ -295,7 +304,9 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
                     }
                     .to_bytes(),
                 )?,
-                Err(what) => self.add_finding(file, Check::Record, Some(line), Some(offset), what),
+                Err(message) => {
+                    self.add_finding(file, Check::Record, Some(line), Some(offset), message)
+                }
             }
             offset += bytes.len() as u64;
         }
@@ -303,10 +314,10 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
     }
 
     fn ended(&self, file: usize, file_totals: FileTotals) {
-        let Some((number, _, export, data_file)) = self.file_at(file) else {
+        let Some((export_index, _, export, data_file)) = self.file_at(file) else {
             return;
         };
-        if let Some(totals) = self.totals.get(number) {
+        if let Some(totals) = self.totals.get(export_index) {
             totals
                 .records
                 .fetch_add(file_totals.lines, Ordering::Relaxed);
@@ -322,8 +333,8 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         if !is_decompressed {
             self.check_digests(file, file_totals.md5);
         } else if Md5::from_base64(&data_file.entry.md5_checksum) == Some(file_totals.md5) {
-            let what = "was exported without gzip".to_owned();
-            self.add_finding(file, Check::Compression, None, None, what);
+            let message = "was exported without gzip".to_owned();
+            self.add_finding(file, Check::Compression, None, None, message);
         } else {
             self.findings.unverified(&format!(
                 "data files of {} were decompressed, and their MD5s are those of the gzip files. Records and counts were \
@@ -336,11 +347,11 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             let line = Some(damage.line);
             self.add_finding(file, Check::Compression, line, damage.offset, damage.what);
         } else if file_totals.lines != data_file.entry.item_count {
-            let what = format!(
+            let message = format!(
                 "there are {} lines, and the listed itemCount is {}",
                 file_totals.lines, data_file.entry.item_count
             );
-            self.add_finding(file, Check::Count, None, None, what);
+            self.add_finding(file, Check::Count, None, None, message);
         }
     }
 

@@ -33,6 +33,7 @@ pub struct Sides {
 }
 
 impl Sides {
+    /// Inputs that consist of these exports and no live table.
     pub fn of(exports: &[Export]) -> Self {
         Self {
             exports: exports.to_vec(),
@@ -46,14 +47,14 @@ impl Sides {
     }
 
     /// The export type of each input. A live table counts as a full export that is later than all others. If the last input is
-    /// an incremental export, a placeholder of that type is appended.
+    /// an incremental export, such a full export is appended as a placeholder.
     pub fn kinds(&self) -> Vec<ExportKind> {
-        let present = ExportKind::Full {
+        let table_kind = ExportKind::Full {
             at: ManifestTime(i64::MAX),
         };
-        let first = self.first_table.iter().map(|_| present);
+        let first = self.first_table.iter().map(|_| table_kind);
         let last =
-            (self.ends_with_incremental_export || self.last_table.is_some()).then_some(present);
+            (self.ends_with_incremental_export || self.last_table.is_some()).then_some(table_kind);
         first
             .chain(self.exports.iter().map(|export| export.kind))
             .chain(last)
@@ -67,19 +68,21 @@ impl Sides {
         first.chain(self.last_table.iter().map(move |table| (last, table)))
     }
 
-    pub fn table(&self, number: u16) -> Option<&TableSide> {
+    /// The input with this index, if it is a live table.
+    pub fn table(&self, input_index: u16) -> Option<&TableSide> {
         self.tables()
-            .find(|(index, _)| *index == number)
+            .find(|(index, _)| *index == input_index)
             .map(|(_, table)| table)
     }
 
-    pub fn export(&self, number: u16) -> Option<&Export> {
+    /// The input with this index, if it is an export.
+    pub fn export(&self, input_index: u16) -> Option<&Export> {
         self.exports
-            .get(usize::from(number.checked_sub(self.offset())?))
+            .get(usize::from(input_index.checked_sub(self.offset())?))
     }
 
-    /// The data file or table that a record is in.
-    pub fn object(&self, position: RecordPosition) -> String {
+    /// The location, for messages, of the data file or table that a record is in.
+    pub fn location_of(&self, position: RecordPosition) -> String {
         let file = self
             .export(position.export)
             .and_then(|export| export.files.get(position.file as usize));
@@ -93,8 +96,9 @@ impl Sides {
     }
 }
 
-/// A table in a comparison. Its keys go to one temporary file for each segment, so that differing items can be fetched
-/// without a second Scan. In its positions, `file` is the segment and `line` is the key's byte offset.
+/// A live table in a comparison. Its keys go to one temporary file for each segment, so that differing items can be fetched
+/// without a second Scan. In the [`RecordPosition`] of an item, `file` is the segment and `line` is the key's byte offset in
+/// that segment's file.
 pub struct TableSide {
     pub scan: TableScan,
     runtime: Handle,
@@ -110,12 +114,12 @@ impl TableSide {
         }
     }
 
-    /// Scans the table, adding each item's digests to `spill` and its key to a temporary file in `folder`. `number` is the
-    /// table's index among the inputs.
+    /// Scans the table, adding each item's digests to `spill` and its key to a temporary file in `folder`. `input_index` is
+    /// the table's index among the inputs.
     pub fn read_into<const N: usize>(
         &self,
         spill: &Spill<N>,
-        number: u16,
+        input_index: u16,
         folder: Option<&Path>,
         extras: &Extras,
     ) -> Result<(), CommandError> {
@@ -126,8 +130,8 @@ impl TableSide {
             |segment| {
                 let mut key_file = BufWriter::with_capacity(64 * 1024, temporary_file(folder)?);
                 let (mut writer, mut text) = (Writer::new(spill), String::new());
-                let mut spot = RecordPosition {
-                    export: number,
+                let mut position = RecordPosition {
+                    export: input_index,
                     file: segment.number,
                     line: 0,
                 };
@@ -144,7 +148,7 @@ impl TableSide {
                     writer.put(
                         RecordDigests {
                             key,
-                            spot,
+                            spot: position,
                             old: None,
                             new: Some(item.digest()),
                         }
@@ -152,7 +156,7 @@ impl TableSide {
                     )?;
                     text.clear();
                     item.write_key(&self.scan.key, &mut text);
-                    spot.line += text.len() as u64;
+                    position.line += text.len() as u64;
                     Ok(key_file
                         .write_all(text.as_bytes())
                         .map_err(SpillError::from)?)
@@ -184,10 +188,11 @@ impl TableSide {
         Ok(Value::deserialize(&mut reader).map_err(std::io::Error::from)?)
     }
 
-    /// The present state of the item at a position.
+    /// Fetches the current state of the item at a position, then sleeps as long as the read rate limit requires.
     pub fn item(&self, position: RecordPosition) -> Result<Option<Item>, CommandError> {
         let item = self.runtime.block_on(self.scan.get(&self.key(position)?))?;
         if let Some(rate) = self.scan.units_per_s {
+            // One read unit covers 4 KiB.
             let units = item.as_ref().map_or(1, |item| {
                 lookback_protocol::value::item_size_bytes(item).div_ceil(4096)
             });

@@ -18,19 +18,20 @@ pub use crate::compat::{Kept, NoRoom, Spot, Taken};
 /// The number of partitions per level, small enough for any limit on open files.
 pub const PARTS: usize = 64;
 /// The number of digest bits that select a partition.
-const PART_BITS: u32 = 6;
+const PARTITION_BITS: u32 = 6;
 /// The memory of one partition before it spills to a file: 64 MiB for all partitions together.
-const PART_MEMORY_BYTES: usize = 1024 * 1024;
+const PARTITION_MEMORY_BYTES: usize = 1024 * 1024;
 /// The size of a thread's buffer for one partition.
 const WRITE_BUFFER_BYTES: usize = 8 * 1024;
 
-/// A store of `N`-byte entries, partitioned by key digest, that overflows from memory to temporary files.
+/// A store of `N`-byte entries (encoded [`RecordDigests`]), partitioned by key digest, that overflows from memory to temporary
+/// files.
 #[derive(Debug)]
 pub struct Spill<const N: usize> {
     folder: Option<PathBuf>,
     /// How often the entries have been repartitioned. It selects the digest bits that choose a partition.
     level: u32,
-    parts: Vec<Mutex<Partition>>,
+    partitions: Vec<Mutex<Partition>>,
 }
 
 #[derive(Debug, Default)]
@@ -49,44 +50,44 @@ impl<const N: usize> Spill<N> {
     /// An empty store that spills to `folder`, by default the system's temporary folder. The files are unnamed, so they disappear
     /// however the process ends.
     pub fn new(folder: Option<&Path>) -> Self {
-        Self::of_level(folder, 0)
+        Self::with_level(folder, 0)
     }
 
-    fn of_level(folder: Option<&Path>, level: u32) -> Self {
+    fn with_level(folder: Option<&Path>, level: u32) -> Self {
         Self {
             folder: folder.map(Path::to_path_buf),
             level,
-            parts: (0..PARTS).map(|_| Mutex::default()).collect(),
+            partitions: (0..PARTS).map(|_| Mutex::default()).collect(),
         }
     }
 
-    fn part(&self, number: usize) -> Option<MutexGuard<'_, Partition>> {
-        let part = self.parts.get(number)?;
-        Some(part.lock().unwrap_or_else(PoisonError::into_inner))
+    fn lock_partition(&self, partition_index: usize) -> Option<MutexGuard<'_, Partition>> {
+        let partition = self.partitions.get(partition_index)?;
+        Some(partition.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// The index of an entry's partition.
     fn partition_of(&self, entry: &[u8; N]) -> usize {
         let mut rest = entry.as_slice();
         let key = u128::from_be_bytes(take(&mut rest));
-        let shift = 128_u32.saturating_sub(PART_BITS * (self.level + 1));
+        let shift = 128_u32.saturating_sub(PARTITION_BITS * (self.level + 1));
         (key >> shift) as usize % PARTS
     }
 
-    fn append(&self, number: usize, entries: &[u8]) -> Result<(), SpillError> {
-        let Some(mut part) = self.part(number) else {
+    fn append(&self, partition_index: usize, entries: &[u8]) -> Result<(), SpillError> {
+        let Some(mut partition) = self.lock_partition(partition_index) else {
             return Ok(());
         };
-        part.entries += (entries.len() / N) as u64;
+        partition.entries += (entries.len() / N) as u64;
         // A full write buffer means a large input. Growing step by step would copy the entries and touch twice the memory.
-        if part.memory.capacity() == 0 && entries.len() >= WRITE_BUFFER_BYTES {
-            part.memory.reserve_exact(PART_MEMORY_BYTES);
+        if partition.memory.capacity() == 0 && entries.len() >= WRITE_BUFFER_BYTES {
+            partition.memory.reserve_exact(PARTITION_MEMORY_BYTES);
         }
-        part.memory.extend_from_slice(entries);
-        if part.memory.len() < PART_MEMORY_BYTES {
+        partition.memory.extend_from_slice(entries);
+        if partition.memory.len() < PARTITION_MEMORY_BYTES {
             return Ok(());
         }
-        let Partition { memory, file, .. } = &mut *part;
+        let Partition { memory, file, .. } = &mut *partition;
         let file = match file {
             Some(file) => file,
             None => file.insert(temporary_file(self.folder.as_deref())?),
@@ -106,10 +107,11 @@ impl<const N: usize> Spill<N> {
         &self,
         visit: &mut impl FnMut(&[RecordDigests]) -> Result<(), CommandError>,
     ) -> Result<(), CommandError> {
-        for number in 0..PARTS {
-            match self.take(number, (PARTS * PART_MEMORY_BYTES / N) as u64)? {
+        for partition_index in 0..PARTS {
+            match self.take(partition_index, (PARTS * PARTITION_MEMORY_BYTES / N) as u64)? {
                 PartitionContent::Parted(subpartitions) => subpartitions.for_each_key(visit)?,
                 PartitionContent::Sorted(entries) | PartitionContent::OneKey { entries, .. } => {
+                    // An entry begins with the 16 bytes of its key digest.
                     for key_entries in entries
                         .chunk_by(|left, right| left.first_chunk::<16>() == right.first_chunk())
                     {
@@ -127,21 +129,22 @@ impl<const N: usize> Spill<N> {
     }
 
     /// The number of entries in a partition.
-    pub fn entries(&self, number: usize) -> u64 {
-        self.part(number).map_or(0, |part| part.entries)
+    pub fn entries(&self, partition_index: usize) -> u64 {
+        self.lock_partition(partition_index)
+            .map_or(0, |partition| partition.entries)
     }
 
-    /// Empties a partition, passing its entries to `block` in batches.
+    /// Empties a partition, passing its entries to `visit_batch` in batches.
     pub(crate) fn drain(
         &self,
-        number: usize,
-        mut block: impl FnMut(&[[u8; N]]) -> Result<(), SpillError>,
+        partition_index: usize,
+        mut visit_batch: impl FnMut(&[[u8; N]]) -> Result<(), SpillError>,
     ) -> Result<(), SpillError> {
-        let Some(mut part) = self.part(number) else {
+        let Some(mut partition) = self.lock_partition(partition_index) else {
             return Ok(());
         };
-        let Partition { memory, file, .. } = std::mem::take(&mut *part);
-        drop(part);
+        let Partition { memory, file, .. } = std::mem::take(&mut *partition);
+        drop(partition);
         if let Some(mut file) = file {
             file.seek(SeekFrom::Start(0))?;
             let mut buffer = vec![0; N * 1024];
@@ -151,43 +154,47 @@ impl<const N: usize> Spill<N> {
                 if entries.is_empty() {
                     break;
                 }
-                block(entries)?;
+                visit_batch(entries)?;
             }
         }
-        block(memory.as_chunks::<N>().0)
+        visit_batch(memory.as_chunks::<N>().0)
     }
 
     /// Removes and sorts a partition. One with more than `entries_max` entries is partitioned further instead.
     ///
     /// # Errors
     /// Reading or writing a spill file failed.
-    pub fn take(&self, number: usize, entries_max: u64) -> Result<PartitionContent<N>, SpillError> {
-        let entries = self.entries(number);
+    pub fn take(
+        &self,
+        partition_index: usize,
+        entries_max: u64,
+    ) -> Result<PartitionContent<N>, SpillError> {
+        let entries = self.entries(partition_index);
         if entries <= entries_max {
-            let mut all = Vec::with_capacity(entries as usize);
-            self.drain(number, |block| {
-                all.extend_from_slice(block);
+            let mut sorted = Vec::with_capacity(entries as usize);
+            self.drain(partition_index, |batch| {
+                sorted.extend_from_slice(batch);
                 Ok(())
             })?;
-            // The same order as that of the bytes, but most comparisons end after one word.
+            // Sorts in byte order, but compares the first 8 bytes as one integer, which decides most comparisons.
             let head = |entry: &[u8; N]| {
                 entry
                     .first_chunk()
                     .map_or(0, |head| u64::from_be_bytes(*head))
             };
-            all.sort_unstable_by(|left, right| {
+            sorted.sort_unstable_by(|left, right| {
                 head(left).cmp(&head(right)).then_with(|| left.cmp(right))
             });
-            return Ok(PartitionContent::Sorted(all));
+            return Ok(PartitionContent::Sorted(sorted));
         }
-        let subpartitions = Self::of_level(self.folder.as_deref(), self.level + 1);
-        let deepest = PART_BITS * (self.level + 2) > 48;
-        if deepest {
-            // This many entries only share 48 digest bits if they have the same key.
+        let subpartitions = Self::with_level(self.folder.as_deref(), self.level + 1);
+        let is_deepest_level = PARTITION_BITS * (self.level + 2) > 48;
+        if is_deepest_level {
+            // So many entries can only share a 48-bit digest prefix if they have the same key, so splitting further is useless.
             let mut kept = Vec::new();
-            self.drain(number, |block| {
-                let room = (entries_max as usize).saturating_sub(kept.len());
-                kept.extend(block.iter().take(room));
+            self.drain(partition_index, |batch| {
+                let remaining_capacity = (entries_max as usize).saturating_sub(kept.len());
+                kept.extend(batch.iter().take(remaining_capacity));
                 Ok(())
             })?;
             kept.sort_unstable();
@@ -197,8 +204,8 @@ impl<const N: usize> Spill<N> {
             });
         }
         let mut writer = Writer::new(&subpartitions);
-        self.drain(number, |block| {
-            block.iter().try_for_each(|entry| writer.put(*entry))
+        self.drain(partition_index, |batch| {
+            batch.iter().try_for_each(|entry| writer.put(*entry))
         })?;
         writer.finish()?;
         Ok(PartitionContent::Parted(subpartitions))
@@ -226,6 +233,7 @@ pub(crate) fn temporary_file(folder: Option<&Path>) -> Result<File, SpillError> 
     Ok(folder.map_or_else(tempfile::tempfile, tempfile::tempfile_in)?)
 }
 
+/// Reads until the buffer is full or the file ends. Returns the number of bytes read.
 fn fill(file: &mut File, buffer: &mut [u8]) -> io::Result<usize> {
     let mut filled = 0;
     while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
@@ -241,7 +249,8 @@ fn fill(file: &mut File, buffer: &mut [u8]) -> io::Result<usize> {
 #[derive(Debug)]
 pub struct Writer<'s, const N: usize> {
     spill: &'s Spill<N>,
-    parts: Vec<Vec<u8>>,
+    /// One buffer for each partition.
+    buffers: Vec<Vec<u8>>,
 }
 
 impl<'s, const N: usize> Writer<'s, N> {
@@ -249,7 +258,7 @@ impl<'s, const N: usize> Writer<'s, N> {
     pub fn new(spill: &'s Spill<N>) -> Self {
         Self {
             spill,
-            parts: vec![Vec::new(); PARTS],
+            buffers: vec![Vec::new(); PARTS],
         }
     }
 
@@ -258,12 +267,12 @@ impl<'s, const N: usize> Writer<'s, N> {
     /// # Errors
     /// Writing the spill file failed.
     pub fn put(&mut self, entry: [u8; N]) -> Result<(), SpillError> {
-        let number = self.spill.partition_of(&entry);
-        if let Some(part) = self.parts.get_mut(number) {
-            part.extend_from_slice(&entry);
-            if part.len() >= WRITE_BUFFER_BYTES {
-                self.spill.append(number, part)?;
-                part.clear();
+        let partition_index = self.spill.partition_of(&entry);
+        if let Some(buffer) = self.buffers.get_mut(partition_index) {
+            buffer.extend_from_slice(&entry);
+            if buffer.len() >= WRITE_BUFFER_BYTES {
+                self.spill.append(partition_index, buffer)?;
+                buffer.clear();
             }
         }
         Ok(())
@@ -274,9 +283,9 @@ impl<'s, const N: usize> Writer<'s, N> {
     /// # Errors
     /// Writing the spill file failed.
     pub fn finish(self) -> Result<(), SpillError> {
-        for (number, part) in self.parts.iter().enumerate() {
-            if !part.is_empty() {
-                self.spill.append(number, part)?;
+        for (partition_index, buffer) in self.buffers.iter().enumerate() {
+            if !buffer.is_empty() {
+                self.spill.append(partition_index, buffer)?;
             }
         }
         Ok(())
@@ -290,14 +299,14 @@ mod tests {
     use super::*;
 
     fn record(key: u128, line: u64) -> RecordDigests {
-        let spot = RecordPosition {
+        let position = RecordPosition {
             export: 3,
             file: 70_000,
             line,
         };
         RecordDigests {
             key: Digest(key),
-            spot,
+            spot: position,
             old: None,
             new: Some(Digest(u128::MAX)),
         }
@@ -310,8 +319,8 @@ mod tests {
         found: &mut Vec<RecordDigests>,
     ) -> u64 {
         let mut left_out_sum = 0;
-        for number in 0..PARTS {
-            match spill.take(number, entries_max).unwrap() {
+        for partition_index in 0..PARTS {
+            match spill.take(partition_index, entries_max).unwrap() {
                 PartitionContent::Sorted(entries) => {
                     assert!(entries.is_sorted());
                     found.extend(entries.iter().map(RecordDigests::from_bytes));

@@ -19,14 +19,14 @@ use tokio::runtime::Handle;
 
 use crate::cancel::Cancel;
 
-/// What a location starts with if it names a table.
+/// The prefix of a location that names a live table.
 pub const SCHEME: &str = "dynamodb://";
 /// The read units per second that one segment is expected to reach.
 const SEGMENT_UNITS_PER_S: u32 = 1_000;
 /// The size of a strongly consistent read unit.
-const UNIT_BYTES: f64 = 4096.0;
+const READ_UNIT_BYTES: f64 = 4096.0;
 /// How long a throttled request is retried. A table with little capacity needs minutes to recover from reading one page.
-const THROTTLED_MAX: Duration = Duration::from_secs(600);
+const THROTTLE_RETRY_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A callback for every item of a Scan.
 pub type ItemObserver = Arc<dyn Fn(&JsonItem<'_>) + Send + Sync>;
@@ -35,11 +35,11 @@ pub type ItemObserver = Arc<dyn Fn(&JsonItem<'_>) + Send + Sync>;
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct TableScan {
-    /// The service.
+    /// The client of the service that has the table.
     pub target: Arc<dyn Target>,
     /// The table's name.
     pub name: String,
-    /// Its TableId, which tells it from an earlier table of that name.
+    /// The TableId, which distinguishes the table from an earlier one of the same name.
     pub(crate) id: Option<Value>,
     /// The table's key.
     pub key: KeyNames,
@@ -63,7 +63,7 @@ struct Page {
 }
 
 impl Page {
-    /// Returns `None` for an invalid response.
+    /// Parses a Scan response and passes each item to `visit`. Returns `None` for an invalid response.
     fn read(
         body: &[u8],
         mut visit: impl FnMut(&JsonItem<'_>) -> Result<(), CommandError>,
@@ -83,7 +83,7 @@ impl Page {
     }
 }
 
-/// The key in a description that has a KeySchema.
+/// The key attribute names in the KeySchema of a table or index description.
 pub fn key_of(description: &Value) -> Option<KeyNames> {
     let name = |role: &str| {
         let mut elements = description.get("KeySchema")?.as_array()?.iter();
@@ -96,8 +96,8 @@ pub fn key_of(description: &Value) -> Option<KeyNames> {
     })
 }
 
-/// Sends a request that is safe to repeat, through throttles, server errors and broken connections. Unlike `retry::call`, it
-/// does not parse a successful response, and it outlasts a table's exhausted capacity.
+/// Sends an idempotent request, retrying on throttles, server errors and broken connections. Unlike `retry::call`, it does
+/// not parse a successful response, and it retries throttles for up to ten minutes, so that a table's capacity can recover.
 ///
 /// # Errors
 /// No response arrived.
@@ -107,18 +107,18 @@ pub async fn send(
     body: &Value,
 ) -> Result<RawAnswer, CommandError> {
     let (request, started) = (Request::of(operation, body), Instant::now());
-    let (mut backoff, mut reconnects) =
+    let (mut backoff, mut reconnect_backoff) =
         (Backoff::default(), Backoff::new(Duration::from_millis(100)));
-    let unreachable = |error| CommandError(format!("{operation} failed: {error}"));
+    let to_command_error = |error| CommandError(format!("{operation} failed: {error}"));
     loop {
         let answer = match target.call(&request).await {
             Ok(raw) if raw.status == 200 => return Ok(raw),
             Ok(raw) => Answer::new(raw),
             Err(error) => {
                 tokio::time::sleep(
-                    reconnects
+                    reconnect_backoff
                         .server_error()
-                        .ok_or_else(|| unreachable(error))?,
+                        .ok_or_else(|| to_command_error(error))?,
                 )
                 .await;
                 continue;
@@ -127,17 +127,18 @@ pub async fn send(
         if backoff
             .retries(target, &answer)
             .await
-            .map_err(unreachable)?
+            .map_err(to_command_error)?
         {
             continue;
         }
-        if !answer.is_throttle() || started.elapsed() > THROTTLED_MAX {
+        if !answer.is_throttle() || started.elapsed() > THROTTLE_RETRY_TIMEOUT {
             return Ok(answer.raw);
         }
         backoff = Backoff::default();
     }
 }
 
+/// Sends a request and returns the body of its successful response. Any other response is an error.
 async fn read(
     target: &dyn Target,
     table: &str,
@@ -154,14 +155,14 @@ async fn read(
 }
 
 /// The error for an invalid response. It omits the parser's message, which may quote an item.
-fn invalid(table: &str, what: &str) -> CommandError {
+fn invalid_response(table: &str, description: &str) -> CommandError {
     CommandError(format!(
-        "the table {table} returns {what}; `lookback check` shows how the service differs from DynamoDB"
+        "the table {table} returns {description}; `lookback check` shows how the service differs from DynamoDB"
     ))
 }
 
 impl TableScan {
-    /// Looks up the table's key.
+    /// Prepares a Scan of the table, and looks up its key attributes with DescribeTable.
     ///
     /// # Errors
     /// The table cannot be described.
@@ -181,7 +182,7 @@ impl TableScan {
         let key = response
             .get("Table")
             .and_then(key_of)
-            .ok_or_else(|| invalid(name, "no key schema"))?;
+            .ok_or_else(|| invalid_response(name, "no key schema"))?;
         Ok(Self {
             target,
             name: name.to_owned(),
@@ -214,10 +215,10 @@ impl TableScan {
         let body = read(self.target.as_ref(), &self.name, "GetItem", &request).await?;
         let output = serde_json::from_slice::<Output>(&body).ok();
         let item = output.and_then(|output| output.item.map(item_from_wire).transpose().ok());
-        item.ok_or_else(|| invalid(&self.name, "an invalid item"))
+        item.ok_or_else(|| invalid_response(&self.name, "an invalid item"))
     }
 
-    /// Passes every item to the observer. This blocks.
+    /// Scans the table only to pass every item to the observer. This blocks.
     ///
     /// # Errors
     /// A request fails, a response is invalid, or the work is cancelled.
@@ -243,15 +244,15 @@ impl TableScan {
         cancel: &Cancel,
         read: impl Fn(Segment<'_>) -> Result<(), CommandError> + Sync,
     ) -> Result<(), CommandError> {
-        let total = self.segments_used() * shard.count() as u32;
+        let total_segments = self.segments_used() * shard.count() as u32;
         let next_read_at = &Mutex::new(Instant::now());
         cancel.in_parallel(
-            (0..total).filter(|number| shard.contains(u64::from(*number))),
+            (0..total_segments).filter(|number| shard.contains(u64::from(*number))),
             |number| {
                 read(Segment {
                     scan: self,
                     number,
-                    total,
+                    total_segments,
                     next_read_at,
                     runtime,
                     cancel,
@@ -265,7 +266,7 @@ impl TableScan {
 pub(crate) struct Segment<'s> {
     scan: &'s TableScan,
     pub number: u32,
-    total: u32,
+    total_segments: u32,
     /// The earliest time at which the rate limit allows another read. All segments share it.
     next_read_at: &'s Mutex<Instant>,
     runtime: &'s Handle,
@@ -285,6 +286,7 @@ impl Segment<'_> {
             ..
         } = self.scan;
         let (mut cursors, mut cursor) = (Cursors::default(), None);
+        // With a rate limit, start with one item per page; `pace` sizes the later pages.
         let mut limit = units_per_s.map(|_| 1);
         loop {
             let request = self.request(cursor, limit);
@@ -295,7 +297,8 @@ impl Segment<'_> {
                 observer.iter().for_each(|observer| observer(item));
                 visit(item)
             })?;
-            let page = page.ok_or_else(|| invalid(name, "an invalid Scan page or item"))?;
+            let page =
+                page.ok_or_else(|| invalid_response(name, "an invalid Scan page or item"))?;
             self.scan
                 .items_read
                 .fetch_add(page.items, Ordering::Relaxed);
@@ -304,7 +307,7 @@ impl Segment<'_> {
             };
             cursors
                 .advance(next)
-                .map_err(|endless| invalid(name, &endless.to_string()))?;
+                .map_err(|error| invalid_response(name, &error.to_string()))?;
             if let Some(rate) = units_per_s {
                 limit = Some(self.pace(f64::from(rate.get()), &page, body.len())?);
             }
@@ -313,13 +316,16 @@ impl Segment<'_> {
     }
 
     fn request(&self, cursor: Option<Value>, limit: Option<u32>) -> Value {
-        let is_parallel = self.total > 1;
+        let is_parallel = self.total_segments > 1;
         let members = [
             ("TableName", Some(json!(self.scan.name))),
             ("IndexName", self.scan.index.clone().map(Value::from)),
             ("ConsistentRead", Some(json!(self.scan.index.is_none()))),
             ("Segment", is_parallel.then(|| json!(self.number))),
-            ("TotalSegments", is_parallel.then(|| json!(self.total))),
+            (
+                "TotalSegments",
+                is_parallel.then(|| json!(self.total_segments)),
+            ),
             ("ExclusiveStartKey", cursor),
             ("Limit", limit.map(Value::from)),
             ("ReturnConsumedCapacity", limit.map(|_| json!("TOTAL"))),
@@ -333,15 +339,16 @@ impl Segment<'_> {
     /// Sleeps until the capacity that a page consumed fits the rate limit. Returns the Limit for the next page, sized to use
     /// about one second of this segment's share of the rate.
     fn pace(&self, rate: f64, page: &Page, body_bytes: usize) -> Result<u32, CommandError> {
-        let reported = page
+        let reported_units = page
             .consumed_capacity
             .as_ref()
             .and_then(|it| it.get("CapacityUnits")?.as_f64());
-        let by_size = body_bytes as f64 / UNIT_BYTES;
-        // Some emulators report one unit for any page. JSON is rarely four times as large as its items.
-        let units = reported
-            .unwrap_or(by_size)
-            .max(by_size / 4.0)
+        let units_by_size = body_bytes as f64 / READ_UNIT_BYTES;
+        // Some emulators report one unit for any page, so count at least a quarter of the size-based estimate: JSON is
+        // rarely four times as large as its items.
+        let units = reported_units
+            .unwrap_or(units_by_size)
+            .max(units_by_size / 4.0)
             .clamp(1.0, 1e5);
         let until = {
             let mut until = self
@@ -355,9 +362,10 @@ impl Segment<'_> {
             tokio::time::sleep_until(until.into()).await
         })?;
         let items = page.items as f64;
+        // The Limit grows by at most a factor of 8 per page.
         Ok(
-            (items * (rate / f64::from(self.scan.segments_used()) / by_size).min(8.0)).max(1.0)
-                as u32,
+            (items * (rate / f64::from(self.scan.segments_used()) / units_by_size).min(8.0))
+                .max(1.0) as u32,
         )
     }
 }

@@ -7,9 +7,9 @@ use lookback_formats::verify::Digest;
 pub struct RecordPosition {
     /// The index of the export in the report.
     pub export: u16,
-    /// The index of the data file in the export.
+    /// The index of the data file in the export. For a live table, the Scan segment.
     pub file: u32,
-    /// The line number, from 1.
+    /// The line number, from 1. For a live table, the byte offset of the item's key in a temporary file.
     pub line: u64,
 }
 
@@ -20,9 +20,9 @@ pub struct RecordDigests {
     pub key: Digest,
     /// The export, data file and line of the record.
     pub spot: RecordPosition,
-    /// The OldImage. Only stored when exports are compared.
+    /// The digest of the OldImage. Only stored when exports are compared.
     pub old: Option<Digest>,
-    /// The Item or NewImage. Only stored when exports are compared.
+    /// The digest of the Item or NewImage. Only stored when exports are compared.
     pub new: Option<Digest>,
 }
 
@@ -40,6 +40,7 @@ impl RecordDigests {
         let flags = if self.old.is_some() { HAS_OLD } else { 0 }
             | if self.new.is_some() { HAS_NEW } else { 0 };
         let image = |image: Option<Digest>| image.map_or(0, |image| image.0).to_be_bytes();
+        // Bytes 16..32: export (2), file (4), line (8), flags (1) and padding (1).
         let position = u128::from(self.spot.export) << 112
             | u128::from(self.spot.file) << 80
             | u128::from(self.spot.line) << 16
@@ -64,24 +65,25 @@ impl RecordDigests {
         let mut rest = bytes.as_slice();
         let flags = bytes.get(30).copied().unwrap_or(0);
         let key = u128::from_be_bytes(take(&mut rest));
-        let spot = RecordPosition {
+        let position = RecordPosition {
             export: u16::from_be_bytes(take(&mut rest)),
             file: u32::from_be_bytes(take(&mut rest)),
             line: u64::from_be_bytes(take(&mut rest)),
         };
+        // Skip the flags, which were read from byte 30 above, and the padding.
         let _: [u8; 2] = take(&mut rest);
         let old = Digest(u128::from_be_bytes(take(&mut rest)));
         let new = Digest(u128::from_be_bytes(take(&mut rest)));
         Self {
             key: Digest(key),
-            spot,
+            spot: position,
             old: (flags & HAS_OLD != 0).then_some(old),
             new: (flags & HAS_NEW != 0).then_some(new),
         }
     }
 }
 
-/// The next bytes; zeros past the end.
+/// Removes and returns the first `N` bytes of `rest`. Returns zeros if fewer remain.
 pub(super) fn take<const N: usize>(rest: &mut &[u8]) -> [u8; N] {
     match rest.split_first_chunk::<N>() {
         Some((first, others)) => {
@@ -98,7 +100,7 @@ mod tests {
 
     #[test]
     fn encoding_round_trips() {
-        let spot = RecordPosition {
+        let position = RecordPosition {
             export: 3,
             file: 70_000,
             line: 1 << 40,
@@ -106,7 +108,7 @@ mod tests {
         for old in [None, Some(Digest(7))] {
             let record = RecordDigests {
                 key: Digest(1 << 100),
-                spot,
+                spot: position,
                 old,
                 new: Some(Digest(u128::MAX)),
             };
