@@ -78,8 +78,9 @@ fn collect_reachable(shapes: &Shapes, name: &str, reached: &mut BTreeSet<String>
         return;
     };
     let members = shape.members.0.iter().map(|(_, shape)| shape.as_str());
-    for part in members.chain(element_shape(shape)) {
-        collect_reachable(shapes, part.trim_end_matches('!'), reached);
+    // A trailing `!` on a member's shape name marks the member as required.
+    for nested in members.chain(element_shape(shape)) {
+        collect_reachable(shapes, nested.trim_end_matches('!'), reached);
     }
 }
 

@@ -35,6 +35,7 @@ macro_rules! error_codes {
     };
 }
 
+/// The part of `__type` before `#`. See [`ErrorCode::wire_type`].
 #[derive(Clone, Copy)]
 enum Namespace {
     Service,
@@ -68,9 +69,9 @@ error_codes! {
     IncompleteSignatureException, Framework;
     /// The service failed.
     InternalServerError, Service;
-    /// An export time that cannot be served (ERRORS-010).
+    /// The table cannot be exported as of the requested time (ERRORS-010).
     InvalidExportTimeException, Service;
-    /// A restore time that cannot be served (ERRORS-009).
+    /// The table cannot be restored to the requested time (ERRORS-009).
     InvalidRestoreTimeException, Service;
     /// An item collection with local indexes is full (TABLE-008).
     ItemCollectionSizeLimitExceededException, Service;
@@ -82,7 +83,7 @@ error_codes! {
     PointInTimeRecoveryUnavailableException, Service;
     /// Throughput of a table is exhausted.
     ProvisionedThroughputExceededException, Service;
-    /// Replicated tables only.
+    /// The item is being modified in another region. Only replicated tables return this.
     ReplicatedWriteConflictException, Service;
     /// The account's throughput is exhausted.
     RequestLimitExceeded, Service;
@@ -94,9 +95,9 @@ error_codes! {
     ResourceNotFoundException, Service;
     /// The body is not JSON, or a member has the wrong type (WIRE-002..005).
     SerializationException, Framework;
-    /// A restore target exists (ERRORS-005).
+    /// The target table of a restore already exists (ERRORS-005).
     TableAlreadyExistsException, Service;
-    /// A restore target is being restored (ERRORS-006).
+    /// The target table of a restore is already being restored (ERRORS-006).
     TableInUseException, Service;
     /// A backup operation did not find the table (ERRORS-001).
     TableNotFoundException, Service;
@@ -150,7 +151,7 @@ impl ErrorCode {
     }
 }
 
-/// Why one member of a transaction was rejected (ITEM-018).
+/// Why one action of a transaction was rejected (ITEM-018).
 #[derive(Clone, Debug, PartialEq)]
 pub struct CancellationReason {
     /// `None`, `ConditionalCheckFailed`, `ItemCollectionSizeLimitExceeded`, `TransactionConflict`,
@@ -158,7 +159,7 @@ pub struct CancellationReason {
     pub code: String,
     /// The message. It is absent when the code is `None`.
     pub message: Option<String>,
-    /// The item as it was, where ReturnValuesOnConditionCheckFailure asked for it.
+    /// The item that failed its condition, if ReturnValuesOnConditionCheckFailure asked for it.
     pub item: Option<Item>,
 }
 
@@ -169,9 +170,9 @@ pub struct ServiceError {
     pub code: ErrorCode,
     /// The message, or `None` if DynamoDB sends only the type, as for UnknownOperationException.
     pub message: Option<String>,
-    /// The item that failed a condition, where ReturnValuesOnConditionCheckFailure asked for it.
+    /// The item that failed a condition, if ReturnValuesOnConditionCheckFailure asked for it.
     pub item: Option<Box<Item>>,
-    /// One reason per member of a cancelled transaction, in order; empty for every other error.
+    /// One reason per action of a cancelled transaction, in order; empty for every other error.
     pub cancellation_reasons: Vec<CancellationReason>,
 }
 

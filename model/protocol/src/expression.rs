@@ -4,8 +4,8 @@
 //! tokens. The syntax trees ([`condition`], [`update`]) borrow from the request. [`evaluate`], [`apply_update`],
 //! [`projection`] and [`key_condition`] work on these trees, and [`legacy`] converts the older parameters to them.
 //!
-//! As in DynamoDB, a syntax error anywhere takes precedence over other errors. Among the others, the most severe class
-//! is reported.
+//! As in DynamoDB, a syntax error anywhere takes precedence over other errors. The other errors are ranked by
+//! class (`parser::ErrorClass`), and one of the most severe class is reported.
 
 pub mod apply_update;
 pub mod condition;
@@ -57,7 +57,7 @@ pub enum ExpressionKind {
 }
 
 impl ExpressionKind {
-    /// The member's name.
+    /// The name of the request parameter.
     pub fn name(self) -> &'static str {
         match self {
             Self::Condition => "ConditionExpression",
@@ -68,7 +68,7 @@ impl ExpressionKind {
         }
     }
 
-    /// A ValidationException that starts with "Invalid" and the member's name.
+    /// A ValidationException that starts with "Invalid" and the parameter's name.
     pub(crate) fn validation_error(self, text: impl std::fmt::Display) -> ServiceError {
         ServiceError::validation(format!("Invalid {}: {text}", self.name()))
     }

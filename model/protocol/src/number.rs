@@ -166,8 +166,8 @@ impl Number {
         i64::try_from(if self.negative { -magnitude } else { magnitude }).ok()
     }
 
-    /// Sign, coefficient and exponent: the number is `coefficient * 10^exponent`, below zero when the first is `true`. The
-    /// coefficient has no trailing zero; zero is `(false, 0, 0)`.
+    /// Sign, coefficient and exponent: the number is `coefficient * 10^exponent`, negative if the sign is `true`.
+    /// The coefficient has no trailing zero; zero is `(false, 0, 0)`.
     pub fn parts(&self) -> (bool, u128, i16) {
         (self.negative, self.coefficient(), self.exponent)
     }
@@ -228,21 +228,21 @@ impl Number {
         })
     }
 
-    /// An integer of at most 20 digits: always in range.
-    fn from_magnitude(negative: bool, magnitude: u64) -> Number {
+    /// Converts a sign and an absolute value. A `u64` has at most 20 digits, so it is always in range.
+    fn from_integer(negative: bool, magnitude: u64) -> Number {
         Self::normalised(negative, u128::from(magnitude), 0).unwrap_or(Self::ZERO)
     }
 }
 
 impl From<i64> for Number {
     fn from(value: i64) -> Self {
-        Self::from_magnitude(value < 0, value.unsigned_abs())
+        Self::from_integer(value < 0, value.unsigned_abs())
     }
 }
 
 impl From<u64> for Number {
     fn from(value: u64) -> Self {
-        Self::from_magnitude(false, value)
+        Self::from_integer(false, value)
     }
 }
 
@@ -259,7 +259,7 @@ impl Ord for Number {
         match (self.signum(), other.signum()) {
             (1, 1) => self.cmp_magnitude(other),
             (-1, -1) => other.cmp_magnitude(self),
-            (mine, theirs) => mine.cmp(&theirs),
+            (left, right) => left.cmp(&right),
         }
     }
 }
@@ -285,7 +285,7 @@ impl Number {
             .then_with(|| self.left_aligned().cmp(&other.left_aligned()))
     }
 
-    /// The coefficient filled with zeros to 38 digits.
+    /// The coefficient, padded on the right with zeros to 38 digits.
     fn left_aligned(&self) -> u128 {
         self.coefficient()
             .saturating_mul(10u128.pow(SIGNIFICANT_DIGITS_MAX.saturating_sub(self.digit_count())))
@@ -308,12 +308,16 @@ impl fmt::Display for Number {
             f.write_str(digits)?;
             return f.write_str(zeros(shift));
         }
-        match digits.len().checked_sub(shift).filter(|&whole| whole > 0) {
-            Some(whole) => {
-                let (before, after) = digits.split_at(whole);
-                f.write_str(before)?;
+        match digits
+            .len()
+            .checked_sub(shift)
+            .filter(|&integer_digits| integer_digits > 0)
+        {
+            Some(integer_digits) => {
+                let (integer, fraction) = digits.split_at(integer_digits);
+                f.write_str(integer)?;
                 f.write_str(".")?;
-                f.write_str(after)
+                f.write_str(fraction)
             }
             None => {
                 f.write_str("0.")?;

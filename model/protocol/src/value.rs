@@ -61,7 +61,7 @@ impl AttributeValue {
     }
 
     /// The bytes that this value counts towards an item's size (ITEM-006): UTF-8 length, about one byte
-    /// for two digits, and three bytes plus one per entry for documents.
+    /// for two digits, and three bytes plus one per entry for maps and lists.
     pub fn size_bytes(&self) -> usize {
         match self {
             Self::S(text) => text.len(),
@@ -93,7 +93,7 @@ pub fn item_size_bytes(item: &Attributes) -> usize {
 pub const ITEM_SIZE_BYTES_MAX: usize = 400 * 1024;
 
 /// The deepest nesting of a value, in levels (ITEM-009). An attribute's own value is the first level, so a leaf lies
-/// in at most 31 documents.
+/// inside at most 31 maps or lists.
 pub const NESTING_LEVELS_MAX: usize = 32;
 /// The error message for excessive nesting (AWS record 10.9 in `corpus/records`).
 pub(crate) const NESTED_TOO_DEEP: &str = "Nesting Levels have exceeded supported limits: Attributes in the item have \

@@ -146,7 +146,7 @@ pub mod query {
     pub use super::types::{QueryInput, QueryOutput, ScanInput, ScanOutput};
 }
 
-/// Replicas and witnesses of global tables, as far as table calls carry them.
+/// Replicas and witnesses of global tables, as they appear in table requests and responses.
 pub mod replica {
     pub use super::types::{
         CreateGlobalTableWitnessGroupMemberAction, CreateReplicationGroupMemberAction,

@@ -27,11 +27,11 @@ static VALUES: LazyLock<Values> = LazyLock::new(|| {
     let values = r#"{":s":{"S":"S"},":t":{"S":"text"},":n":{"N":"1"},":m":{"N":"-2.5"},":b":{"B":"AQ=="},":f":{"BOOL":false},
         ":z":{"NULL":true},":l":{"L":[{"N":"1"}]},":o":{"M":{"a":{"S":"x"}}},":ss":{"SS":["a"]},":ns":{"NS":["1","2"]},
         ":bs":{"BS":["AQ=="]}}"#;
-    item(values).into_iter().collect()
+    item_from_json(values).into_iter().collect()
 });
 
 static ITEM: LazyLock<Item> = LazyLock::new(|| {
-    item(
+    item_from_json(
         r#"{"a":{"S":"text"},"b":{"N":"1"},"c":{"L":[{"N":"1"},{"M":{"a":{"S":"x"}}}]},"d":{"M":{"a":{"L":[]},"b":{"N":"7"}}},
         "e":{"NS":["1","2","3"]},"f":{"SS":["a","b"]},"g":{"B":"AQI="},"h":{"BOOL":true}}"#,
     )
@@ -45,7 +45,7 @@ pub fn check(input: &[u8]) {
     let placeholders = || Placeholders::new(Some(names), Some(values)).unwrap();
     for kind in [ExpressionKind::Condition, ExpressionKind::Filter] {
         let read = || Condition::parse(kind, text, &mut placeholders());
-        if let Some(condition) = ok_or_explained(with_allocation_limit(text.len(), read)) {
+        if let Some(condition) = ok_or_assert_message(with_allocation_limit(text.len(), read)) {
             assert_condition_round_trip(kind, &condition);
             let opposite = Condition::Not(Box::new(condition.clone()));
             for item in [None, Some(item)] {
@@ -54,24 +54,25 @@ pub fn check(input: &[u8]) {
         }
     }
     let read = || KeyTerms::parse(text, &mut placeholders());
-    ok_or_explained(with_allocation_limit(text.len(), read));
+    ok_or_assert_message(with_allocation_limit(text.len(), read));
     let read = || Projection::parse(text, &mut placeholders());
-    if let Some(projection) = ok_or_explained(with_allocation_limit(text.len(), read)) {
-        let kept = projection.project(item);
-        assert!(kept.iter().all(|(name, _)| item.get(name).is_some()));
+    if let Some(projection) = ok_or_assert_message(with_allocation_limit(text.len(), read)) {
+        let projected = projection.project(item);
+        assert!(projected.iter().all(|(name, _)| item.get(name).is_some()));
     }
     let read = || Update::parse(text, &mut placeholders());
-    if let Some(update) = ok_or_explained(with_allocation_limit(text.len(), read)) {
+    if let Some(update) = ok_or_assert_message(with_allocation_limit(text.len(), read)) {
         assert_update_round_trip(&update);
         for item in [Item::new(), item.clone()] {
-            ok_or_explained(update.apply(item));
+            ok_or_assert_message(update.apply(item));
         }
     }
 }
 
 /// Returns the value, or asserts that the error has a message.
-fn ok_or_explained<T>(read: Result<T, ServiceError>) -> Option<T> {
-    read.map_err(|error| assert!(!error.to_string().is_empty()))
+fn ok_or_assert_message<T>(result: Result<T, ServiceError>) -> Option<T> {
+    result
+        .map_err(|error| assert!(!error.to_string().is_empty()))
         .ok()
 }
 
@@ -79,8 +80,8 @@ fn assert_condition_round_trip(kind: ExpressionKind, condition: &Condition<'_>) 
     let mut printer = Printer::default();
     printer.condition(condition);
     if printer.text.len() <= EXPRESSION_BYTES_MAX {
-        let again = Condition::parse(kind, &printer.text, &mut printer.placeholders());
-        assert_eq!(again.as_ref(), Ok(condition), "{}", printer.text);
+        let reparsed = Condition::parse(kind, &printer.text, &mut printer.placeholders());
+        assert_eq!(reparsed.as_ref(), Ok(condition), "{}", printer.text);
     }
 }
 
@@ -88,12 +89,12 @@ fn assert_update_round_trip(update: &Update<'_>) {
     let mut printer = Printer::default();
     printer.update(update);
     if printer.text.len() <= EXPRESSION_BYTES_MAX {
-        let again = Update::parse(&printer.text, &mut printer.placeholders());
-        assert_eq!(again.as_ref(), Ok(update), "{}", printer.text);
+        let reparsed = Update::parse(&printer.text, &mut printer.placeholders());
+        assert_eq!(reparsed.as_ref(), Ok(update), "{}", printer.text);
     }
 }
 
-fn item(text: &str) -> Item {
+fn item_from_json(text: &str) -> Item {
     let wire: WireItem = serde_json::from_str(text).unwrap();
     item_from_wire(wire).unwrap()
 }

@@ -15,8 +15,8 @@ pub const OPTIONS: Options = Options {
 
 pub fn check(input: &[u8]) {
     let whole = with_allocation_limit(input.len(), || read(input));
-    let pieces = read_in_chunks(input, 1 + input.len() / 3);
-    assert_eq!(format!("{pieces:?}"), format!("{whole:?}"));
+    let chunked = read_in_chunks(input, 1 + input.len() / 3);
+    assert_eq!(format!("{chunked:?}"), format!("{whole:?}"));
     let Ok(history) = whole else {
         return;
     };
@@ -38,8 +38,8 @@ pub fn check_and_render(history: &History, contract: &Contract) {
 fn read_in_chunks(text: &[u8], size: usize) -> Result<History, HistoryError> {
     let mut history = History::default();
     let mut reader = Reader::new();
-    for piece in text.chunks(size) {
-        reader.feed(piece, |entry| history.push(entry))?;
+    for chunk in text.chunks(size) {
+        reader.feed(chunk, |entry| history.push(entry))?;
     }
     history.truncated = reader.finish(|entry| history.push(entry))?;
     Ok(history)

@@ -8,8 +8,8 @@ use lookback_protocol::wire::{WireItem, item_from_wire, write_item};
 
 pub fn check(input: &[u8]) {
     let end = input.iter().position(|byte| *byte == b'\n');
-    let (settings, object) = input.split_at(end.unwrap_or(input.len()));
-    let Ok(import) = serde_json::from_slice::<ImportTableDescription>(settings) else {
+    let (description, object) = input.split_at(end.unwrap_or(input.len()));
+    let Ok(import) = serde_json::from_slice::<ImportTableDescription>(description) else {
         return;
     };
     let Ok(source) = ImportSource::of(&import) else {
@@ -17,8 +17,8 @@ pub fn check(input: &[u8]) {
     };
     let object = object.get(1..).unwrap_or_default();
     let (whole, bytes) = read(&source, object);
-    let is_damaged = |message: &String| message.contains("cannot be read: ");
-    if whole.last().is_some_and(is_damaged) {
+    let is_decompression_error = |message: &String| message.contains("cannot be read: ");
+    if whole.last().is_some_and(is_decompression_error) {
         // The output before a decompression error depends on the buffer size.
         return;
     }
@@ -32,14 +32,14 @@ pub fn check(input: &[u8]) {
 /// Returns each item or error as text, and the number of bytes read.
 fn read(source: &ImportSource, object: impl BufRead + Send) -> (Vec<String>, u64) {
     let mut items = source.read(object);
-    let mut found = Vec::new();
+    let mut outputs = Vec::new();
     loop {
-        let before = items.bytes();
+        let bytes_before = items.bytes();
         let Some(item) = items.next() else {
             break;
         };
-        assert!(items.bytes() >= before);
-        found.push(match item {
+        assert!(items.bytes() >= bytes_before);
+        outputs.push(match item {
             Ok(item) => {
                 let mut written = Vec::new();
                 write_item(&item, &mut written);
@@ -50,5 +50,5 @@ fn read(source: &ImportSource, object: impl BufRead + Send) -> (Vec<String>, u64
             Err(error) => error.to_string(),
         });
     }
-    (found, items.bytes())
+    (outputs, items.bytes())
 }

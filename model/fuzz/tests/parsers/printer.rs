@@ -95,8 +95,8 @@ impl Printer {
     fn call<'o>(&mut self, name: &str, operands: impl Iterator<Item = &'o Operand<'o>>) {
         self.text.push_str(name);
         self.text.push('(');
-        for (number, operand) in operands.enumerate() {
-            self.comma(number);
+        for (position, operand) in operands.enumerate() {
+            self.comma_unless_first(position);
             self.operand(operand);
         }
         self.text.push(')');
@@ -109,8 +109,8 @@ impl Printer {
         self.text.push(')');
     }
 
-    fn comma(&mut self, number: usize) {
-        self.text.push_str(if number > 0 { "," } else { "" });
+    fn comma_unless_first(&mut self, position: usize) {
+        self.text.push_str(if position > 0 { "," } else { "" });
     }
 
     fn path(&mut self, path: &Path<'_>) {

@@ -17,9 +17,9 @@ pub fn check(line: &[u8]) {
             format.write_record(&record, &mut written);
             let written = written.strip_suffix(b"\n").unwrap();
             assert!(!written.contains(&b'\n'));
-            let again = format.read_record(written);
+            let reparsed = format.read_record(written);
             let written_text = || String::from_utf8_lossy(written);
-            assert_eq!(again.as_ref(), Ok(&record), "{}", written_text());
+            assert_eq!(reparsed.as_ref(), Ok(&record), "{}", written_text());
         }
     }
 }

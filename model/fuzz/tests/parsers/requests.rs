@@ -17,9 +17,9 @@ pub fn check(input: &[u8]) {
     match with_allocation_limit(body.len(), || Request::parse(operation, body)) {
         Ok(request) => {
             let written = json(|out| request.to_json(out));
-            let again = Request::parse(operation, written.as_bytes());
-            let again = again.unwrap_or_else(|error| panic!("{error}: {written}"));
-            assert_eq!(json(|out| again.to_json(out)), written);
+            let reparsed = Request::parse(operation, written.as_bytes());
+            let reparsed = reparsed.unwrap_or_else(|error| panic!("{error}: {written}"));
+            assert_eq!(json(|out| reparsed.to_json(out)), written);
         }
         Err(error) => {
             let expected = [
@@ -32,8 +32,8 @@ pub fn check(input: &[u8]) {
     // Responses are untrusted input too: the checker and `lookback explore` parse them.
     if let Ok(response) = with_allocation_limit(body.len(), || Response::parse(operation, body)) {
         let written = json(|out| response.to_json(out));
-        let again = Response::parse(operation, written.as_bytes()).unwrap();
-        assert_eq!(json(|out| again.to_json(out)), written);
+        let reparsed = Response::parse(operation, written.as_bytes()).unwrap();
+        assert_eq!(json(|out| reparsed.to_json(out)), written);
     }
 }
 

@@ -52,7 +52,7 @@ impl ExportLayout {
         format!("{}manifest-files.md5", self.folder)
     }
 
-    /// The summary: ExportManifest of the description (EXPORT-FORMAT-025).
+    /// The summary manifest, whose key DescribeExport returns as ExportManifest (EXPORT-FORMAT-025).
     pub fn manifest_summary(&self) -> String {
         format!("{}manifest-summary.json", self.folder)
     }

@@ -87,13 +87,13 @@ impl OperandError {
 fn compute_write(action: &Action<'_>, item: &Item) -> Result<Write, OperandError> {
     let current = action.path.resolve(item);
     Ok(match &action.change {
-        Change::Set(value) => Write::Put(set_value(value, item)?),
+        Change::Set(value) => Write::Put(evaluate_set_value(value, item)?),
         Change::Remove => Write::Remove,
         Change::Add(addend) => Write::Put(match current {
             None => (*addend).clone(),
             Some(current) => add(current, addend)?,
         }),
-        // There is nothing to delete, but the path must still be valid for the item.
+        // If the set is missing, there is nothing to delete, but the path must still be valid for the item.
         Change::Delete(members) => match current {
             None => Write::Remove,
             Some(current) => remove_members(current, members)?,
@@ -101,7 +101,7 @@ fn compute_write(action: &Action<'_>, item: &Item) -> Result<Write, OperandError
     })
 }
 
-fn set_value(value: &SetValue<'_>, item: &Item) -> Result<AttributeValue, OperandError> {
+fn evaluate_set_value(value: &SetValue<'_>, item: &Item) -> Result<AttributeValue, OperandError> {
     let (first, second, is_sum) = match value {
         SetValue::Operand(operand) => return operand_value(operand, item),
         SetValue::Sum(first, second) => (first, second, true),
@@ -124,9 +124,9 @@ fn operand_value(operand: &SetOperand<'_>, item: &Item) -> Result<AttributeValue
     match operand {
         SetOperand::Value(value) => Ok((*value).clone()),
         SetOperand::Path(path) => path.resolve(item).cloned().ok_or(OperandError::Absent),
-        SetOperand::IfNotExists(path, otherwise) => match path.resolve(item) {
+        SetOperand::IfNotExists(path, fallback) => match path.resolve(item) {
             Some(value) => Ok(value.clone()),
-            None => operand_value(otherwise, item),
+            None => operand_value(fallback, item),
         },
         SetOperand::ListAppend(lists) => {
             let [first, second] = &**lists;
@@ -158,28 +158,28 @@ fn remove_members(
     members: &AttributeValue,
 ) -> Result<Write, OperandError> {
     use AttributeValue::{Bs, Ns, Ss};
-    let (rest, empty) = match (current, members) {
+    let (remaining, empty) = match (current, members) {
         (Ss(current), Ss(members)) => {
-            let rest = current - members;
-            let empty = rest.is_empty();
-            (Ss(rest), empty)
+            let remaining = current - members;
+            let empty = remaining.is_empty();
+            (Ss(remaining), empty)
         }
         (Ns(current), Ns(members)) => {
-            let rest = current - members;
-            let empty = rest.is_empty();
-            (Ns(rest), empty)
+            let remaining = current - members;
+            let empty = remaining.is_empty();
+            (Ns(remaining), empty)
         }
         (Bs(current), Bs(members)) => {
-            let rest = current - members;
-            let empty = rest.is_empty();
-            (Bs(rest), empty)
+            let remaining = current - members;
+            let empty = remaining.is_empty();
+            (Bs(remaining), empty)
         }
         _ => return Err(OperandError::Type),
     };
     Ok(if empty {
         Write::Remove
     } else {
-        Write::Put(rest)
+        Write::Put(remaining)
     })
 }
 
@@ -218,13 +218,13 @@ fn apply_write(item: &mut Item, path: &Path<'_>, write: Write) -> Result<(), Ser
     Ok(())
 }
 
-/// Finds the parent of the path's last step, or `None` if the item lacks it.
+/// Finds the parent of the path's last step, or `None` if the item has no such map or list.
 fn resolve_target<'i, 'p>(item: &'i mut Item, path: &'p Path<'_>) -> Option<Target<'i, 'p>> {
-    let Some((last, between)) = path.steps.split_last() else {
+    let Some((last, parent_steps)) = path.steps.split_last() else {
         return Some(Target::Map(item, path.root));
     };
     let mut parent = item.get_mut(path.root)?;
-    for step in between {
+    for step in parent_steps {
         parent = match (step, parent) {
             (Step::Name(name), AttributeValue::M(map)) => map.get_mut(*name)?,
             (Step::Index(index), AttributeValue::L(list)) => list.get_mut(*index)?,

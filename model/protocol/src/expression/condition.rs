@@ -19,7 +19,8 @@ use crate::value::AttributeValue;
 /// Keywords, which cannot be used as attribute names.
 const KEYWORDS: &[&str] = &["AND", "OR", "NOT", "BETWEEN", "IN"];
 
-/// The nesting limit, which prevents stack overflow. 300 operators need no more unless parentheses are redundant.
+/// The nesting limit, which prevents stack overflow. An expression within the limit of 300 operators nests no deeper
+/// unless its parentheses are redundant.
 const PARENTHESES_MAX: usize = 150;
 
 /// A condition on one item.
@@ -29,13 +30,13 @@ pub enum Condition<'a> {
     And(Box<[Condition<'a>; 2]>),
     /// At least one holds.
     Or(Box<[Condition<'a>; 2]>),
-    /// It does not hold.
+    /// The inner condition does not hold.
     Not(Box<Condition<'a>>),
     /// A comparison of two operands.
     Compare(Comparator, Operand<'a>, Operand<'a>),
     /// The first operand lies between the other two, both included.
     Between(Box<[Operand<'a>; 3]>),
-    /// The operand equals one of the list.
+    /// The operand equals one of the listed operands.
     In(Operand<'a>, Vec<Operand<'a>>),
     /// `attribute_exists`
     Exists(Path<'a>),
@@ -45,7 +46,7 @@ pub enum Condition<'a> {
     Type(Operand<'a>, &'a str),
     /// `begins_with`: a string or binary begins with another one.
     BeginsWith(Operand<'a>, Operand<'a>),
-    /// `contains`: a string contains a substring, a set or a list an element.
+    /// `contains`: a string contains a substring, or a set or list contains an element.
     Contains(Operand<'a>, Operand<'a>),
 }
 
@@ -54,7 +55,7 @@ pub enum Condition<'a> {
 pub enum Operand<'a> {
     /// The item's value at a path.
     Path(Path<'a>),
-    /// A value of the request.
+    /// A literal from ExpressionAttributeValues (`:value`).
     Value(&'a AttributeValue),
     /// `size`: how long or large a value is.
     Size(Box<Operand<'a>>),
@@ -70,7 +71,7 @@ struct Term<'a> {
 enum Node<'a> {
     Operand(Operand<'a>),
     Condition(Condition<'a>),
-    /// A function call that is valid only as a condition.
+    /// A function call that is valid only as a condition, with the function's name.
     Function(&'a str, Condition<'a>),
 }
 
@@ -78,7 +79,7 @@ impl<'a> Condition<'a> {
     /// Reads a condition.
     ///
     /// # Errors
-    /// A ValidationException with DynamoDB's message that starts with the kind's name.
+    /// A ValidationException with DynamoDB's message, which names the request parameter (`kind`).
     pub fn parse(
         kind: ExpressionKind,
         text: &'a str,
@@ -209,7 +210,7 @@ impl<'a> Parser<'a, '_> {
             functions::check_between(self, &operands);
             Condition::Between(operands)
         } else {
-            Condition::In(left, self.list()?)
+            Condition::In(left, self.in_operands()?)
         };
         Ok(Term {
             node: Node::Condition(condition),
@@ -217,7 +218,8 @@ impl<'a> Parser<'a, '_> {
         })
     }
 
-    fn list(&mut self) -> Result<Vec<Operand<'a>>, ServiceError> {
+    /// Reads the list after IN.
+    fn in_operands(&mut self) -> Result<Vec<Operand<'a>>, ServiceError> {
         let operands = self.arguments()?;
         if operands.len() > IN_OPERANDS_MAX {
             let count = operands.len();
@@ -293,7 +295,7 @@ impl<'a> Parser<'a, '_> {
         })
     }
 
-    /// A term where the grammar asks for a condition.
+    /// Converts a term to a condition. An operand is an error here.
     fn as_condition(&mut self, term: Term<'a>) -> Result<Condition<'a>, ServiceError> {
         match term.node {
             Node::Condition(condition) | Node::Function(_, condition) => Ok(condition),
@@ -302,13 +304,14 @@ impl<'a> Parser<'a, '_> {
                     ErrorClass::MisusedFunction,
                     functions::misused_function_message("size"),
                 );
+                // A dummy condition, so that parsing can continue.
                 Ok(Condition::Type(*operand, ""))
             }
             Node::Operand(_) => Err(self.syntax_error()),
         }
     }
 
-    /// A term where the grammar asks for an operand.
+    /// Converts a node to an operand. A condition function is an error here.
     fn as_operand(&mut self, node: Node<'a>) -> Operand<'a> {
         match node {
             Node::Operand(operand) => operand,

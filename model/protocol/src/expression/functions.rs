@@ -30,7 +30,7 @@ pub(super) fn call<'a>(
     name: &'a str,
     operands: Vec<Operand<'a>>,
 ) -> Call<'a> {
-    let Some(wanted) = operand_count(name) else {
+    let Some(expected_count) = operand_count(name) else {
         let problem = match name {
             "if_not_exists" | "list_append" => {
                 "The function is not allowed in a condition expression"
@@ -41,9 +41,9 @@ pub(super) fn call<'a>(
             ErrorClass::UnknownFunction,
             format_args!("{problem}; function: {name}"),
         );
-        return error_placeholder(operands);
+        return dummy_call(operands);
     };
-    if operands.len() != wanted {
+    if operands.len() != expected_count {
         parser.record_error(
             ErrorClass::Operands,
             format_args!(
@@ -52,16 +52,17 @@ pub(super) fn call<'a>(
                 operands.len()
             ),
         );
-        // `size` stays an operand, or its position would be reported instead of the count.
+        // `size` must stay an operand. A dummy condition in its place would be reported as a misused function, which
+        // takes precedence over the wrong operand count.
         if name != "size" {
-            return error_placeholder(operands);
+            return dummy_call(operands);
         }
     }
     let mut operands = operands.into_iter();
     match (name, operands.next(), operands.next()) {
         ("size", Some(operand), _) => {
             if let Some(kind @ ("N" | "BOOL" | "NULL")) = literal_type(&operand) {
-                wrong_type(parser, name, kind);
+                record_wrong_type(parser, name, kind);
             }
             Call::Operand(Operand::Size(Box::new(operand)))
         }
@@ -78,14 +79,14 @@ pub(super) fn call<'a>(
                     "Operator or function requires a document path; operator or function: {name}"
                 ),
             );
-            error_placeholder(vec![operand])
+            dummy_call(vec![operand])
         }
         ("begins_with", Some(value), Some(prefix)) => {
             check_distinct(parser, name, &value, &prefix);
             for operand in [&value, &prefix] {
                 if let Some(kind) = literal_type(operand).filter(|kind| !matches!(*kind, "S" | "B"))
                 {
-                    wrong_type(parser, name, kind);
+                    record_wrong_type(parser, name, kind);
                 }
             }
             Call::Condition(Condition::BeginsWith(value, prefix))
@@ -95,7 +96,7 @@ pub(super) fn call<'a>(
             Call::Condition(Condition::Contains(value, element))
         }
         ("attribute_type", Some(operand), Some(kind)) => attribute_type(parser, operand, kind),
-        (_, first, second) => error_placeholder(first.into_iter().chain(second).collect()),
+        (_, first, second) => dummy_call(first.into_iter().chain(second).collect()),
     }
 }
 
@@ -118,12 +119,12 @@ fn attribute_type<'a>(
             Call::Condition(Condition::Type(operand, descriptor))
         }
         other => {
-            wrong_type(
+            record_wrong_type(
                 parser,
                 "attribute_type",
                 literal_type(&other).unwrap_or("{NS,SS,L,BS,N,M,B,BOOL,NULL,S}"),
             );
-            error_placeholder(vec![operand])
+            dummy_call(vec![operand])
         }
     }
 }
@@ -167,6 +168,7 @@ pub(super) fn check_between<'a>(parser: &mut Parser<'a, '_>, operands: &[Operand
     );
 }
 
+/// Records an error for each literal whose type has no order.
 fn check_ordered<'o, 'a: 'o>(
     parser: &mut Parser<'a, '_>,
     operator: &str,
@@ -174,11 +176,12 @@ fn check_ordered<'o, 'a: 'o>(
 ) {
     for operand in operands {
         if let Some(kind) = literal_type(operand).filter(|kind| !matches!(*kind, "S" | "N" | "B")) {
-            wrong_type(parser, operator, kind);
+            record_wrong_type(parser, operator, kind);
         }
     }
 }
 
+/// Records an error if both operands are the same path.
 fn check_distinct<'a>(
     parser: &mut Parser<'a, '_>,
     operator: &str,
@@ -198,7 +201,7 @@ fn check_distinct<'a>(
     }
 }
 
-fn wrong_type(parser: &mut Parser<'_, '_>, operator: &str, kind: &str) {
+fn record_wrong_type(parser: &mut Parser<'_, '_>, operator: &str, kind: &str) {
     parser.record_error(
         ErrorClass::Operands,
         format_args!(
@@ -231,7 +234,7 @@ fn format_bound(value: &AttributeValue) -> String {
 }
 
 /// Replaces an invalid call so that parsing can continue.
-fn error_placeholder(operands: Vec<Operand<'_>>) -> Call<'_> {
+fn dummy_call(operands: Vec<Operand<'_>>) -> Call<'_> {
     match operands.into_iter().next() {
         Some(operand) => Call::Condition(Condition::Type(operand, "")),
         None => Call::Condition(Condition::Exists(super::path::Path::attribute(""))),

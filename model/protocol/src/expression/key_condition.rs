@@ -11,10 +11,10 @@ use crate::error::ServiceError;
 use crate::key::{KeySchema, RangeCondition};
 use crate::value::AttributeValue;
 
-/// One condition per attribute, in the form that key conditions may have.
+/// A parsed key condition that is not yet matched to a key schema: one condition (a *term*) per attribute.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyTerms<'a> {
-    /// `None` marks a legacy operator that cannot be used on a key.
+    /// Attribute names with their conditions. `None` marks a legacy operator that cannot be used on a key.
     terms: Vec<(&'a str, Option<RangeCondition>)>,
 }
 
@@ -27,7 +27,8 @@ pub struct KeyCondition {
     pub range: Option<RangeCondition>,
 }
 
-/// The values of a key's first attributes, and optionally a condition on the next one.
+/// A condition on a prefix of a key: exact values for its leading attributes, and optionally a condition on the next
+/// attribute.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LeadingCondition {
     /// The values of all hash attributes, then those of range attributes before the last one with a condition.
@@ -37,7 +38,7 @@ pub struct LeadingCondition {
 }
 
 impl KeyCondition {
-    /// Reads a key condition for a key: [`KeyTerms::parse`], then [`KeyTerms::for_schema`].
+    /// Parses a key condition and matches it to `schema`: [`KeyTerms::parse`], then [`KeyTerms::for_schema`].
     ///
     /// # Errors
     /// A ValidationException with DynamoDB's message.
@@ -88,14 +89,14 @@ impl<'a> KeyTerms<'a> {
             Condition::Compare(comparator, left, right) => comparison(*comparator, left, right)?,
             Condition::Between(operands) => {
                 let [value, lower, upper] = &**operands;
-                let name = key_operand("BETWEEN", value, &[lower, upper])?;
+                let name = key_attribute_name("BETWEEN", value, &[lower, upper])?;
                 (
                     name,
                     RangeCondition::Between(literal(lower)?, literal(upper)?),
                 )
             }
             Condition::BeginsWith(value, prefix) => (
-                key_operand("begins_with", value, &[prefix])?,
+                key_attribute_name("begins_with", value, &[prefix])?,
                 RangeCondition::BeginsWith(literal(prefix)?),
             ),
             Condition::Or(_)
@@ -106,7 +107,7 @@ impl<'a> KeyTerms<'a> {
             | Condition::Type(..)
             | Condition::Contains(..) => return Err(invalid_operator()),
         };
-        if self.terms.iter().any(|(known, _)| *known == name) {
+        if self.terms.iter().any(|(existing, _)| *existing == name) {
             return Err(validation_error(
                 "KeyConditionExpressions must only contain one condition per key",
             ));
@@ -127,15 +128,15 @@ fn comparison<'a>(
     // The attribute may be on either side.
     let (name, value, swapped) = match (left, right) {
         (Operand::Value(_), Operand::Path(_)) => (
-            key_operand(comparator.text(), right, &[left])?,
+            key_attribute_name(comparator.text(), right, &[left])?,
             literal(left)?,
             true,
         ),
         (Operand::Value(_), Operand::Value(_)) => {
-            return Err(invalid("No key attribute specified"));
+            return Err(invalid_condition("No key attribute specified"));
         }
         _ => (
-            key_operand(comparator.text(), left, &[right])?,
+            key_attribute_name(comparator.text(), left, &[right])?,
             literal(right)?,
             false,
         ),
@@ -154,8 +155,8 @@ fn comparison<'a>(
     Ok((name, term))
 }
 
-/// Returns the term's attribute. Only the first operand may be one.
-fn key_operand<'a>(
+/// Returns the name of the key attribute, which must be the first operand. The other operands must be literals.
+fn key_attribute_name<'a>(
     operator: &str,
     first: &Operand<'a>,
     others: &[&Operand<'a>],
@@ -167,7 +168,7 @@ fn key_operand<'a>(
         ));
     }
     let Operand::Path(path) = first else {
-        return Err(invalid(format_args!(
+        return Err(invalid_condition(format_args!(
             "{operator} operator must have the key attribute as its first operand"
         )));
     };
@@ -176,7 +177,9 @@ fn key_operand<'a>(
         .count()
         > 1
     {
-        return Err(invalid("Multiple attribute names used in one condition"));
+        return Err(invalid_condition(
+            "Multiple attribute names used in one condition",
+        ));
     }
     if !path.steps.is_empty() {
         return Err(validation_error(
@@ -189,7 +192,9 @@ fn key_operand<'a>(
 fn literal(operand: &Operand<'_>) -> Result<AttributeValue, ServiceError> {
     match operand {
         Operand::Value(value) => Ok((*value).clone()),
-        _ => Err(invalid("Multiple attribute names used in one condition")),
+        _ => Err(invalid_condition(
+            "Multiple attribute names used in one condition",
+        )),
     }
 }
 
@@ -197,7 +202,7 @@ fn invalid_operator() -> ServiceError {
     validation_error("Invalid operator used in KeyConditionExpression")
 }
 
-fn invalid(text: impl std::fmt::Display) -> ServiceError {
+fn invalid_condition(text: impl std::fmt::Display) -> ServiceError {
     validation_error(&format!(
         "Invalid condition in KeyConditionExpression: {text}"
     ))

@@ -1,8 +1,8 @@
 //! Converts the legacy parameters to expression trees (ITEM-014, ITEM-015, ITEM-020).
 //!
 //! `Expected`, `ScanFilter` and `QueryFilter` become [`Conditions`], and `AttributesToGet` a projection.
-//! [`KeyConditions`] and [`AttributeUpdates`] keep their names. Each type owns its validated values, and the tree
-//! borrows them. A request cannot mix them with expressions ([`check_not_mixed`]).
+//! [`KeyConditions`] and [`AttributeUpdates`] are named after their parameters. Each type owns its validated values,
+//! and the tree borrows them. A request cannot mix legacy parameters with expressions ([`check_not_mixed`]).
 
 mod attribute_updates;
 mod attributes_to_get;

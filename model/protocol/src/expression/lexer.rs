@@ -75,16 +75,16 @@ pub(super) fn token_at(text: &str, from: usize) -> Token {
             end: text.len(),
         };
     };
-    let end_of_run = |from: usize, belongs: fn(u8) -> bool| {
+    let end_of_run = |from: usize, is_in_run: fn(u8) -> bool| {
         let mut end = from;
-        while byte_at(end).is_some_and(belongs) {
+        while byte_at(end).is_some_and(is_in_run) {
             end += 1;
         }
         end
     };
     let (kind, end) = match first {
-        b'a'..=b'z' | b'A'..=b'Z' => (TokenKind::Word, end_of_run(start + 1, is_word)),
-        b'#' | b':' => match end_of_run(start + 1, is_word) {
+        b'a'..=b'z' | b'A'..=b'Z' => (TokenKind::Word, end_of_run(start + 1, is_word_byte)),
+        b'#' | b':' => match end_of_run(start + 1, is_word_byte) {
             end if end == start + 1 => (TokenKind::Unknown, end),
             end if first == b'#' => (TokenKind::NameReference, end),
             end => (TokenKind::ValueReference, end),
@@ -117,6 +117,6 @@ pub(super) fn token_at(text: &str, from: usize) -> Token {
     Token { kind, start, end }
 }
 
-fn is_word(byte: u8) -> bool {
+fn is_word_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_'
 }

@@ -11,7 +11,7 @@ impl Condition<'_> {
         found
     }
 
-    /// Whether the condition looks inside this top-level attribute, as into a map or a list.
+    /// Whether the condition refers to a value nested in this top-level attribute, such as `a.b` or `a[0]`.
     pub fn looks_inside(&self, attribute: &str) -> bool {
         let mut found = false;
         self.each_path(&mut |path| found |= path.root == attribute && !path.steps.is_empty());
@@ -26,7 +26,7 @@ impl Condition<'_> {
     fn each_path(&self, visit: &mut dyn FnMut(&Path<'_>)) {
         match self {
             Self::And(both) | Self::Or(both) => {
-                both.iter().for_each(|part| part.each_path(visit));
+                both.iter().for_each(|condition| condition.each_path(visit));
             }
             Self::Not(inner) => inner.each_path(visit),
             Self::Compare(_, left, right)

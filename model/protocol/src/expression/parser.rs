@@ -28,17 +28,18 @@ pub(super) enum ErrorClass {
 }
 
 /// Stands in for an undefined value while the rest of the text is read.
-static UNDEFINED: AttributeValue = AttributeValue::Null;
+static UNDEFINED_VALUE: AttributeValue = AttributeValue::Null;
 
-/// A position in an expression's text.
+/// A cursor over an expression's tokens. It keeps the most severe non-syntax error until the end of the text.
 pub(super) struct Parser<'a, 'p> {
     pub(super) kind: ExpressionKind,
     text: &'a str,
     current: Token,
+    /// The byte offset of the previous token, which syntax errors quote.
     previous_start: usize,
     placeholders: &'p mut Placeholders<'a>,
     recorded_error: Option<(ErrorClass, ServiceError)>,
-    operators: usize,
+    operator_count: usize,
     /// The number of parentheses and function calls that enclose the current token.
     pub(super) depth: usize,
 }
@@ -67,7 +68,7 @@ impl<'a, 'p> Parser<'a, 'p> {
             previous_start,
             placeholders,
             recorded_error: None,
-            operators: 0,
+            operator_count: 0,
             depth: 0,
         })
     }
@@ -104,6 +105,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         self.current = token_at(self.text, self.current.end);
     }
 
+    /// Whether the current token is this punctuation.
     pub(super) fn at(&self, punctuation: u8) -> bool {
         self.current.kind == TokenKind::Punctuation(punctuation)
     }
@@ -163,7 +165,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         if self
             .recorded_error
             .as_ref()
-            .is_none_or(|(known, _)| class < *known)
+            .is_none_or(|(recorded_class, _)| class < *recorded_class)
         {
             self.recorded_error = Some((class, error));
         }
@@ -171,11 +173,11 @@ impl<'a, 'p> Parser<'a, 'p> {
 
     /// Counts an operator or function against the limit, which also bounds recursion.
     pub(super) fn count_operator(&mut self) -> Result<(), ServiceError> {
-        self.operators += 1;
-        if self.operators > OPERATORS_MAX {
+        self.operator_count += 1;
+        if self.operator_count > OPERATORS_MAX {
             return Err(self.kind.validation_error(format_args!(
                 "The expression contains too many operators; operator count: {}",
-                self.operators
+                self.operator_count
             )));
         }
         Ok(())
@@ -203,7 +205,7 @@ impl<'a, 'p> Parser<'a, 'p> {
             );
         }
         self.advance();
-        Ok(value.unwrap_or(&UNDEFINED))
+        Ok(value.unwrap_or(&UNDEFINED_VALUE))
     }
 
     /// Parses a document path. `keywords` are not allowed as attribute names.

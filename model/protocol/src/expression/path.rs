@@ -24,7 +24,7 @@ pub struct Path<'a> {
     pub steps: Vec<Step<'a>>,
 }
 
-/// How two paths of one expression conflict.
+/// Why two paths cannot be used in the same expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Clash {
     /// One path equals the other or is a prefix of it.
@@ -59,10 +59,10 @@ impl<'a> Path<'a> {
     }
 
     fn clash(&self, other: &Path<'_>) -> Option<Clash> {
-        for (mine, theirs) in self.all_steps().zip(other.all_steps()) {
-            match (mine, theirs) {
-                (Step::Name(mine), Step::Name(theirs)) if mine == theirs => {}
-                (Step::Index(mine), Step::Index(theirs)) if mine == theirs => {}
+        for (left, right) in self.all_steps().zip(other.all_steps()) {
+            match (left, right) {
+                (Step::Name(left), Step::Name(right)) if left == right => {}
+                (Step::Index(left), Step::Index(right)) if left == right => {}
                 (Step::Name(_), Step::Index(_)) | (Step::Index(_), Step::Name(_)) => {
                     return Some(Clash::Conflict);
                 }

@@ -118,17 +118,17 @@ impl<'a> Placeholders<'a> {
 }
 
 fn check_keys<V>(
-    member: &str,
+    parameter: &str,
     sigil: char,
     map: Option<&BTreeMap<String, V>>,
 ) -> Result<(), ServiceError> {
     let Some(map) = map else { return Ok(()) };
     if map.is_empty() {
         return Err(ServiceError::validation(format!(
-            "{member} must not be empty"
+            "{parameter} must not be empty"
         )));
     }
-    let valid = |key: &str| {
+    let is_well_formed = |key: &str| {
         key.strip_prefix(sigil).is_some_and(|rest| {
             !rest.is_empty()
                 && rest
@@ -136,20 +136,23 @@ fn check_keys<V>(
                     .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
         })
     };
-    let long = |key: &str| key.len() > PLACEHOLDER_BYTES_MAX;
-    match map.keys().find(|key| long(key) || !valid(key)) {
-        Some(key) if long(key) => Err(ServiceError::validation(format!(
-            "{member} contains invalid key: The expression attribute map contains a key that is too long; size of key: {}",
+    let is_too_long = |key: &str| key.len() > PLACEHOLDER_BYTES_MAX;
+    match map
+        .keys()
+        .find(|key| is_too_long(key) || !is_well_formed(key))
+    {
+        Some(key) if is_too_long(key) => Err(ServiceError::validation(format!(
+            "{parameter} contains invalid key: The expression attribute map contains a key that is too long; size of key: {}",
             key.len()
         ))),
         Some(key) => Err(ServiceError::validation(format!(
-            "{member} contains invalid key: Syntax error; key: \"{key}\""
+            "{parameter} contains invalid key: Syntax error; key: \"{key}\""
         ))),
         None => Ok(()),
     }
 }
 
-/// A name has at least one character (record 10.14).
+/// Rejects an empty attribute name (AWS record 10.14 in `corpus/records`).
 fn check_not_empty(names: Option<&BTreeMap<String, String>>) -> Result<(), ServiceError> {
     match names.and_then(|names| names.iter().find(|(_, name)| name.is_empty())) {
         Some((key, _)) => Err(ServiceError::validation(format!(
@@ -161,7 +164,7 @@ fn check_not_empty(names: Option<&BTreeMap<String, String>>) -> Result<(), Servi
 
 fn check_used<V>(
     prefix: &str,
-    member: &str,
+    parameter: &str,
     map: Option<&BTreeMap<String, V>>,
     used: &[&str],
 ) -> Result<(), ServiceError> {
@@ -175,7 +178,7 @@ fn check_used<V>(
         return Ok(());
     }
     Err(ServiceError::validation(format!(
-        "{prefix}Value provided in {member} unused in expressions: keys: {{{}}}",
+        "{prefix}Value provided in {parameter} unused in expressions: keys: {{{}}}",
         unused.join(", ")
     )))
 }

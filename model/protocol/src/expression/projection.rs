@@ -71,8 +71,8 @@ impl<'a> Projection<'a> {
             })
     }
 
-    /// Applies the projection. Documents keep their structure, lists are compacted in order, and missing paths are
-    /// omitted.
+    /// Applies the projection. Nesting is preserved, selected list elements keep their order without gaps, and missing
+    /// paths are omitted.
     pub fn project(&self, item: &Item) -> Item {
         self.root
             .children
@@ -88,7 +88,7 @@ impl<'a> Tree<'a> {
         for step in steps {
             let index = match tree
                 .children
-                .binary_search_by(|(known, _)| known.cmp(&step))
+                .binary_search_by(|(child_step, _)| child_step.cmp(&step))
             {
                 Ok(index) => index,
                 Err(index) => {
@@ -109,15 +109,15 @@ impl<'a> Tree<'a> {
         }
         match value {
             AttributeValue::M(map) => {
-                let kept: Item = self
+                let projected: Item = self
                     .children
                     .iter()
                     .filter_map(|(step, subtree)| project_member(step, subtree, map))
                     .collect();
-                (!kept.is_empty()).then_some(AttributeValue::M(kept))
+                (!projected.is_empty()).then_some(AttributeValue::M(projected))
             }
             AttributeValue::L(list) => {
-                let kept: Vec<_> = self
+                let projected: Vec<_> = self
                     .children
                     .iter()
                     .filter_map(|(step, subtree)| match step {
@@ -125,7 +125,7 @@ impl<'a> Tree<'a> {
                         Step::Name(_) => None,
                     })
                     .collect();
-                (!kept.is_empty()).then_some(AttributeValue::L(kept))
+                (!projected.is_empty()).then_some(AttributeValue::L(projected))
             }
             _ => None,
         }

@@ -8,8 +8,10 @@ pub fn is_reserved(word: &str) -> bool {
         }
         _ => return false,
     };
-    let (Some(&start), Some(&end)) = (FIRST_OF_LETTER.get(letter), FIRST_OF_LETTER.get(letter + 1))
-    else {
+    let (Some(&start), Some(&end)) = (
+        START_INDEX_BY_LETTER.get(letter),
+        START_INDEX_BY_LETTER.get(letter + 1),
+    ) else {
         return false;
     };
     let same_letter = RESERVED_WORDS.get(start..end).unwrap_or_default();
@@ -23,7 +25,7 @@ pub fn is_reserved(word: &str) -> bool {
     clippy::indexing_slicing,
     reason = "evaluated by the compiler, which refuses a wrong index"
 )]
-const FIRST_OF_LETTER: [usize; 27] = {
+const START_INDEX_BY_LETTER: [usize; 27] = {
     let mut first = [RESERVED_WORDS.len(); 27];
     let mut index = RESERVED_WORDS.len();
     let mut letter = 26;

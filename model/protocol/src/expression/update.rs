@@ -28,7 +28,7 @@ const NESTING_MAX: usize = 150;
 pub struct Update<'a> {
     /// The actions, whose paths do not overlap.
     pub actions: Vec<Action<'a>>,
-    /// The parameter that they came from.
+    /// The request parameter that the actions came from.
     pub notation: Notation,
 }
 
@@ -80,16 +80,16 @@ pub enum SetValue<'a> {
 pub enum SetOperand<'a> {
     /// The item's value at a path, which must exist.
     Path(Path<'a>),
-    /// A value of the request.
+    /// A literal from the request.
     Value(&'a AttributeValue),
-    /// The item's value at a path, or else the operand.
+    /// `if_not_exists`: the item's value at the path, or the fallback operand if there is none.
     IfNotExists(Path<'a>, Box<SetOperand<'a>>),
-    /// Two lists, one after the other.
+    /// `list_append`: the concatenation of two lists.
     ListAppend(Box<[SetOperand<'a>; 2]>),
 }
 
 impl Change<'_> {
-    /// The type of the written value, where the expression alone shows it.
+    /// The type descriptor of the written value, if it is known without the item.
     pub(crate) fn written_type(&self) -> Option<&'static str> {
         match self {
             Self::Set(SetValue::Operand(SetOperand::Value(value))) | Self::Add(value) => {
@@ -110,9 +110,9 @@ impl<'a> Update<'a> {
     pub fn parse(text: &'a str, placeholders: &mut Placeholders<'a>) -> Result<Self, ServiceError> {
         let mut parser = Parser::new(ExpressionKind::Update, text, placeholders)?;
         let mut update = Self::default();
-        let mut sections = [false; 4];
+        let mut seen_sections = [false; 4];
         while parser.peek() != TokenKind::End {
-            parser.section(&mut sections, &mut update.actions)?;
+            parser.section(&mut seen_sections, &mut update.actions)?;
         }
         let paths: Vec<_> = update.paths().collect();
         if let Err(error) = check_disjoint(ExpressionKind::Update, &paths) {
@@ -141,19 +141,21 @@ impl<'a> Update<'a> {
 }
 
 impl<'a> Parser<'a, '_> {
+    /// Parses one SET, REMOVE, ADD or DELETE section into `actions`. `seen_sections` has one flag per entry of
+    /// [`KEYWORDS`].
     fn section(
         &mut self,
-        sections: &mut [bool; 4],
+        seen_sections: &mut [bool; 4],
         actions: &mut Vec<Action<'a>>,
     ) -> Result<(), ServiceError> {
-        let known = KEYWORDS
+        let section_entry = KEYWORDS
             .iter()
-            .zip(sections)
+            .zip(seen_sections)
             .find(|(keyword, _)| self.at_keyword(keyword));
-        let Some((keyword, seen)) = known else {
+        let Some((keyword, was_seen)) = section_entry else {
             return Err(self.syntax_error());
         };
-        if std::mem::replace(seen, true) {
+        if std::mem::replace(was_seen, true) {
             self.record_error(
                 ErrorClass::Section,
                 format_args!(
@@ -167,8 +169,8 @@ impl<'a> Parser<'a, '_> {
             let change = match *keyword {
                 "SET" => Change::Set(self.assignment()?),
                 "REMOVE" => Change::Remove,
-                "ADD" => Change::Add(self.operand_of("ADD")?),
-                _ => Change::Delete(self.operand_of("DELETE")?),
+                "ADD" => Change::Add(self.add_or_delete_value("ADD")?),
+                _ => Change::Delete(self.add_or_delete_value("DELETE")?),
             };
             actions.push(Action { path, change });
             if !self.eat(b',') {
@@ -186,8 +188,8 @@ impl<'a> Parser<'a, '_> {
         Ok(self.set_value()?.0)
     }
 
-    /// Parses the right side of SET, and returns whether all of it is parenthesised. One pair is allowed, around the
-    /// whole or around the first operand.
+    /// Parses the right side of SET, and returns whether all of it is parenthesised. One pair of parentheses is
+    /// allowed, around the whole value or around the first operand.
     fn set_value(&mut self) -> Result<(SetValue<'a>, bool), ServiceError> {
         if !self.at(b'(') {
             return Ok((self.sum()?, false));
@@ -199,7 +201,7 @@ impl<'a> Parser<'a, '_> {
         self.advance();
         let (value, is_parenthesised) = self.set_value()?;
         if is_parenthesised {
-            self.redundant_parentheses();
+            self.record_redundant_parentheses();
         }
         self.expect(b')')?;
         self.depth -= 1;
@@ -207,8 +209,8 @@ impl<'a> Parser<'a, '_> {
             return Ok((value, true));
         };
         let value = self.rest_of_sum(first)?;
-        let is_whole = matches!(value, SetValue::Operand(_));
-        Ok((value, is_whole))
+        let is_all_parenthesised = matches!(value, SetValue::Operand(_));
+        Ok((value, is_all_parenthesised))
     }
 
     fn sum(&mut self) -> Result<SetValue<'a>, ServiceError> {
@@ -244,7 +246,7 @@ impl<'a> Parser<'a, '_> {
             TokenKind::Punctuation(b'(') => {
                 self.advance();
                 if self.at(b'(') {
-                    self.redundant_parentheses();
+                    self.record_redundant_parentheses();
                 }
                 let inner = self.set_operand()?;
                 self.expect(b')')?;
@@ -314,16 +316,21 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    fn redundant_parentheses(&mut self) {
+    fn record_redundant_parentheses(&mut self) {
         self.record_error(
             ErrorClass::Parentheses,
             "The expression has redundant parentheses;",
         );
     }
 
-    /// Records an error for a literal that lacks the `wanted` type, or for a nested `list_append` (AWS record 13.5 in
-    /// `corpus/records`).
-    fn check_operand(&mut self, operator: &str, operand: &SetOperand<'a>, wanted: Option<&str>) {
+    /// Records an error for a literal that is not of `expected_type`, or for a nested `list_append` (AWS record 13.5
+    /// in `corpus/records`).
+    fn check_operand(
+        &mut self,
+        operator: &str,
+        operand: &SetOperand<'a>,
+        expected_type: Option<&str>,
+    ) {
         let kind = match operand {
             SetOperand::Value(value) => value.descriptor(),
             SetOperand::ListAppend(_) => {
@@ -334,7 +341,7 @@ impl<'a> Parser<'a, '_> {
             }
             SetOperand::Path(_) | SetOperand::IfNotExists(..) => return,
         };
-        if wanted.is_some_and(|wanted| kind != wanted) {
+        if expected_type.is_some_and(|expected_type| kind != expected_type) {
             self.record_error(
                 ErrorClass::Operands,
                 format_args!(
@@ -346,7 +353,7 @@ impl<'a> Parser<'a, '_> {
     }
 
     /// Reads the value of an ADD or DELETE action.
-    fn operand_of(&mut self, section: &str) -> Result<&'a AttributeValue, ServiceError> {
+    fn add_or_delete_value(&mut self, section: &str) -> Result<&'a AttributeValue, ServiceError> {
         self.count_operator()?;
         let value = self.value()?;
         let kind = match value {
@@ -365,7 +372,7 @@ impl<'a> Parser<'a, '_> {
         self.record_error(
             ErrorClass::Operands,
             format_args!(
-                // DynamoDB uses this typeSet name for DELETE too (record 13.5).
+                // DynamoDB uses this typeSet name for DELETE too (AWS record 13.5 in `corpus/records`).
                 "Incorrect operand type for operator or function; operator: {section}, operand type: {kind}, \
                  typeSet: ALLOWED_FOR_ADD_OPERAND"
             ),

@@ -4,7 +4,7 @@ use crate::error::{ErrorCode, ServiceError};
 use crate::expression::Condition;
 use crate::value::Item;
 
-/// The condition of a write, with its error option.
+/// The condition of a write, and whether a failed check returns the existing item.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Guard<'a> {
     /// The condition, or `None` for an unconditional write.

@@ -10,13 +10,13 @@ pub enum ReturnValues {
     /// Nothing.
     #[default]
     None,
-    /// The item as it was.
+    /// The item before the write.
     AllOld,
-    /// The updated values as they were.
+    /// The updated values before the write.
     UpdatedOld,
-    /// The item as it is now.
+    /// The item after the write.
     AllNew,
-    /// The updated values as they are now.
+    /// The updated values after the write.
     UpdatedNew,
 }
 
@@ -62,16 +62,16 @@ impl ReturnValues {
         new: Option<&Item>,
         update: &Update<'_>,
     ) -> Option<Item> {
-        let updated = |item: &Item| {
-            let part = Projection::of_paths(update.paths()).project(item);
-            (!part.is_empty()).then_some(part)
+        let updated_values = |item: &Item| {
+            let projected = Projection::of_paths(update.paths()).project(item);
+            (!projected.is_empty()).then_some(projected)
         };
         match self {
             Self::None => None,
             Self::AllOld => old.cloned(),
             Self::AllNew => new.cloned(),
-            Self::UpdatedOld => old.and_then(updated),
-            Self::UpdatedNew => new.and_then(updated),
+            Self::UpdatedOld => old.and_then(updated_values),
+            Self::UpdatedNew => new.and_then(updated_values),
         }
     }
 }

@@ -32,8 +32,11 @@ pub struct ItemRules {
 /// Why a value is not a valid index key.
 enum IndexKeyProblem {
     Type,
+    /// The value is empty. Holds `string` or `binary`, for the error message.
     Empty(&'static str),
-    Size { bytes_max: usize },
+    Size {
+        bytes_max: usize,
+    },
 }
 
 impl ItemRules {
@@ -77,7 +80,7 @@ impl ItemRules {
         }
     }
 
-    /// Rejects an update that writes an empty value of the request to an index key, as [`Self::refuse_empty`] does.
+    /// Rejects an update that writes an empty string or binary literal to an index key, as [`Self::refuse_empty`] does.
     ///
     /// # Errors
     /// An index key would become empty (ITEM-015).
@@ -95,7 +98,7 @@ impl ItemRules {
         Ok(())
     }
 
-    /// Validates an update without the item.
+    /// Runs the checks of an update that do not need the existing item.
     ///
     /// # Errors
     /// It changes the primary key, or writes a wrong type to an index key (ITEM-015).
@@ -246,12 +249,12 @@ fn check_nesting(item: &Item) -> Result<(), ServiceError> {
 
 /// Whether the value has at most this many levels, itself being the first.
 fn nests_within(value: &AttributeValue, levels: usize) -> bool {
-    let Some(inside) = levels.checked_sub(1) else {
+    let Some(levels_left) = levels.checked_sub(1) else {
         return false;
     };
     match value {
-        AttributeValue::M(map) => map.values().all(|value| nests_within(value, inside)),
-        AttributeValue::L(list) => list.iter().all(|value| nests_within(value, inside)),
+        AttributeValue::M(map) => map.values().all(|value| nests_within(value, levels_left)),
+        AttributeValue::L(list) => list.iter().all(|value| nests_within(value, levels_left)),
         _ => true,
     }
 }

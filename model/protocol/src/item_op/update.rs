@@ -56,7 +56,7 @@ pub fn apply(
     guard: Guard<'_>,
 ) -> Result<Option<Item>, ServiceError> {
     guard.check(existing)?;
-    // There is nothing to remove, and nested paths are not checked (record 13.6).
+    // There is nothing to remove, and nested paths are not checked (AWS record 13.6 in `corpus/records`).
     if existing.is_none() && update.only_removes() {
         return Ok(None);
     }

@@ -15,7 +15,9 @@ const WRITE_BYTES: usize = 19;
 const REMOVAL_BYTES: usize = 1;
 /// The cost of each map key or list index in a document path.
 const STEP_BYTES: usize = 4;
+/// The cost of `+` or `-`.
 const ARITHMETIC_BYTES: usize = 49;
+/// The cost of `if_not_exists` or `list_append`.
 const FUNCTION_BYTES: usize = 54;
 
 /// The size to compare with the item size limit. It is zero for AttributeUpdates.
@@ -59,8 +61,8 @@ fn operand_bytes(operand: &SetOperand<'_>) -> usize {
     match operand {
         SetOperand::Path(path) => path_bytes(path),
         SetOperand::Value(value) => value.size_bytes(),
-        SetOperand::IfNotExists(path, otherwise) => {
-            FUNCTION_BYTES + path_bytes(path) + operand_bytes(otherwise)
+        SetOperand::IfNotExists(path, fallback) => {
+            FUNCTION_BYTES + path_bytes(path) + operand_bytes(fallback)
         }
         SetOperand::ListAppend(lists) => {
             FUNCTION_BYTES + lists.iter().map(operand_bytes).sum::<usize>()

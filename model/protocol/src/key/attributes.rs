@@ -1,5 +1,5 @@
-//! Keys of any width: a table has one hash attribute and at most one range attribute, a global index up to four of
-//! each (TABLE-030).
+//! Keys with any number of attributes. A table has one hash attribute and at most one range attribute. A global index
+//! has up to four of each (TABLE-030).
 
 use super::encode::{encode_hash, encode_range};
 use super::schema::{KeyAttribute, KeySchema};
@@ -31,14 +31,14 @@ impl IndexKeySchema {
     /// Splits the key into schemas with one hash attribute and at most one range attribute, preserving order. This
     /// suffices to validate each attribute separately.
     pub fn to_simple_schemas(&self) -> Vec<KeySchema> {
-        let Some((last, first)) = self.hash.split_last() else {
+        let Some((last, leading)) = self.hash.split_last() else {
             return Vec::new();
         };
         let key = |hash: &KeyAttribute, range: Option<&KeyAttribute>| KeySchema {
             hash: hash.clone(),
             range: range.cloned(),
         };
-        let mut keys: Vec<_> = first.iter().map(|hash| key(hash, None)).collect();
+        let mut keys: Vec<_> = leading.iter().map(|hash| key(hash, None)).collect();
         keys.push(key(last, self.range.first()));
         keys.extend(
             self.range
@@ -69,7 +69,7 @@ pub struct KeyAttributes<'a> {
 }
 
 impl<'a> KeyAttributes<'a> {
-    /// All of them in the order of the key schema.
+    /// All attributes, in the order of the key schema.
     pub fn iter(self) -> impl Iterator<Item = &'a KeyAttribute> {
         self.hash.iter().chain(self.range)
     }
@@ -82,11 +82,11 @@ impl<'a> KeyAttributes<'a> {
     /// The key of an item in an index: `None` when the item lacks one of the attributes, or holds it with another type,
     /// and so has no entry there.
     pub fn index_key_of_item(self, item: &Item) -> Option<Key> {
-        let typed = |attribute: &KeyAttribute| {
+        let has_key_type = |attribute: &KeyAttribute| {
             item.get(&attribute.name)
                 .is_some_and(|value| attribute.kind.accepts(value))
         };
-        if self.iter().all(typed) {
+        if self.iter().all(has_key_type) {
             self.encode(item).ok()
         } else {
             None
@@ -116,25 +116,26 @@ impl<'a> KeyAttributes<'a> {
 
     /// Encodes attributes whose presence and types were checked. All but the last range attribute delimit themselves.
     pub(super) fn encode(self, item: &Item) -> Result<Key, ServiceError> {
-        let not_a_key =
+        let schema_mismatch =
             || ServiceError::validation("The provided key element does not match the schema");
-        let sizes = self
+        let values = self
             .iter()
             .filter_map(|attribute| item.get(&attribute.name));
-        let bytes = sizes.map(|value| value.size_bytes() + 4).sum();
+        // Four spare bytes per value usually cover the overhead of the encoding.
+        let bytes = values.map(|value| value.size_bytes() + 4).sum();
         let mut key = Vec::with_capacity(bytes);
         for attribute in self.hash {
-            let hash = item.get(&attribute.name).ok_or_else(not_a_key)?;
+            let hash = item.get(&attribute.name).ok_or_else(schema_mismatch)?;
             check_not_empty(&attribute.name, hash)?;
             if hash.size_bytes() > HASH_KEY_BYTES_MAX {
                 return Err(ServiceError::invalid_parameter(
                     "Size of hashkey has exceeded the maximum size limit of2048 bytes",
                 ));
             }
-            encode_hash(hash, &mut key).ok_or_else(not_a_key)?;
+            encode_hash(hash, &mut key).ok_or_else(schema_mismatch)?;
         }
         for (index, attribute) in self.range.iter().enumerate() {
-            let range = item.get(&attribute.name).ok_or_else(not_a_key)?;
+            let range = item.get(&attribute.name).ok_or_else(schema_mismatch)?;
             check_not_empty(&attribute.name, range)?;
             if range.size_bytes() > RANGE_KEY_BYTES_MAX {
                 return Err(ServiceError::invalid_parameter(
@@ -146,13 +147,13 @@ impl<'a> KeyAttributes<'a> {
             } else {
                 encode_hash
             };
-            encode(range, &mut key).ok_or_else(not_a_key)?;
+            encode(range, &mut key).ok_or_else(schema_mismatch)?;
         }
         Ok(Key::from_encoded(key))
     }
 }
 
-/// The error for an empty index key value.
+/// The error for an empty index key value. `kind` is `string` or `binary`, as from [`empty_key_value`].
 pub fn empty_index_key(kind: &str, index: &str, attribute: &str) -> ServiceError {
     ServiceError::validation(format!(
         "One or more parameter values are not valid. A value specified for a secondary index key is not supported. \

@@ -3,8 +3,8 @@
 use crate::value::AttributeValue;
 
 /// Ends the hash part of a string or binary; a zero byte inside the value becomes `ESCAPED_ZERO`, which is
-/// larger, so that a shorter value stays before its extensions.
-const END: [u8; 2] = [0, 0];
+/// larger, so that a value sorts before every longer value that starts with it.
+const TERMINATOR: [u8; 2] = [0, 0];
 const ESCAPED_ZERO: [u8; 2] = [0, 0xFF];
 
 /// Appends a hash value so that no encoding is a prefix of another one. Returns `None` for a non-key type.
@@ -24,7 +24,7 @@ pub(super) fn encode_hash(value: &AttributeValue, out: &mut Vec<u8>) -> Option<(
         out.extend_from_slice(&ESCAPED_ZERO);
         out.extend_from_slice(piece);
     }
-    out.extend_from_slice(&END);
+    out.extend_from_slice(&TERMINATOR);
     Some(())
 }
 
@@ -42,7 +42,7 @@ pub(super) fn encode_range(value: &AttributeValue, out: &mut Vec<u8>) -> Option<
 /// Appends a string or binary like [`encode_hash`] but without the terminator, for prefix matching.
 pub(super) fn encode_hash_prefix(value: &AttributeValue, out: &mut Vec<u8>) -> Option<()> {
     encode_hash(value, out)?;
-    out.truncate(out.len().saturating_sub(END.len()));
+    out.truncate(out.len().saturating_sub(TERMINATOR.len()));
     Some(())
 }
 

@@ -49,7 +49,7 @@ impl KeyRange {
         Self { start: prefix, end }
     }
 
-    /// The first encoded key that may be inside.
+    /// The inclusive lower bound.
     pub fn start(&self) -> &[u8] {
         &self.start
     }
@@ -59,7 +59,7 @@ impl KeyRange {
         self.end.as_deref()
     }
 
-    /// The part after this key: a page that continues upwards from an exclusive start key.
+    /// Narrows the range to the keys after `key`, to resume an ascending read from an exclusive start key.
     pub fn after(mut self, key: &[u8]) -> Self {
         let next = immediate_successor(key);
         if next > self.start {
@@ -68,7 +68,7 @@ impl KeyRange {
         self.clamp_end_to_start()
     }
 
-    /// The part before this key: a page that continues downwards from an exclusive start key.
+    /// Narrows the range to the keys before `key`, to resume a descending read from an exclusive start key.
     pub fn before(mut self, key: &[u8]) -> Self {
         if self.end.as_deref().is_none_or(|end| key < end) {
             self.end = Some(key.to_vec());
@@ -121,8 +121,8 @@ impl KeySchema {
 }
 
 impl KeyAttributes<'_> {
-    /// The keys whose first attributes have these values, and whose next one fulfils the condition. The values are
-    /// those of all hash attributes, and maybe of range attributes before the last one.
+    /// The keys whose leading attributes have the values in `equal`, and whose following attribute satisfies `next`.
+    /// `equal` covers all hash attributes, and may cover range attributes except the last.
     ///
     /// # Errors
     /// A value of another type than the schema's, or more values than the key has attributes.
@@ -134,7 +134,9 @@ impl KeyAttributes<'_> {
         let mut attributes = self.iter();
         let mut prefix = Vec::new();
         for value in equal {
-            let has_key_type = attributes.next().is_some_and(|it| it.kind.accepts(value));
+            let has_key_type = attributes
+                .next()
+                .is_some_and(|attribute| attribute.kind.accepts(value));
             let encoded = has_key_type.then(|| encode_hash(value, &mut prefix));
             encoded.flatten().ok_or_else(type_mismatch)?;
         }
@@ -165,15 +167,21 @@ impl KeyAttributes<'_> {
             };
             Ok::<_, ServiceError>(end.unwrap_or_else(|| immediate_successor(&encoded_key)))
         };
-        let all = KeyRange::prefix(prefix.clone());
+        let unrestricted = KeyRange::prefix(prefix.clone());
         Ok(match condition {
             RangeCondition::Equal(value) => {
                 KeyRange::new(first_key(value)?, Some(key_after(value)?))
             }
-            RangeCondition::Less(value) => KeyRange::new(all.start, Some(first_key(value)?)),
-            RangeCondition::LessOrEqual(value) => KeyRange::new(all.start, Some(key_after(value)?)),
-            RangeCondition::Greater(value) => KeyRange::new(key_after(value)?, all.end),
-            RangeCondition::GreaterOrEqual(value) => KeyRange::new(first_key(value)?, all.end),
+            RangeCondition::Less(value) => {
+                KeyRange::new(unrestricted.start, Some(first_key(value)?))
+            }
+            RangeCondition::LessOrEqual(value) => {
+                KeyRange::new(unrestricted.start, Some(key_after(value)?))
+            }
+            RangeCondition::Greater(value) => KeyRange::new(key_after(value)?, unrestricted.end),
+            RangeCondition::GreaterOrEqual(value) => {
+                KeyRange::new(first_key(value)?, unrestricted.end)
+            }
             RangeCondition::Between(lower, upper) => {
                 KeyRange::new(first_key(lower)?, Some(key_after(upper)?))
             }

@@ -67,16 +67,16 @@ impl KeySchema {
         self.as_attributes().encode(item)
     }
 
-    /// The key that a Key argument names: exactly the key attributes (ITEM-005).
+    /// Encodes the Key parameter of a request, which must have exactly the key attributes (ITEM-005).
     ///
     /// # Errors
     /// An extra, missing or mistyped attribute (ITEM-005), an empty or oversized value (ITEM-002).
     pub fn key_of_argument(&self, key: &Item) -> Result<Key, ServiceError> {
-        let fits = |attribute: &KeyAttribute| {
+        let has_key_type = |attribute: &KeyAttribute| {
             key.get(&attribute.name)
                 .is_some_and(|value| attribute.kind.accepts(value))
         };
-        if key.len() != self.attributes().count() || !self.attributes().all(fits) {
+        if key.len() != self.attributes().count() || !self.attributes().all(has_key_type) {
             return Err(ServiceError::validation(
                 "The provided key element does not match the schema",
             ));
@@ -107,6 +107,7 @@ impl KeySchema {
         if !self.hash.kind.accepts(hash) {
             return Err(type_mismatch());
         }
+        // Four spare bytes usually cover the overhead of the encoding.
         let mut prefix = Vec::with_capacity(hash.size_bytes() + 4);
         encode_hash(hash, &mut prefix).ok_or_else(type_mismatch)?;
         Ok(prefix)

@@ -19,7 +19,7 @@ impl Number {
         }
         out.push(if self.negative { NEGATIVE } else { POSITIVE });
         let mask = if self.negative { 0xFF } else { 0 };
-        // In 0..=255 by the range of magnitudes.
+        // Magnitudes span -130..=125, so the difference fits in a byte.
         let magnitude = u8::try_from(self.magnitude() - MAGNITUDE_MIN).unwrap_or_default();
         out.push(magnitude ^ mask);
         let mut rest = self.left_aligned();
@@ -59,6 +59,7 @@ impl Number {
         let power = i64::from(magnitude ^ mask) + i64::from(MAGNITUDE_MIN);
         let exponent = power + 1 - 2 * i64::try_from(length).ok()?;
         let number = Number::normalised(negative, coefficient, exponent).ok()?;
+        // The three extra bytes are the sign, the magnitude and the terminator.
         Some((number, length + 3))
     }
 }

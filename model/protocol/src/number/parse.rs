@@ -6,12 +6,13 @@ use super::{MAGNITUDE_MAX, MAGNITUDE_MIN, Number, NumberError, SIGNIFICANT_DIGIT
 #[derive(Default)]
 struct Digits {
     coefficient: u128,
-    /// Digits from the first one that is not zero on, trailing zeros included.
+    /// The number of digits since the first non-zero one, including it and trailing zeros.
     significant: i64,
     /// Zeros at the end that are not in the coefficient yet: they count only if another digit follows.
     pending_zeros: u32,
-    /// Digits after the point.
+    /// The number of digits after the point.
     fraction: i64,
+    /// Whether there are more significant digits than a number may have.
     too_many: bool,
 }
 
@@ -92,7 +93,7 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
     )
 }
 
-/// Parses the signed integer after `e`. An exponent beyond 64 bits is invalid (record 13.12).
+/// Parses the signed integer after `e`. An exponent beyond 64 bits is invalid (AWS record 13.12 in `corpus/records`).
 fn read_exponent(text: &[u8]) -> Option<i64> {
     std::str::from_utf8(text).ok()?.parse().ok()
 }

@@ -67,6 +67,7 @@ pub(super) struct StructureMembers<'c, A> {
     context: &'c Context<'c>,
     /// One bit for each member that has been read. No structure of the API has more than 64 members.
     seen_mask: u64,
+    /// The member whose value is read next.
     current: Option<&'static Member>,
 }
 
@@ -88,7 +89,7 @@ impl<'c, A> StructureMembers<'c, A> {
         {
             self.context
                 .log
-                .record_violation(list, self.context.shape, Constraint::Action);
+                .record_violation(list, self.context.shape, Constraint::MissingAction);
         }
         for (position, member) in self.members.iter().enumerate() {
             if member.required && self.seen_mask & bit(position) == 0 {
@@ -117,7 +118,7 @@ impl<'de, A: MapAccess<'de>> StructureMembers<'_, A> {
         seed: K,
     ) -> Result<Option<K::Value>, A::Error> {
         loop {
-            match self.inner.next_key_seed(MemberNamed(self.members))? {
+            match self.inner.next_key_seed(MemberLookup(self.members))? {
                 None => {
                     self.record_missing_members();
                     return Ok(None);
@@ -138,9 +139,9 @@ impl<'de, A: MapAccess<'de>> StructureMembers<'_, A> {
 }
 
 /// Looks up a member by name.
-struct MemberNamed(&'static [Member]);
+struct MemberLookup(&'static [Member]);
 
-impl<'de> DeserializeSeed<'de> for MemberNamed {
+impl<'de> DeserializeSeed<'de> for MemberLookup {
     type Value = Option<(usize, &'static Member)>;
 
     fn deserialize<D: Deserializer<'de>>(self, name: D) -> Result<Self::Value, D::Error> {
@@ -148,7 +149,7 @@ impl<'de> DeserializeSeed<'de> for MemberNamed {
     }
 }
 
-impl Visitor<'_> for MemberNamed {
+impl Visitor<'_> for MemberLookup {
     type Value = Option<(usize, &'static Member)>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -169,7 +170,7 @@ pub(super) struct Elements<'c, A> {
     pub(super) inner: A,
     pub(super) element: &'static Shape,
     pub(super) context: &'c Context<'c>,
-    /// The number read so far.
+    /// The number of elements read so far.
     pub(super) count: &'c mut usize,
 }
 
@@ -198,8 +199,9 @@ pub(super) struct Entries<'c, A> {
     key: &'static Shape,
     value: &'static Shape,
     context: &'c Context<'c>,
-    /// The number read so far.
+    /// The number of entries read so far.
     count: &'c mut usize,
+    /// The key of the current entry.
     name: String,
     is_bad_name_reported: bool,
 }
@@ -231,7 +233,7 @@ impl<'c, A> Entries<'c, A> {
             .is_some();
         if is_invalid && !self.is_bad_name_reported {
             self.is_bad_name_reported = true;
-            self.context.record_violation(Constraint::Keys(shape));
+            self.context.record_violation(Constraint::MapKeys(shape));
         }
     }
 }

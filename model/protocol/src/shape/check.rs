@@ -7,7 +7,7 @@ use serde::forward_to_deserialize_any;
 
 use super::access::{Elements, EmptyAccess, Entries, Map, StructureMembers};
 use super::constraint::{self, Constraint};
-use super::mismatch::{Expected, JsonType, boolean_text, mismatch};
+use super::mismatch::{Expected, JsonType, mismatch, parse_boolean};
 use super::model::{Bounds, Kind, Shape};
 use super::report::{Path, ViolationLog};
 
@@ -136,12 +136,12 @@ impl<V> CheckingVisitor<'_, V> {
     fn check_text(&self, text: &str) {
         let context = &self.context;
         context.record_violations(constraint::string_violations(context.shape, text));
-        if let Some(name) = context.shape.plain_name_shape(text) {
-            let violations = constraint::string_violations(name, text);
+        if let Some(name_shape) = context.shape.plain_name_shape(text) {
+            let violations = constraint::string_violations(name_shape, text);
             violations.for_each(|constraint| {
                 context
                     .log
-                    .record_violation(&context.path, name, constraint)
+                    .record_violation(&context.path, name_shape, constraint)
             });
         }
     }
@@ -203,7 +203,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
                 self.check_text(text);
                 self.visitor.visit_str(text)
             }
-            Kind::Boolean => match boolean_text(text) {
+            Kind::Boolean => match parse_boolean(text) {
                 Some(value) => self.visitor.visit_bool(value),
                 None => self.type_error(JsonType::String),
             },
@@ -241,7 +241,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
     fn visit_seq<A: SeqAccess<'de>>(self, inner: A) -> Result<V::Value, A::Error> {
         let (element, length) = match &self.context.shape.kind {
             Kind::List { element, length } => (&**element, *length),
-            // A set, or the elements of a list.
+            // Inside an attribute value, an array is the content of a set or a list.
             Kind::AttributeValue => (self.context.shape, Bounds::default()),
             _ => return self.type_error(JsonType::List),
         };

@@ -13,19 +13,19 @@ pub(super) enum Constraint {
     ValueMin(i64),
     ValueMax(i64),
     Pattern(&'static str),
-    Values(&'static [String]),
+    EnumValues(&'static [String]),
     /// A map key violates this shape.
-    Keys(&'static Shape),
+    MapKeys(&'static Shape),
     /// A list inside a map violates this shape.
     MapValue(&'static Shape),
     /// A transaction item has no action.
-    Action,
+    MissingAction,
 }
 
 impl Constraint {
     /// Whether it is reported at most once per request.
     pub(super) fn is_reported_once(self) -> bool {
-        matches!(self, Self::MapValue(_) | Self::Action)
+        matches!(self, Self::MapValue(_) | Self::MissingAction)
     }
 }
 
@@ -49,29 +49,29 @@ impl fmt::Display for Constraint {
                     "Member must satisfy regular expression pattern: {pattern}"
                 )
             }
-            Self::Values(values) => {
+            Self::EnumValues(values) => {
                 write!(
                     f,
                     "Member must satisfy enum value set: [{}]",
                     values.join(", ")
                 )
             }
-            Self::Keys(shape) | Self::MapValue(shape) => {
+            Self::MapKeys(shape) | Self::MapValue(shape) => {
                 let descriptions: Vec<String> = declared_constraints(shape)
                     .map(|constraint| constraint.to_string())
                     .collect();
-                let part = if matches!(self, Self::Keys(_)) {
+                let keys_or_value = if matches!(self, Self::MapKeys(_)) {
                     "keys"
                 } else {
                     "value"
                 };
                 write!(
                     f,
-                    "Map {part} must satisfy constraint: [{}]",
+                    "Map {keys_or_value} must satisfy constraint: [{}]",
                     descriptions.join(", ")
                 )
             }
-            Self::Action => f.write_str(
+            Self::MissingAction => f.write_str(
                 "TransactWriteRequest should contain Delete or Put or Update or ConditionCheck",
             ),
         }
@@ -145,7 +145,7 @@ pub(super) fn string_violations(
         .filter(|pattern| !pattern.matches(text))
         .map(|pattern| Constraint::Pattern(&pattern.text));
     let values = (!values.is_empty() && !values.iter().any(|value| value == text))
-        .then_some(Constraint::Values(values));
+        .then_some(Constraint::EnumValues(values));
     length_violations(bounds, length)
         .chain(pattern)
         .chain(values)

@@ -23,7 +23,7 @@ pub(super) struct ApiFile {
 pub(super) struct OperationRow {
     pub input: String,
     pub output: Option<String>,
-    /// Whether the released `Operation`, `Request` and `Response` enums have a variant for it.
+    /// Whether the `Operation`, `Request` and `Response` enums have a variant for this operation.
     #[serde(default)]
     pub in_enums: bool,
 }
@@ -35,7 +35,8 @@ pub(super) struct ShapeRow {
     /// The doc comment of the generated type.
     #[serde(default)]
     pub about: String,
-    /// Maps member names to shape names. A trailing `!` marks a required member.
+    /// Maps member names to shape names. A trailing `!` marks a required member. `!!` marks one whose absence is
+    /// reported alone, with a special message.
     #[serde(default)]
     pub members: OrderedMap<String>,
     /// The members that are serialized before all others, in this order.

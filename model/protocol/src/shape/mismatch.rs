@@ -8,7 +8,9 @@ use crate::error::ServiceError;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum JsonType {
     String,
+    /// A number without a fraction.
     Integral,
+    /// A floating-point number.
     Decimal,
     True,
     False,
@@ -79,14 +81,14 @@ pub(crate) fn mismatch(found: JsonType, expected: Expected) -> Cow<'static, str>
 
 /// DynamoDB's message for a null in a string set (ITEM-008). It is a ValidationException, although it is raised during
 /// parsing.
-pub(crate) const NULL_STRING: &str = "An string set may not have a null string as a member";
+pub(crate) const NULL_IN_STRING_SET: &str = "An string set may not have a null string as a member";
 /// The message for a null in a number set. DynamoDB's wording is unknown.
-pub(crate) const NULL_NUMBER: &str = "Numeric sets may not contain null";
+pub(crate) const NULL_IN_NUMBER_SET: &str = "Numeric sets may not contain null";
 /// The message for a null in a binary set. DynamoDB's wording is unknown.
-pub(crate) const NULL_BINARY: &str = "Binary sets may not contain null or empty values";
+pub(crate) const NULL_IN_BINARY_SET: &str = "Binary sets may not contain null or empty values";
 
 /// Parses the strings that DynamoDB accepts as booleans.
-pub(crate) fn boolean_text(text: &str) -> Option<bool> {
+pub(crate) fn parse_boolean(text: &str) -> Option<bool> {
     if text.eq_ignore_ascii_case("true") {
         Some(true)
     } else if text.eq_ignore_ascii_case("false") {
@@ -105,7 +107,7 @@ pub(crate) fn serialization_error(error: serde_json::Error) -> ServiceError {
     }
     let position = format!(" at line {} column {}", error.line(), error.column());
     let text = text.strip_suffix(&position).unwrap_or(&text);
-    if [NULL_STRING, NULL_NUMBER, NULL_BINARY].contains(&text) {
+    if [NULL_IN_STRING_SET, NULL_IN_NUMBER_SET, NULL_IN_BINARY_SET].contains(&text) {
         return ServiceError::invalid_parameter(text);
     }
     let mut error = ServiceError::serialization(text);

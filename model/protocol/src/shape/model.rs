@@ -10,7 +10,7 @@ use super::file::{ApiFile, OrderedMap};
 pub struct Api {
     /// The names of all operations of the API, including those that have no shapes here.
     pub operation_names: Vec<String>,
-    /// The operations that are described, by name.
+    /// The operations that have shapes here, by name.
     pub operations: BTreeMap<String, ApiOperation>,
 }
 
@@ -48,7 +48,7 @@ pub enum Kind {
     },
     /// A map with arbitrary string keys.
     Map {
-        /// The shape of a name.
+        /// The shape of a key.
         key: Arc<Shape>,
         /// The shape of a value.
         value: Arc<Shape>,
@@ -130,11 +130,11 @@ impl Pattern {
     fn new(text: &str) -> Result<Self, String> {
         let expression = regex_lite::Regex::new(&format!(r"\A(?:{text})\z"))
             .map_err(|error| format!("pattern {text}: {error}"))?;
-        let repeated = text
+        let character_class = text
             .strip_prefix('[')
             .and_then(|text| text.strip_suffix("]+"));
-        let ascii_matches = repeated
-            .filter(|inside| !inside.contains([']', '\\']))
+        let ascii_matches = character_class
+            .filter(|class| !class.contains([']', '\\']))
             .map(|_| {
                 let ascii = (0..128_u8).map(char::from);
                 ascii
@@ -152,13 +152,13 @@ impl Pattern {
     pub fn matches(&self, text: &str) -> bool {
         match &self.ascii_matches {
             Some(ascii_matches) if text.is_ascii() => {
-                let inside = |byte| {
+                let is_in_class = |byte| {
                     ascii_matches
                         .get(usize::from(byte))
                         .copied()
                         .unwrap_or_default()
                 };
-                !text.is_empty() && text.bytes().all(inside)
+                !text.is_empty() && text.bytes().all(is_in_class)
             }
             _ => self.expression.is_match(text),
         }
@@ -268,6 +268,7 @@ impl ApiFile {
                 required: shape_reference.ends_with('!'),
                 shape: self.resolve(shape, resolved)?,
                 position,
+                // The suffix `!` marks a required member, and `!!` one whose absence is reported alone.
                 reported_alone: shape_reference.ends_with("!!"),
             })
         });

@@ -15,7 +15,8 @@ const VIOLATIONS_MAX: usize = 10;
 /// The maximum size of a value quoted in a message. No limit was observed on DynamoDB (AWS record 15.2 in `corpus/records`).
 const VALUE_BYTES_MAX: usize = 1024 * 1024;
 
-/// Requests in which lengths and ranges are validated before everything else (records 14.26 and 15.1).
+/// Requests in which lengths and ranges are validated before everything else (AWS records 14.26 and 15.1 in
+/// `corpus/records`).
 const REQUESTS_WITH_BOUNDS_CHECKED_FIRST: [&str; 4] = [
     "BatchGetItemInput",
     "QueryInput",
@@ -23,8 +24,9 @@ const REQUESTS_WITH_BOUNDS_CHECKED_FIRST: [&str; 4] = [
     "TransactWriteItemsInput",
 ];
 
-/// The members of an attribute value, on the wire and in DynamoDB's error messages. Some have no name on the wire.
-const VALUE_MEMBERS: [(&str, &str); 16] = [
+/// The members of an attribute value, as (name on the wire, name in DynamoDB's error messages). Some exist only in the
+/// messages.
+const ATTRIBUTE_VALUE_MEMBERS: [(&str, &str); 16] = [
     ("S", "s"),
     ("N", "n"),
     ("B", "b"),
@@ -47,9 +49,11 @@ const VALUE_MEMBERS: [(&str, &str); 16] = [
 #[derive(Clone, Copy)]
 pub(super) enum Path<'p> {
     Root,
+    /// A member of the structure at the parent path.
     Member(&'p Path<'p>, &'static Member),
-    /// The position counts from 0.
+    /// An element of the list at the parent path, by zero-based index.
     Element(&'p Path<'p>, usize),
+    /// An entry of the map at the parent path, by key.
     Entry(&'p Path<'p>, &'p str),
 }
 
@@ -130,7 +134,7 @@ fn bounds_message(request: &Shape, violations: &[Violation]) -> Option<String> {
         is_bound && violation.shape.name != "TableName"
     };
     let violation = violations.iter().find(is_bound)?;
-    // For Scan this applies only to TotalSegments (record 14.28).
+    // For Scan this applies only to TotalSegments (AWS record 14.28 in `corpus/records`).
     if REQUESTS_WITH_BOUNDS_CHECKED_FIRST.contains(&request.name.as_str())
         || violation.shape.name == "ScanTotalSegments"
     {
@@ -161,7 +165,7 @@ impl ViolationLog {
         let is_duplicate = constraint.is_reported_once()
             && violations
                 .iter()
-                .any(|known| known.constraint.is_reported_once());
+                .any(|recorded| recorded.constraint.is_reported_once());
         if violations.len() < VIOLATIONS_MAX && !is_duplicate {
             violations.push(Violation {
                 steps: path.steps(),
@@ -193,7 +197,7 @@ pub(super) fn message(shape: &Shape, log: ViolationLog, body: &[u8]) -> Option<S
     }
     let request: Value = serde_json::from_slice(body).unwrap_or_default();
     if let [violation] = violations.as_slice()
-        && let ([Step::Member(member)], Constraint::Values(_)) =
+        && let ([Step::Member(member)], Constraint::EnumValues(_)) =
             (violation.steps.as_slice(), violation.constraint)
     {
         let description = ViolationMessage {
@@ -239,14 +243,14 @@ impl fmt::Display for ViolationMessage<'_> {
         });
         let path = self.violation.path(|member| &member.path_name);
         match value {
-            _ if matches!(self.violation.constraint, Constraint::Action) => {
+            _ if matches!(self.violation.constraint, Constraint::MissingAction) => {
                 f.write_str("Value ''")?
             }
             None | Some(Value::Null) => f.write_str("Value null")?,
             Some(value) => {
                 let mut text = String::new();
                 if self.violation.shape.name == "BatchGetRequestMap" {
-                    // Only this request quotes the map as JSON (record 15.25).
+                    // Only this request quotes the map as JSON (AWS record 15.25 in `corpus/records`).
                     text = value.to_string();
                 } else {
                     print(&mut text, self.violation.shape, value)?;
@@ -282,12 +286,12 @@ fn print(text: &mut String, shape: &Shape, value: &Value) -> fmt::Result {
                 )?;
             }
             // DynamoDB prints this undocumented member.
-            let rest = if shape.name == "PutRequest" {
+            let undocumented_member = if shape.name == "PutRequest" {
                 ", workloadProfileName=null"
             } else {
                 ""
             };
-            write!(text, "{rest})")?;
+            write!(text, "{undocumented_member})")?;
         }
         (Kind::List { element, .. }, Value::Array(list)) => {
             text.push('[');
@@ -313,7 +317,7 @@ fn print(text: &mut String, shape: &Shape, value: &Value) -> fmt::Result {
 
 fn print_attribute(text: &mut String, value: &Value) -> fmt::Result {
     text.push_str("AttributeValue(");
-    for (position, (name, java_name)) in VALUE_MEMBERS.iter().enumerate() {
+    for (position, (name, java_name)) in ATTRIBUTE_VALUE_MEMBERS.iter().enumerate() {
         write!(text, "{}{java_name}=", separator(position))?;
         match value.get(name) {
             None => text.push_str("null"),

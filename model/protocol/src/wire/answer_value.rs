@@ -1,8 +1,8 @@
-//! Writes attribute values of the model straight to JSON.
+//! Serializes validated attribute values directly to JSON, for responses.
 
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 
-use super::value::InBase64;
+use super::value::Base64Bytes;
 use crate::number::Number;
 use crate::value::{AttributeValue, Attributes};
 
@@ -13,7 +13,7 @@ impl Serialize for AttributeValue {
         match self {
             Self::S(text) => map.serialize_entry(descriptor, text)?,
             Self::N(number) => map.serialize_entry(descriptor, &NumberText(number))?,
-            Self::B(bytes) => map.serialize_entry(descriptor, &InBase64(bytes))?,
+            Self::B(bytes) => map.serialize_entry(descriptor, &Base64Bytes(bytes))?,
             Self::Ss(set) => map.serialize_entry(descriptor, set)?,
             Self::Ns(set) => {
                 map.serialize_entry(descriptor, &IterArray(|| set.iter().map(NumberText)))?
@@ -21,7 +21,7 @@ impl Serialize for AttributeValue {
             Self::Bs(set) => {
                 map.serialize_entry(
                     descriptor,
-                    &IterArray(|| set.iter().map(|bytes| InBase64(bytes))),
+                    &IterArray(|| set.iter().map(|bytes| Base64Bytes(bytes))),
                 )?;
             }
             Self::M(values) => map.serialize_entry(descriptor, &AttributeMap(values))?,
@@ -33,7 +33,7 @@ impl Serialize for AttributeValue {
     }
 }
 
-/// Attributes as an object.
+/// Serializes attributes as a JSON object.
 pub(super) struct AttributeMap<'a>(pub(super) &'a Attributes);
 
 impl Serialize for AttributeMap<'_> {

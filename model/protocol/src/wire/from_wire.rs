@@ -1,4 +1,4 @@
-//! Validates attribute values of a request and turns them into values of the model (ITEM-001, -007..010).
+//! Validates the attribute values of a request and converts them to [`AttributeValue`]s (ITEM-001, -007..010).
 
 use std::collections::BTreeSet;
 
@@ -19,31 +19,31 @@ const NAME_BYTES_MAX: usize = 65_535;
 /// # Errors
 /// ValidationException as for [`WireValue::into_value`], for the first bad attribute in the order of names.
 pub fn item_from_wire(item: WireItem) -> Result<Item, ServiceError> {
-    attributes(item, 1)
+    convert_attributes(item, 1)
 }
 
 impl WireValue {
     /// Validates this value.
     ///
     /// # Errors
-    /// ValidationException: no type or several (ITEM-001), no number (ITEM-007), an empty set or a duplicate in it
-    /// (ITEM-008), `NULL` that is false, or more than 32 levels of nesting (ITEM-009).
+    /// ValidationException: no type or several (ITEM-001), an invalid number (ITEM-007), an empty set or a duplicate
+    /// in a set (ITEM-008), `NULL` that is false, or more than 32 levels of nesting (ITEM-009).
     pub fn into_value(self) -> Result<AttributeValue, ServiceError> {
-        value(self, 1)
+        convert_value(self, 1)
     }
 }
 
-fn attributes(item: WireItem, level: usize) -> Result<Attributes, ServiceError> {
+fn convert_attributes(item: WireItem, level: usize) -> Result<Attributes, ServiceError> {
     let mut sorted = Vec::with_capacity(item.len());
     for (name, wire) in item {
         check_name(&name)?;
-        sorted.push((name, value(wire, level)?));
+        sorted.push((name, convert_value(wire, level)?));
     }
     Ok(LiteMap::from_sorted_store_unchecked(sorted))
 }
 
 /// A name has at least one character (AWS record 10.14 in `corpus/records`) and at most 65,535 bytes (record 13.3),
-/// also inside documents.
+/// also inside nested maps.
 pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
     if name.is_empty() {
         return Err(ServiceError::validation("Empty attribute name"));
@@ -57,7 +57,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
 }
 
 /// `level` is the nesting depth, which is 1 for a top-level attribute.
-fn value(wire: WireValue, level: usize) -> Result<AttributeValue, ServiceError> {
+fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, ServiceError> {
     if level > NESTING_LEVELS_MAX {
         return Err(ServiceError::validation(NESTED_TOO_DEEP));
     }
@@ -65,12 +65,14 @@ fn value(wire: WireValue, level: usize) -> Result<AttributeValue, ServiceError> 
         WireValue::S(text) => AttributeValue::S(text),
         WireValue::N(text) => AttributeValue::N(Number::parse(&text)?),
         WireValue::B(bytes) => AttributeValue::B(bytes),
-        WireValue::Ss(list) => AttributeValue::Ss(strings(list)?),
-        WireValue::Ns(list) => AttributeValue::Ns(numbers(&list)?),
-        WireValue::Bs(list) => AttributeValue::Bs(binaries(list)?),
-        WireValue::M(values) => AttributeValue::M(attributes(values, level + 1)?),
+        WireValue::Ss(list) => AttributeValue::Ss(string_set(list)?),
+        WireValue::Ns(list) => AttributeValue::Ns(number_set(&list)?),
+        WireValue::Bs(list) => AttributeValue::Bs(binary_set(list)?),
+        WireValue::M(values) => AttributeValue::M(convert_attributes(values, level + 1)?),
         WireValue::L(values) => {
-            let values = values.into_iter().map(|wire| value(wire, level + 1));
+            let values = values
+                .into_iter()
+                .map(|wire| convert_value(wire, level + 1));
             AttributeValue::L(values.collect::<Result<_, _>>()?)
         }
         WireValue::Bool(truth) => AttributeValue::Bool(truth),
@@ -94,7 +96,7 @@ fn value(wire: WireValue, level: usize) -> Result<AttributeValue, ServiceError> 
     })
 }
 
-fn strings(list: Vec<String>) -> Result<BTreeSet<String>, ServiceError> {
+fn string_set(list: Vec<String>) -> Result<BTreeSet<String>, ServiceError> {
     if list.is_empty() {
         return Err(ServiceError::invalid_parameter(
             "An string set  may not be empty",
@@ -104,13 +106,13 @@ fn strings(list: Vec<String>) -> Result<BTreeSet<String>, ServiceError> {
     if distinct.len() < list.len() {
         return Err(ServiceError::invalid_parameter(format_args!(
             "Input collection [{}] contains duplicates.",
-            quoted(&list, ", ")
+            join_quoted(&list, ", ")
         )));
     }
     Ok(list.into_iter().collect())
 }
 
-fn numbers(list: &[String]) -> Result<BTreeSet<Number>, ServiceError> {
+fn number_set(list: &[String]) -> Result<BTreeSet<Number>, ServiceError> {
     if list.is_empty() {
         return Err(ServiceError::invalid_parameter(
             "An number set  may not be empty",
@@ -126,7 +128,7 @@ fn numbers(list: &[String]) -> Result<BTreeSet<Number>, ServiceError> {
     Ok(numbers)
 }
 
-fn binaries(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
+fn binary_set(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
     if list.is_empty() {
         return Err(ServiceError::invalid_parameter(
             "Binary sets should not be empty",
@@ -135,12 +137,13 @@ fn binaries(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
     let mut distinct = BTreeSet::new();
     for bytes in list {
         if distinct.contains(&bytes) {
-            // The message lists the earlier members in sorted order, then the duplicate (record 13.35).
+            // The message lists the earlier members in sorted order, then the duplicate (AWS record 13.35 in
+            // `corpus/records`).
             let reported = distinct.iter().chain([&bytes]);
             let texts: Vec<String> = reported.map(|bytes| STANDARD.encode(bytes)).collect();
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Input collection [{}]of type BS contains duplicates.",
-                quoted(&texts, ",")
+                join_quoted(&texts, ",")
             )));
         }
         distinct.insert(bytes);
@@ -148,7 +151,7 @@ fn binaries(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
     Ok(distinct)
 }
 
-fn quoted(texts: &[String], separator: &str) -> String {
+fn join_quoted(texts: &[String], separator: &str) -> String {
     let texts = texts.iter().map(|text| format!("\"{text}\""));
     texts.collect::<Vec<_>>().join(separator)
 }

@@ -7,7 +7,7 @@ use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Vis
 
 /// A type generated from the API model.
 pub(super) trait Structure: Default {
-    /// Its name, and the names of its members.
+    /// The structure's name, and the names of its members.
     const NAMES: (&'static str, &'static [&'static str]);
 
     /// Deserializes the member with this index in `NAMES`.
@@ -17,12 +17,12 @@ pub(super) trait Structure: Default {
 /// Deserializes a structure. Missing members keep their defaults, and unknown ones are ignored.
 pub(super) fn read<'de, T: Structure, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     let (name, members) = T::NAMES;
-    from.deserialize_struct(name, members, Members(PhantomData))
+    from.deserialize_struct(name, members, StructureVisitor(PhantomData))
 }
 
-struct Members<T>(PhantomData<T>);
+struct StructureVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Structure> Visitor<'de> for Members<T> {
+impl<'de, T: Structure> Visitor<'de> for StructureVisitor<T> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

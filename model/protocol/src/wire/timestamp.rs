@@ -28,13 +28,13 @@ impl Serialize for Timestamp {
 
 impl<'de> Deserialize<'de> for Timestamp {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_f64(Seconds)
+        deserializer.deserialize_f64(SecondsVisitor)
     }
 }
 
-struct Seconds;
+struct SecondsVisitor;
 
-impl Visitor<'_> for Seconds {
+impl Visitor<'_> for SecondsVisitor {
     type Value = Timestamp;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -13,7 +13,8 @@ use serde::de::{
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use crate::shape::mismatch::{
-    Expected, JsonType, NULL_BINARY, NULL_NUMBER, NULL_STRING, boolean_text, mismatch,
+    Expected, JsonType, NULL_IN_BINARY_SET, NULL_IN_NUMBER_SET, NULL_IN_STRING_SET, mismatch,
+    parse_boolean,
 };
 
 /// An unvalidated item or key.
@@ -27,7 +28,7 @@ pub type WireItem = BTreeMap<String, WireValue>;
 pub enum WireValue {
     /// A string.
     S(String),
-    /// A number, in any spelling.
+    /// A number as unparsed text.
     N(String),
     /// Bytes.
     B(Vec<u8>),
@@ -68,8 +69,8 @@ enum Descriptor {
 
 impl<'de> Deserialize<'de> for Descriptor {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Name;
-        impl Visitor<'_> for Name {
+        struct DescriptorVisitor;
+        impl Visitor<'_> for DescriptorVisitor {
             type Value = Descriptor;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -92,7 +93,7 @@ impl<'de> Deserialize<'de> for Descriptor {
                 })
             }
         }
-        deserializer.deserialize_str(Name)
+        deserializer.deserialize_str(DescriptorVisitor)
     }
 }
 
@@ -105,6 +106,7 @@ impl<'de> Deserialize<'de> for WireValue {
 
 /// The value that follows a type descriptor. Null counts as absent.
 trait Content<'de>: Sized {
+    /// The expected JSON type, which selects the message for a mismatch.
     const EXPECTED: Expected;
 
     fn from_str<E: Error>(_text: &str) -> Result<Self, E> {
@@ -198,7 +200,7 @@ impl<'de> Content<'de> for bool {
     const EXPECTED: Expected = Expected::Boolean;
 
     fn from_str<E: Error>(text: &str) -> Result<Self, E> {
-        boolean_text(text).ok_or_else(|| E::custom(mismatch(JsonType::String, Self::EXPECTED)))
+        parse_boolean(text).ok_or_else(|| E::custom(mismatch(JsonType::String, Self::EXPECTED)))
     }
 
     fn from_bool<E: Error>(value: bool) -> Result<Self, E> {
@@ -227,18 +229,18 @@ impl<'de> Content<'de> for Vec<String> {
     const EXPECTED: Expected = Expected::List;
 
     fn from_seq<A: SeqAccess<'de>>(list: A) -> Result<Self, A::Error> {
-        members(list, NULL_STRING)
+        members(list, NULL_IN_STRING_SET)
     }
 }
 
-/// The members of a set of numbers, in any spelling.
+/// The members of a set of numbers, as unparsed text.
 struct Numbers(Vec<String>);
 
 impl<'de> Content<'de> for Numbers {
     const EXPECTED: Expected = Expected::List;
 
     fn from_seq<A: SeqAccess<'de>>(list: A) -> Result<Self, A::Error> {
-        members(list, NULL_NUMBER).map(Self)
+        members(list, NULL_IN_NUMBER_SET).map(Self)
     }
 }
 
@@ -246,7 +248,7 @@ impl<'de> Content<'de> for Vec<Vec<u8>> {
     const EXPECTED: Expected = Expected::List;
 
     fn from_seq<A: SeqAccess<'de>>(list: A) -> Result<Self, A::Error> {
-        members(list, NULL_BINARY)
+        members(list, NULL_IN_BINARY_SET)
     }
 }
 
@@ -322,11 +324,12 @@ impl Serialize for WireValue {
         match self {
             Self::S(text) => map.serialize_entry("S", text)?,
             Self::N(text) => map.serialize_entry("N", text)?,
-            Self::B(bytes) => map.serialize_entry("B", &InBase64(bytes))?,
+            Self::B(bytes) => map.serialize_entry("B", &Base64Bytes(bytes))?,
             Self::Ss(set) => map.serialize_entry("SS", set)?,
             Self::Ns(set) => map.serialize_entry("NS", set)?,
             Self::Bs(set) => {
-                let set: Vec<InBase64<'_>> = set.iter().map(|bytes| InBase64(bytes)).collect();
+                let set: Vec<Base64Bytes<'_>> =
+                    set.iter().map(|bytes| Base64Bytes(bytes)).collect();
                 map.serialize_entry("BS", &set)?;
             }
             Self::M(values) => map.serialize_entry("M", values)?,
@@ -340,9 +343,9 @@ impl Serialize for WireValue {
 }
 
 /// Bytes as the wire writes them: standard base64 with padding (WIRE-004).
-pub(super) struct InBase64<'b>(pub(super) &'b [u8]);
+pub(super) struct Base64Bytes<'b>(pub(super) &'b [u8]);
 
-impl Serialize for InBase64<'_> {
+impl Serialize for Base64Bytes<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(&Base64Display::new(self.0, &STANDARD))
     }

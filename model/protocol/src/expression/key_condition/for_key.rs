@@ -24,8 +24,8 @@ impl KeyTerms<'_> {
         })
     }
 
-    /// The values and the condition for this key: an equality for every hash attribute, and conditions on the first range
-    /// attributes, all of them equalities but the last (ITEM-020, ITEM-040).
+    /// Matches the terms to `key`. Every hash attribute needs an equality. Leading range attributes may have
+    /// conditions, of which all but the last must be equalities (ITEM-020, ITEM-040).
     ///
     /// # Errors
     /// There are more conditions than key attributes, a required condition is missing, an operator is not allowed on
@@ -38,9 +38,16 @@ impl KeyTerms<'_> {
                  ({key_attribute_count})"
             )));
         }
-        let hash: Vec<AttributeCondition> = key.hash.iter().map(|it| self.take(&it.name)).collect();
-        let range: Vec<AttributeCondition> =
-            key.range.iter().map(|it| self.take(&it.name)).collect();
+        let hash: Vec<AttributeCondition> = key
+            .hash
+            .iter()
+            .map(|attribute| self.take(&attribute.name))
+            .collect();
+        let range: Vec<AttributeCondition> = key
+            .range
+            .iter()
+            .map(|attribute| self.take(&attribute.name))
+            .collect();
         if key.is_wide() {
             check_equalities(key, &hash, &range)?;
         }
@@ -70,34 +77,39 @@ impl KeyTerms<'_> {
         Ok(LeadingCondition { equal, next })
     }
 
+    /// Removes and returns the condition on the named attribute.
     fn take(&mut self, name: &str) -> AttributeCondition {
-        let index = self.terms.iter().position(|(known, _)| *known == name)?;
+        let index = self
+            .terms
+            .iter()
+            .position(|(term_name, _)| *term_name == name)?;
         Some(self.terms.swap_remove(index).1)
     }
 }
 
-/// For multi-attribute keys, the error lists every attribute that lacks a required equality.
+/// Checks that a multi-attribute key has all required equalities. The error lists the attributes without one.
 fn check_equalities(
     key: KeyAttributes<'_>,
     hash: &[AttributeCondition],
     range: &[AttributeCondition],
 ) -> Result<(), ServiceError> {
-    let lacking_equality = |attributes: &[KeyAttribute], requested: &[AttributeCondition]| {
+    let names_without_equality = |attributes: &[KeyAttribute], requested: &[AttributeCondition]| {
         let pairs = attributes.iter().zip(requested);
-        let lacking = pairs.filter(|(_, it)| !matches!(it, Some(Some(RangeCondition::Equal(_)))));
-        let names: Vec<&str> = lacking
+        let without_equality =
+            pairs.filter(|(_, term)| !matches!(term, Some(Some(RangeCondition::Equal(_)))));
+        let names: Vec<&str> = without_equality
             .map(|(attribute, _)| attribute.name.as_str())
             .collect();
         (!names.is_empty()).then(|| names.join(", "))
     };
-    if let Some(names) = lacking_equality(key.hash, hash) {
+    if let Some(names) = names_without_equality(key.hash, hash) {
         return Err(ServiceError::validation(format!(
             "HASH key attributes {names} must have equality conditions specified in the query"
         )));
     }
     let last = range.iter().rposition(Option::is_some).unwrap_or_default();
     match (
-        lacking_equality(key.range, range.get(..last).unwrap_or_default()),
+        names_without_equality(key.range, range.get(..last).unwrap_or_default()),
         key.range.get(last),
     ) {
         (Some(names), Some(last)) => Err(ServiceError::validation(format!(

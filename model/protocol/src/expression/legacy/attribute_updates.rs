@@ -11,7 +11,7 @@ use crate::wire::check_name;
 use crate::wire::legacy::AttributeValueUpdate;
 
 /// The initial value when ADD appends to a missing list.
-static NO_ELEMENTS: AttributeValue = AttributeValue::L(Vec::new());
+static EMPTY_LIST: AttributeValue = AttributeValue::L(Vec::new());
 
 /// One change per attribute.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -86,9 +86,9 @@ impl LegacyChange {
             Self::Put(value) => Change::Set(SetValue::Operand(SetOperand::Value(value))),
             // ADD also appends to lists. This is undocumented but was observed.
             Self::Add(value @ AttributeValue::L(_)) => {
-                let empty = Box::new(SetOperand::Value(&NO_ELEMENTS));
-                let before = SetOperand::IfNotExists(path.clone(), empty);
-                let both = Box::new([before, SetOperand::Value(value)]);
+                let empty = Box::new(SetOperand::Value(&EMPTY_LIST));
+                let existing = SetOperand::IfNotExists(path.clone(), empty);
+                let both = Box::new([existing, SetOperand::Value(value)]);
                 Change::Set(SetValue::Operand(SetOperand::ListAppend(both)))
             }
             Self::Add(value) => Change::Add(value),

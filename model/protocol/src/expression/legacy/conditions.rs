@@ -19,7 +19,7 @@ impl Conditions {
     /// Reads Expected. `operator` is the ConditionalOperator.
     ///
     /// # Errors
-    /// A ConditionalOperator without two conditions; members that do not go together; an invalid operator or value.
+    /// A ConditionalOperator with fewer than two conditions; incompatible members; an invalid operator or value.
     pub fn of_expected(
         expected: Option<BTreeMap<String, ExpectedAttributeValue>>,
         operator: Option<&str>,
@@ -30,7 +30,7 @@ impl Conditions {
     /// Reads a ScanFilter or a QueryFilter. `operator` is the ConditionalOperator.
     ///
     /// # Errors
-    /// A ConditionalOperator without two conditions; an invalid operator or value.
+    /// A ConditionalOperator with fewer than two conditions; an invalid operator or value.
     pub fn of_filter(
         filter: Option<BTreeMap<String, WireCondition>>,
         operator: Option<&str>,
@@ -81,7 +81,7 @@ fn joined(comparisons: &[(String, Comparison)], is_or: bool) -> Option<Condition
     })
 }
 
-/// A ConditionalOperator joins two conditions or more.
+/// Checks that a ConditionalOperator has at least two conditions to join.
 fn check_operator(operator: Option<&str>, conditions: usize) -> Result<(), ServiceError> {
     match (operator, conditions) {
         (Some(_), 0) => Err(ServiceError::validation(

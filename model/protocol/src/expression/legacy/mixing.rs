@@ -11,18 +11,22 @@ pub fn check_not_mixed(
     legacy: &[(&str, bool)],
     expressions: &[(&str, bool)],
 ) -> Result<(), ServiceError> {
-    let given = |members: &[(&str, bool)]| {
-        let given = members.iter().filter(|(_, given)| *given);
-        given.map(|(name, _)| *name).collect::<Vec<_>>().join(", ")
+    let present_names = |parameters: &[(&str, bool)]| {
+        let present = parameters.iter().filter(|(_, is_present)| *is_present);
+        present
+            .map(|(name, _)| *name)
+            .collect::<Vec<_>>()
+            .join(", ")
     };
-    let is_any = |members: &[(&str, bool)]| members.iter().any(|(_, given)| *given);
-    if !(is_any(legacy) && is_any(expressions)) {
+    let has_any =
+        |parameters: &[(&str, bool)]| parameters.iter().any(|(_, is_present)| *is_present);
+    if !(has_any(legacy) && has_any(expressions)) {
         return Ok(());
     }
     Err(ServiceError::validation(format!(
         "Can not use both expression and non-expression parameters in the same request: Non-expression parameters: \
          {{{}}} Expression parameters: {{{}}}",
-        given(legacy),
-        given(expressions)
+        present_names(legacy),
+        present_names(expressions)
     )))
 }

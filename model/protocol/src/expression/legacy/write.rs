@@ -26,7 +26,7 @@ pub struct LegacyWrite {
 }
 
 impl WriteParameters {
-    /// Whether the request has any of them.
+    /// Whether the request has any of these parameters.
     pub fn is_given(&self) -> bool {
         self.attribute_updates.is_some()
             || self.expected.is_some()
