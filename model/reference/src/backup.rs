@@ -45,6 +45,7 @@ pub(crate) struct SourceTable {
     pub id: String,
     pub arn: String,
     pub created_us: i64,
+    /// The table's item count and size.
     pub totals: ItemTotals,
     pub ttl_attribute: Option<String>,
     /// Whether SourceTableFeatureDetails is filled in. It was always empty for SYSTEM backups (SYSTEM-BACKUP-011),
@@ -103,7 +104,7 @@ pub(crate) struct Backup {
     pub store: StoreId,
     /// Which versions in `store` the backup contains.
     pub snapshot: Snapshot,
-    /// When the restore that uses this backup ends (ERRORS-004).
+    /// When the restore that uses this backup ends, or `i64::MIN` if it was never restored (ERRORS-004).
     pub restoring_until_us: i64,
 }
 

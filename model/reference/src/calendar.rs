@@ -3,12 +3,12 @@
 use jiff::Timestamp;
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 
-/// `2026-09-18T15:07:28.123Z`.
+/// Formats with exactly three fractional digits: `2026-09-18T15:07:28.123Z`.
 pub(crate) fn iso_8601_millis(instant_us: i64) -> String {
     format!("{:.3}", to_timestamp(instant_us))
 }
 
-/// `2026-09-18T15:07:55.095Z`, with as many digits of the fraction as it has and none for a whole second
+/// Formats without trailing zeros in the fraction, as in `2026-09-18T15:07:55.095Z`. A whole second has no fraction
 /// (AWS record S10 in `corpus/records`).
 pub(crate) fn iso_8601_shortest(instant_us: i64) -> String {
     to_timestamp(instant_us).to_string()

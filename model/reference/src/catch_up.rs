@@ -46,6 +46,7 @@ impl Service {
         while let Some(name) = pop_due(&mut tenant.deletions, now_us) {
             survival::remove_table(tenant, storage, &name, now);
         }
+        // A finished restore only has to leave the set of running restores.
         while pop_due(&mut tenant.restores, now_us).is_some() {}
         delete_expired_items(tenant, storage, &mut self.sequence, now_us);
         system_backup::remove_expired(tenant, storage, now_us);
@@ -65,7 +66,8 @@ impl Service {
     }
 }
 
-/// Commits each TTL deletion at the instant at which it was due. TTL stops once a table is being deleted.
+/// Commits each TTL deletion at the instant at which it was due. TTL stops once a table is being deleted. `sequence` is
+/// the number of the next commit.
 fn delete_expired_items(tenant: &Tenant, storage: &mut Storage, sequence: &mut u64, now_us: i64) {
     let tables = tenant
         .ttl_tables
@@ -74,12 +76,12 @@ fn delete_expired_items(tenant: &Tenant, storage: &mut Storage, sequence: &mut u
     for table in tables.filter(|table| table.deletion.is_none()) {
         let store = storage.store_mut(table.store);
         while let Some((instant_us, key)) = store.next_expired(now_us) {
-            let at = Position {
+            let position = Position {
                 instant_us,
                 sequence: *sequence,
             };
             *sequence += 1;
-            store.commit(at, &key, None);
+            store.commit(position, &key, None);
         }
     }
 }

@@ -3,6 +3,9 @@
 //! A conforming service may take milliseconds or minutes for an operation, and may read each item of a backup up to a
 //! minute before or after the request. The model asks [`Choices`] for every such value. The `serial` argument is the
 //! unique number of the table, backup or call, so that each gets its own reproducible value.
+//!
+//! Citations such as "record S8" are observations of real DynamoDB (the live service), in `corpus/records`. Ids such
+//! as A-32 are open questions in `ambiguities.json`.
 
 mod durations;
 mod kinds;
@@ -126,13 +129,15 @@ impl Choices {
         self.choose("rewrites", serial, 1, 1, (0, 1)) == 1
     }
 
-    /// Whether a restore uses extra capacity and so records a throughput decrease when it ends (record S5).
+    /// Whether a restored table reports a throughput decrease, because extra capacity is provisioned during the restore
+    /// and removed when it ends (record S5).
     pub(crate) fn restore_lowers_capacity(&self) -> bool {
         self.mode_of(ChoiceKind::RestoreTime) == Mode::Typical
     }
 
     /// How far LatestRestorableDateTime lags: five minutes on the live service, and one to ten are considered valid
-    /// (PITR-CFG-014, A-04). Without a lag, such a restore would just copy the current table (PITR-RESTORE-008).
+    /// (PITR-CFG-014, A-04). Without a lag, a restore to the latest restorable time would just copy the current table
+    /// (PITR-RESTORE-008).
     pub(crate) fn latest_restorable_lag_us(&self, serial: u64) -> i64 {
         let usual_us = 300 * SECOND_US;
         let permitted = (60 * SECOND_US, 600 * SECOND_US);
@@ -145,17 +150,18 @@ impl Choices {
         self.mode_of(ChoiceKind::WindowDays) != Mode::Adversarial
     }
 
-    /// Nanosecond digits for the message about an invalid restore time (record S10). The model's clock has only
-    /// microseconds. The result is never zero, so the digits are always printed.
+    /// Invents the last three digits of the nanosecond timestamp in the error for an invalid restore time (record S10),
+    /// because the model's clock has only microseconds. The result is never zero, so the digits are always printed.
+    /// `window_age_us` only serves to vary the result.
     pub(crate) fn nanosecond_digits(&self, window_age_us: i64) -> i64 {
         let mut hash_input = b"nanoseconds".to_vec();
         hash_input.extend_from_slice(&window_age_us.to_le_bytes());
         seeded_in_range(self.seed, &hash_input, 1, 999)
     }
 
-    /// Statistics are refreshed about every six hours (TABLE-019, BACKUP-DESCRIBE-008, A-45). In adversarial mode the
-    /// first refresh comes at any time in that period, and one table in four always has current statistics, so clients
-    /// can rely on neither.
+    /// When a table's item count and size are refreshed: about every six hours (TABLE-019, BACKUP-DESCRIBE-008, A-45).
+    /// In adversarial mode the first refresh comes at any time in that period, and one table in four always has current
+    /// statistics, so clients cannot assume that they are either stale or current.
     pub(crate) fn statistics_refresh(&self, serial: u64) -> RefreshSchedule {
         if self.mode_of(ChoiceKind::Statistics) != Mode::Adversarial {
             return RefreshSchedule::default();
@@ -230,6 +236,7 @@ impl Choices {
     /// How many requests of a batch are processed. DynamoDB may return some as unprocessed, but never all (ITEM-016,
     /// ITEM-017).
     pub(crate) fn batch_processed_count(&self, serial: u64, request_count: usize) -> usize {
+        // In adversarial mode, one batch in four is partial.
         let is_partial = self.choose("batch", serial, 0, 0, (0, 3)) == 3;
         let maximum = i64::try_from(request_count).unwrap_or(i64::MAX);
         if is_partial && maximum > 1 {

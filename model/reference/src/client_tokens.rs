@@ -24,7 +24,7 @@ pub(crate) enum TokenLookup<O> {
 #[derive(Debug, Default)]
 pub(crate) struct ClientTokens<R, O, const LIFETIME_S: i64> {
     entries: BTreeMap<String, TokenEntry<R, O>>,
-    /// The tokens in order of expiry.
+    /// Each token with its expiry time in microseconds, earliest first.
     expiries: VecDeque<(i64, String)>,
 }
 

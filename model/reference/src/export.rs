@@ -40,9 +40,9 @@ pub(crate) struct ExportTotals {
 /// The progress of an export. The host is the program that embeds the model and writes to S3.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
-    /// Its data is pinned in storage (protected from garbage collection) and has not been collected yet.
+    /// The data is pinned in storage (protected from garbage collection), and the host has not fetched it yet.
     Running,
-    /// The host has collected the records and is writing them.
+    /// The host has fetched the records and is writing them.
     Writing(ExportTotals),
     /// Everything is written.
     Completed(ExportTotals),
@@ -65,9 +65,9 @@ pub(crate) struct Export {
     pub schema: KeySchema,
     /// StartTime: the request in whole milliseconds, or in whole seconds for an incremental export (VALIDATION-007).
     pub started_us: i64,
-    /// The instant of a full export (EXPORT-FULL-006).
+    /// ExportTime: the instant whose data a full export contains (EXPORT-FULL-006).
     pub export_time_us: i64,
-    /// What a full export is billed for: the table's statistics (EXPORT-FULL-016).
+    /// The table's size according to its statistics, for which a full export is billed (EXPORT-FULL-016).
     pub table_bytes: u64,
     /// EndTime. The export is due to be written at this time.
     pub ends_us: i64,

@@ -1,4 +1,4 @@
-//! Identifiers: unique, deterministic, and shaped like the service's.
+//! Identifiers: unique, deterministic, and in the same formats as DynamoDB's.
 
 use crate::draw::seeded_hash;
 
@@ -12,6 +12,7 @@ pub(crate) fn generated_token(seed: u64, serial: u64) -> String {
     uuid(seed, "token", serial)
 }
 
+/// A reproducible UUID in the version 4 format. `purpose` separates the UUIDs that share a `serial`.
 fn uuid(seed: u64, purpose: &str, serial: u64) -> String {
     let serial_bytes = serial.to_le_bytes();
     let (high, low) = (
@@ -32,8 +33,8 @@ fn uuid(seed: u64, purpose: &str, serial: u64) -> String {
     )
 }
 
-/// Makes the ids of backups, exports and imports: 14 digits of creation time in milliseconds, a dash, 8 hex digits (VALIDATION-006).
-/// Ids increase within one millisecond, so they sort in creation order (LIST-BACKUPS-015, -017).
+/// Makes the ids of backups, exports and imports: 14 digits of creation time in milliseconds, a dash, 8 hex digits
+/// (VALIDATION-006). Ids increase within one millisecond, so they sort in creation order (LIST-BACKUPS-015, -017).
 #[derive(Debug, Default)]
 pub(crate) struct ResourceIds {
     last_ms: i64,

@@ -46,10 +46,12 @@ pub(crate) struct Import {
     pub arn: String,
     /// The original request, with defaults filled in.
     pub request: ImportTableInput,
+    /// The account and region that own the import.
     pub caller: Caller,
+    /// The keys, indexes and other settings of the table to create.
     pub definition: Definition,
     pub table_arn: String,
-    /// Allocated at the request (IMPORT-045).
+    /// Allocated when the import is requested, before the table exists (IMPORT-045).
     pub table_id: String,
     /// The serial number from which the table id is derived.
     pub serial: u64,
@@ -128,7 +130,7 @@ impl Import {
     pub fn describe(&self, now_us: i64) -> ImportTableDescription {
         let request = self.request.clone();
         let (counts, failure) = self.outcome(now_us).unwrap_or_default();
-        let count = |items: u64| Some(i64::try_from(items).unwrap_or(i64::MAX));
+        let count = |value: u64| Some(i64::try_from(value).unwrap_or(i64::MAX));
         ImportTableDescription {
             import_arn: Some(self.arn.clone()),
             import_status: Some(self.status(now_us).to_owned()),

@@ -11,10 +11,10 @@
 //!
 //! # Source layout
 //!
-//! - `promises`: the four main guarantees about backups.
+//! - `promises`: DynamoDB's four main guarantees about backups, such as surviving the deletion of their table.
 //! - `op`: the rules of each operation. `table` and `restore` have the rules for table settings.
-//! - `storage`: item versions, garbage collection and incremental work. A backup is a snapshot that selects one version
-//!   of each item, so creating it takes constant time.
+//! - `storage`: item versions, garbage collection, and long jobs that run in small steps. A backup is a snapshot that
+//!   selects one version of each item, so creating it takes constant time.
 //!
 //! Comments cite their evidence: ids such as TABLE-001 are in `corpus/clauses`, and records of the live service are in
 //! `corpus/records`.

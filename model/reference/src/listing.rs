@@ -17,7 +17,8 @@ pub(crate) struct BackupFilter<'a> {
     pub to: Bound<BackupKey>,
 }
 
-/// Backup keys, grouped by kind and by kind and table.
+/// The index for ListBackups. Each backup key is stored twice: under its kind and table name, and under its kind and
+/// `None`, which stands for all tables.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Listing {
     keys: BTreeMap<(BackupKind, Option<String>), BTreeSet<BackupKey>>,
@@ -68,10 +69,10 @@ impl Listing {
     ) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
         let group = (kind, backup_filter.table.map(str::to_owned));
         let keys = self.keys.get(&group);
-        let is_wanted = backup_filter.kinds.contains(&kind)
+        let can_match = backup_filter.kinds.contains(&kind)
             && !is_empty(&backup_filter.from, &backup_filter.to);
         let range = (backup_filter.from.clone(), backup_filter.to.clone());
-        keys.filter(|_| is_wanted)
+        keys.filter(|_| can_match)
             .into_iter()
             .flat_map(move |keys| keys.range(range.clone()))
     }

@@ -165,7 +165,8 @@ fn by_ref<I, R>(
     move |service, call, input| handler(service, call, &input)
 }
 
-/// UnknownOperationException (WIRE-001). DynamoDB sends no message, but users of the model need to know what it lacks.
+/// UnknownOperationException (WIRE-001). DynamoDB sends no message, but the model adds one to say what it does not
+/// support.
 pub(crate) fn unknown_operation(message: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorCode::UnknownOperationException, message)
 }

@@ -2,10 +2,10 @@
 
 mod conditions;
 mod key_conditions;
-mod laws;
 mod legacy_writes;
 mod placeholders;
 mod projections;
+mod properties;
 mod refusals;
 mod trees;
 mod update_refusals;
@@ -19,18 +19,22 @@ use lookback_protocol::value::{AttributeValue, Item};
 
 use crate::{error_message, item, s};
 
+/// A number value. Like `s`, `b`, `ss` and `ns`, it is named after its DynamoDB type descriptor.
 pub fn n(text: &str) -> AttributeValue {
     AttributeValue::N(Number::parse(text).unwrap())
 }
 
+/// A binary value.
 pub fn b(bytes: &[u8]) -> AttributeValue {
     AttributeValue::B(bytes.to_vec())
 }
 
+/// A string set.
 pub fn ss(members: &[&str]) -> AttributeValue {
     AttributeValue::Ss(members.iter().map(|member| (*member).to_owned()).collect())
 }
 
+/// A number set.
 pub fn ns(members: &[&str]) -> AttributeValue {
     AttributeValue::Ns(
         members
@@ -78,13 +82,13 @@ pub struct Request {
 }
 
 impl Request {
-    pub fn name(mut self, reference: &str, name: &str) -> Self {
-        self.names.insert(reference.to_owned(), name.to_owned());
+    pub fn name(mut self, placeholder: &str, name: &str) -> Self {
+        self.names.insert(placeholder.to_owned(), name.to_owned());
         self
     }
 
-    pub fn value(mut self, reference: &str, value: AttributeValue) -> Self {
-        self.values.insert(reference.to_owned(), value);
+    pub fn value(mut self, placeholder: &str, value: AttributeValue) -> Self {
+        self.values.insert(placeholder.to_owned(), value);
         self
     }
 

@@ -67,7 +67,8 @@ pub fn apply_update(existing: Option<&Item>, text: &str) -> Result<Option<Item>,
     update::apply(&rules(), existing, &key, &update, Guard::default())
 }
 
-/// Calls `run` with a `Guard` for the condition `text`.
+/// Calls `run` with a `Guard` for the condition `text`. With `item_on_failure`, the error for a failed condition
+/// includes the existing item.
 pub fn with_condition<T>(text: &str, item_on_failure: bool, run: impl FnOnce(Guard<'_>) -> T) -> T {
     let values = values();
     let mut placeholders = Placeholders::new(None, Some(&values)).unwrap();

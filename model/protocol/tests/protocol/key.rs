@@ -1,4 +1,5 @@
-//! Keys: byte order is key order, one partition is one prefix, and errors have DynamoDB's messages.
+//! Key encoding and validation: encoded keys sort like their values, the keys of a partition share a prefix, and errors
+//! have DynamoDB's messages.
 
 use std::cmp::Ordering;
 
@@ -171,7 +172,7 @@ fn a_reversed_range_is_empty_and_does_not_panic() {
     );
 }
 
-/// Values of one key type, with many near neighbours.
+/// Values of one key type, from a small domain so that equal values and shared prefixes are common.
 fn value(kind: KeyType) -> BoxedStrategy<AttributeValue> {
     match kind {
         KeyType::S => "[\u{0}\u{1}ab\u{ff}]{1,4}"
@@ -204,7 +205,7 @@ fn kind() -> impl Strategy<Value = KeyType> {
     prop_oneof![Just(KeyType::S), Just(KeyType::N), Just(KeyType::B)]
 }
 
-/// A schema and two keys that fit it.
+/// A schema, two values for its hash key, and two values for its range key.
 fn two_keys() -> impl Strategy<Value = (KeySchema, [AttributeValue; 2], [AttributeValue; 2])> {
     (kind(), kind()).prop_flat_map(|(hash, range)| {
         let pair = move |kind| [value(kind), value(kind)];
@@ -239,8 +240,8 @@ proptest! {
         let prefix = schema.hash_prefix(&hash[0]).unwrap();
         let key = encode(&schema, &hash[1], &range[0]);
         prop_assert_eq!(key.as_bytes().starts_with(&prefix), compare(&hash[0], &hash[1]).is_eq());
-        let whole = schema.key_range(&hash[0], None).unwrap();
-        prop_assert_eq!(whole.contains(key.as_bytes()), compare(&hash[0], &hash[1]).is_eq());
+        let partition_range = schema.key_range(&hash[0], None).unwrap();
+        prop_assert_eq!(partition_range.contains(key.as_bytes()), compare(&hash[0], &hash[1]).is_eq());
     }
 
     #[test]
@@ -263,11 +264,11 @@ proptest! {
         } else {
             cases.push((RangeCondition::BeginsWith(bound()), begins_with(&range[0], &range[1])));
         }
-        for (condition, inside) in cases {
+        for (condition, should_match) in cases {
             let key_range = schema.key_range(&hash[0], Some(&condition)).unwrap();
-            prop_assert_eq!(key_range.contains(key.as_bytes()), inside, "{:?}", condition);
+            prop_assert_eq!(key_range.contains(key.as_bytes()), should_match, "{:?}", condition);
             let other = encode(&schema, &hash[1], &range[0]);
-            prop_assert_eq!(key_range.contains(other.as_bytes()), inside && compare(&hash[0], &hash[1]).is_eq());
+            prop_assert_eq!(key_range.contains(other.as_bytes()), should_match && compare(&hash[0], &hash[1]).is_eq());
         }
     }
 }
@@ -299,20 +300,21 @@ proptest! {
     fn multi_attribute_keys_are_ordered_lexicographically((schema, items) in multi_attribute_keys()) {
         let keys = items.each_ref().map(|item| schema.as_attributes().index_key_of_item(item).unwrap());
         let attributes = schema.as_attributes().iter();
-        let orders = attributes.map(|it| compare(&items[0][&it.name], &items[1][&it.name]));
+        let orders = attributes.map(|attribute| compare(&items[0][&attribute.name], &items[1][&attribute.name]));
         let oracle = orders.fold(Ordering::Equal, Ordering::then);
         prop_assert_eq!(keys[0].cmp(&keys[1]), oracle);
     }
 
     #[test]
-    fn a_multi_attribute_range_contains_exactly_the_matching_keys((schema, items) in multi_attribute_keys(), last in any::<bool>()) {
+    fn a_multi_attribute_range_contains_exactly_the_matching_keys((schema, items) in multi_attribute_keys(), compares_last_attribute in any::<bool>()) {
         let [item, other] = &items;
         let key = schema.as_attributes().index_key_of_item(item).unwrap();
-        // The first attributes are the item's own; the next one is compared with the other item's.
-        let equal: Vec<_> = ["h1", "h2", "r1"].iter().take(if last { 3 } else { 2 }).map(|name| item.get(*name).unwrap().clone()).collect();
-        let next = if last { "r2" } else { "r1" };
-        let (own_value, other_value) = (item.get(next).unwrap(), other.get(next).unwrap());
-        let order = compare(own_value, other_value);
+        // The leading key attributes must equal those of `item`. The range condition is on the next attribute, with the
+        // value from `other` as its bound.
+        let leading_values: Vec<_> = ["h1", "h2", "r1"].iter().take(if compares_last_attribute { 3 } else { 2 }).map(|name| item.get(*name).unwrap().clone()).collect();
+        let compared_name = if compares_last_attribute { "r2" } else { "r1" };
+        let (item_value, other_value) = (item.get(compared_name).unwrap(), other.get(compared_name).unwrap());
+        let order = compare(item_value, other_value);
         let bound = || other_value.clone();
         let mut cases = vec![
             (RangeCondition::Equal(bound()), order.is_eq()),
@@ -320,14 +322,14 @@ proptest! {
             (RangeCondition::LessOrEqual(bound()), order.is_le()),
             (RangeCondition::Greater(bound()), order.is_gt()),
             (RangeCondition::GreaterOrEqual(bound()), order.is_ge()),
-            (RangeCondition::Between(bound(), own_value.clone()), order.is_ge()),
+            (RangeCondition::Between(bound(), item_value.clone()), order.is_ge()),
         ];
         if !matches!(other_value, AttributeValue::N(_)) {
-            cases.push((RangeCondition::BeginsWith(bound()), begins_with(own_value, other_value)));
+            cases.push((RangeCondition::BeginsWith(bound()), begins_with(item_value, other_value)));
         }
-        for (condition, inside) in cases {
-            let key_range = schema.as_attributes().key_range(&equal, Some(&condition)).unwrap();
-            prop_assert_eq!(key_range.contains(key.as_bytes()), inside, "{:?}", condition);
+        for (condition, should_match) in cases {
+            let key_range = schema.as_attributes().key_range(&leading_values, Some(&condition)).unwrap();
+            prop_assert_eq!(key_range.contains(key.as_bytes()), should_match, "{:?}", condition);
         }
     }
 }

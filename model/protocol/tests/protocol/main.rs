@@ -22,10 +22,12 @@ use lookback_protocol::error::ServiceError;
 use lookback_protocol::number::Number;
 use lookback_protocol::value::{AttributeValue, Item};
 
+/// A string value (DynamoDB's type `S`).
 fn s(text: &str) -> AttributeValue {
     AttributeValue::S(text.to_owned())
 }
 
+/// A number value (DynamoDB's type `N`).
 fn n(value: i64) -> AttributeValue {
     AttributeValue::N(Number::from(value))
 }

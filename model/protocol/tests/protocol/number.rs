@@ -1,4 +1,4 @@
-//! Numbers against an independent decimal library, and the error messages (ITEM-007).
+//! Compares `Number` with an independent decimal library, and checks its error messages (ITEM-007).
 
 use std::str::FromStr;
 
@@ -172,7 +172,7 @@ fn a_sum_past_the_range_or_past_38_digits_overflows() {
 }
 
 #[test]
-fn counts_one_byte_for_two_digits() {
+fn the_size_of_a_number_grows_by_one_byte_per_two_digits() {
     for (text, bytes) in [
         ("0", 1),
         ("1", 2),

@@ -1,4 +1,4 @@
-//! Whatever the body, a request is read or rejected with one of two errors; nothing panics (WIRE-002).
+//! Any request body either parses or gives a SerializationException or ValidationException; nothing panics (WIRE-002).
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::{Operation, Request};
@@ -34,14 +34,14 @@ proptest! {
     #[test]
     fn a_corrupted_body_parses_or_fails_cleanly(
         body in 0..BODIES.len(),
-        at in any::<prop::sample::Index>(),
+        position in any::<prop::sample::Index>(),
         token in prop::sample::select(vec![
             "", "null", "[]", "{}", "5", "1e400", "-0.5", "\"\"", "true", "\"\u{1f600}\"", "[", "}", ",", ":", "\\",
         ]),
         length in 0..12_usize,
     ) {
         let body = BODIES[body];
-        let start = at.index(body.len());
+        let start = position.index(body.len());
         let end = (start + length).min(body.len());
         let body = format!("{}{token}{}", &body[..start], &body[end..]);
         for operation in Operation::ALL {

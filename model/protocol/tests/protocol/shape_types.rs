@@ -49,7 +49,7 @@ fn booleans_of_the_wrong_type() {
     let text = r#"{"TableName":"music","PointInTimeRecoverySpecification":{"PointInTimeRecoveryEnabled":"True"}}"#;
     let request = Request::parse(Operation::UpdateContinuousBackups, text.as_bytes()).unwrap();
     let Request::UpdateContinuousBackups(request) = request else {
-        panic!("another request")
+        panic!("parsed as a different operation")
     };
     assert!(
         request
@@ -154,7 +154,7 @@ fn bodies_that_are_not_one_json_object() {
 }
 
 #[test]
-fn a_body_that_is_not_utf_8() {
+fn a_body_that_is_not_utf_8_is_a_serialization_exception() {
     let error =
         Request::parse(Operation::DescribeTable, b"{\"TableName\":\"\xff\xff\"}").unwrap_err();
     assert_eq!(error.code, ErrorCode::SerializationException);

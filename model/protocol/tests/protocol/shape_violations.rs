@@ -5,7 +5,8 @@ use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::{Operation, Request};
 use serde_json::{Value, json};
 
-/// Requests that break constraints.
+/// Requests that violate constraints of the API model, one per line: the operation, then the body. Lines that start
+/// with `#` are headings. Their record numbers refer to responses of real DynamoDB in `corpus/records`.
 const INVALID_REQUESTS: &str = r##"
 # A member is absent, or null
 CreateBackup {"TableName":"music"}
@@ -115,7 +116,7 @@ fn a_value_at_its_bound_is_accepted_and_the_next_is_not() {
 }
 
 #[test]
-fn a_list_in_a_map_is_reported_at_the_map() {
+fn an_oversized_list_inside_a_map_is_reported_with_the_path_of_the_map() {
     let put = json!({ "PutRequest": { "Item": { "pk": { "S": "a" }, "v": { "M": { "w": { "NS": ["1"] } } } } } });
     let delete = json!({ "DeleteRequest": { "Key": { "pk": { "S": "a" } } } });
     let mut requests = vec![delete; 25];

@@ -65,15 +65,18 @@ fn a_cancelled_transaction_reports_a_reason_for_each_member() {
 
 #[test]
 fn the_error_count_is_added_once_and_never_to_datatype_errors() {
-    let text = |text: &str| {
+    let with_count_added_twice = |text: &str| {
         ServiceError::validation(text)
             .with_error_count()
             .with_error_count()
             .message
             .unwrap()
     };
-    assert_eq!(text("Empty"), "1 validation error detected: Empty");
-    let bare =
+    assert_eq!(
+        with_count_added_twice("Empty"),
+        "1 validation error detected: Empty"
+    );
+    let datatype_message =
         "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes";
-    assert_eq!(text(bare), bare);
+    assert_eq!(with_count_added_twice(datatype_message), datatype_message);
 }

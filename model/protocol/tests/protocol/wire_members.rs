@@ -17,11 +17,11 @@ fn operations_are_found_by_their_exact_name() {
 }
 
 #[test]
-fn answers_without_members_have_an_empty_body() {
+fn responses_without_members_have_an_empty_body() {
     for operation in Operation::ALL {
-        let answer = Response::parse(*operation, b"{}").unwrap();
+        let response = Response::parse(*operation, b"{}").unwrap();
         let mut body = Vec::new();
-        answer.to_json(&mut body);
+        response.to_json(&mut body);
         let no_members = api().unwrap().operations[operation.name()].output.is_none();
         assert_eq!(body.is_empty(), no_members, "{}", operation.name());
     }
@@ -62,7 +62,7 @@ fn null_members_count_as_absent() {
         br#"{"TableName":"music","Limit":null,"BackupType":null,"TimeRangeLowerBound":null}"#;
     let Request::ListBackups(request) = Request::parse(Operation::ListBackups, body).unwrap()
     else {
-        panic!("another request")
+        panic!("parsed as a different operation")
     };
     assert_eq!(request.table_name.as_deref(), Some("music"));
     assert_eq!((request.limit, request.backup_type), (None, None));
@@ -74,7 +74,7 @@ fn a_fraction_in_an_integer_member_is_truncated() {
     let body = br#"{"Limit":10.9}"#;
     let Request::ListBackups(request) = Request::parse(Operation::ListBackups, body).unwrap()
     else {
-        panic!("another request")
+        panic!("parsed as a different operation")
     };
     assert_eq!(request.limit, Some(10));
 }

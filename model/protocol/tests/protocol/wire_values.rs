@@ -1,4 +1,4 @@
-//! Attribute values: written as read, and validated (ITEM-001, -007..010).
+//! JSON round trips and validation of attribute values (ITEM-001, -007..010).
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::value::AttributeValue;
@@ -45,7 +45,7 @@ fn numbers_are_normalised_and_sets_sorted() {
 }
 
 #[test]
-fn a_descriptor_that_is_null_or_unknown_counts_as_absent() {
+fn a_type_descriptor_that_is_null_or_unknown_counts_as_absent() {
     let value = validated(json!({ "S": "a", "N": null, "Unknown": [1] })).unwrap();
     assert_eq!(value, AttributeValue::S("a".to_owned()));
 }

@@ -8,7 +8,7 @@ pub enum ChoiceKind {
     BackupCut,
     /// How long a backup takes.
     BackupTime,
-    /// The age of the settings that a backup records.
+    /// How stale the table settings that a backup records are.
     BackupSettings,
     /// When a new table can be backed up.
     BackupsEnabling,
@@ -22,7 +22,8 @@ pub enum ChoiceKind {
     RestoreTime,
     /// How long an export takes.
     ExportTime,
-    /// Whether recent export times are accepted, and whether rewritten items count as changes.
+    /// Whether an ExportTime after the latest restorable time is accepted, and whether an incremental export includes
+    /// items that were rewritten with the same content.
     ExportRules,
     /// How long an import takes.
     ImportTime,
@@ -106,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_selected_kind_keeps_its_value_and_the_others_are_exact() {
+    fn only_the_selected_kind_is_adversarial() {
         let (choices, exact) = (
             adversarial_only_for(ChoiceKind::RestoreTime),
             Choices::exact(),
@@ -128,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn backups_and_exports_outlast_their_read_interval_even_with_exact_durations() {
+    fn backups_and_exports_last_until_all_items_are_read_even_with_idealised_durations() {
         let choices = adversarial_only_for(ChoiceKind::BackupCut);
         assert_eq!(choices.backup_creation_us(1), BAND_US);
         assert_eq!(choices.export_us(1, false), BAND_US);

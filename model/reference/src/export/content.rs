@@ -58,9 +58,12 @@ pub(super) enum Records {
 pub(super) struct ChangeRecord {
     /// The time of the key's last write in the period.
     pub last_write_us: i64,
-    /// The unprojected latest image. It supplies the key, which a projection may remove from the other images.
+    /// The whole item after the period, or before it if the item was deleted. It supplies the key, which a projection
+    /// may remove from `before` and `after`.
     pub latest: Arc<Item>,
+    /// The old image: the projected item at the start of the period, if it existed.
     pub before: Option<Arc<Item>>,
+    /// The new image: the projected item at the end of the period, if it existed.
     pub after: Option<Arc<Item>>,
     /// The size of both images. Measured batch by batch, so that finishing the export need not read every item.
     image_bytes: usize,
@@ -82,41 +85,41 @@ impl Records {
         }
     }
 
-    /// Appends the records of about `keys_max` keys after `after`. Returns the key to continue from, or `None` at the
-    /// end.
+    /// Appends the records of about `keys_max` keys that follow `start_after`. Returns the key to continue from, or
+    /// `None` at the end.
     pub fn collect_page(
         &mut self,
         export: &Export,
         store: &Store,
-        after: Option<&Key>,
+        start_after: Option<&Key>,
         keys_max: usize,
     ) -> Option<Key> {
         let filter = Filter::for_export(export);
         match (self, &export.content) {
             (Self::Items(records), Content::Full(snapshot)) => {
-                let (items, last) = store.page_at(snapshot, after, keys_max);
+                let (items, last_key) = store.page_at(snapshot, start_after, keys_max);
                 let selected = items.filter(|(key, item)| filter.selects(key, item));
                 records.extend(selected.map(|(_, item)| filter.project(item)));
-                last.cloned()
+                last_key.cloned()
             }
             (Self::Changes(records), Content::Changes(changes)) => {
                 let period = (&changes.from, &changes.to);
-                let (written, last) = store.changes_page(period, after, keys_max);
+                let (key_changes, last_key) = store.changes_page(period, start_after, keys_max);
                 let is_exported = |before: Option<&Arc<Item>>, after: Option<&Arc<Item>>| {
                     changes.includes_unchanged || before != after
                 };
-                let changed = written
+                let changed = key_changes
                     .into_iter()
-                    .filter(|(_, written)| is_exported(written.before, written.after))
-                    .filter_map(|(key, written)| {
+                    .filter(|(_, change)| is_exported(change.before, change.after))
+                    .filter_map(|(key, change)| {
                         // The filter sees the new image, or the old one of a deleted item (EXPORT-INCR-027).
-                        let latest = written.after.or(written.before)?;
+                        let latest = change.after.or(change.before)?;
                         filter.selects(key, latest).then(|| {
-                            let before = written.before.map(|item| filter.project(item));
-                            let after = written.after.map(|item| filter.project(item));
+                            let before = change.before.map(|item| filter.project(item));
+                            let after = change.after.map(|item| filter.project(item));
                             let images = before.iter().chain(&after);
                             ChangeRecord {
-                                last_write_us: written.last_write_us,
+                                last_write_us: change.last_write_us,
                                 latest: Arc::clone(latest),
                                 image_bytes: images.map(|item| item_size_bytes(item)).sum(),
                                 before,
@@ -125,7 +128,7 @@ impl Records {
                         })
                     });
                 records.extend(changed);
-                last.cloned()
+                last_key.cloned()
             }
             _ => unreachable!("the records belong to another kind of export"),
         }

@@ -46,7 +46,7 @@ pub struct PartialExport {
     arn: String,
     records: Records,
     /// The last key processed.
-    after: Option<Key>,
+    last_key: Option<Key>,
 }
 
 /// The result of one step of [`Service::gather_export`].
@@ -76,7 +76,7 @@ impl DueExport {
     }
 }
 
-/// In key order.
+/// The records are indexed in key order.
 impl ExportRecords for DueExport {
     fn count(&self) -> usize {
         match &self.records {
@@ -106,8 +106,8 @@ impl ExportRecords for DueExport {
 }
 
 impl Service {
-    /// Keeps new exports from receiving these ids. Ids follow from the seed and the clock, so a service that starts again at
-    /// the same instant would otherwise write over the files of its earlier exports.
+    /// Keeps new exports from receiving these ids. Ids are derived from the seed and the clock, so a service that is
+    /// restarted with the same clock time would otherwise overwrite the files of its earlier exports.
     pub fn reserve_export_ids(&mut self, ids: impl IntoIterator<Item = String>) {
         self.reserved_export_ids.extend(ids);
     }
@@ -172,7 +172,7 @@ impl Service {
             if let Some(export) = self.export_mut(&arn) {
                 return Some(PartialExport {
                     records: Records::empty_for(export),
-                    after: None,
+                    last_key: None,
                     arn,
                 });
             }
@@ -188,9 +188,9 @@ impl Service {
             return ExportProgress::Gone;
         };
         let store = self.storage.store(export.store);
-        let (records, after) = (&mut partial.records, partial.after.as_ref());
-        partial.after = records.collect_page(export, store, after, keys_max);
-        if partial.after.is_some() {
+        let (records, start_after) = (&mut partial.records, partial.last_key.as_ref());
+        partial.last_key = records.collect_page(export, store, start_after, keys_max);
+        if partial.last_key.is_some() {
             return ExportProgress::Part(partial);
         }
         self.storage.unpin(export.store, export.content.pin());

@@ -17,6 +17,7 @@ type ExportTokens = ClientTokens<ExportTableToPointInTimeInput, String, { 8 * 3_
 #[derive(Debug, Default)]
 pub(crate) struct Exports {
     by_arn: BTreeMap<String, Export>,
+    /// Each export's expiry time in microseconds, and its ARN.
     expiries: BTreeSet<(i64, String)>,
     pub tokens: ExportTokens,
     full_ids: ResourceIds,
@@ -24,7 +25,8 @@ pub(crate) struct Exports {
 }
 
 impl Exports {
-    /// Generates an id that is unique for this table. It begins with the start time (VALIDATION-007).
+    /// Generates an export id that is unique for this table. It begins with the start time (VALIDATION-007), and ends
+    /// with a suffix derived from `seed` and the request's unique `serial` number.
     pub fn next_id(
         &mut self,
         seed: u64,

@@ -13,14 +13,15 @@ const ID_CHARS: usize = 52;
 /// 32 characters, as on the live service, so each encodes five bits.
 const ID_ALPHABET: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
-/// The identifier of a request: 52 upper-case letters and digits (WIRE-009). It is unique for each `count` of one
-/// `seed`, and unlikely to be that of another seed.
-pub fn request_id(seed: u64, count: u64) -> String {
-    let mut state = seed.wrapping_add(mix(count));
+/// The identifier of a request: 52 upper-case letters and digits (WIRE-009). With one `seed`, each `request_number`
+/// gives a different id. Ids from different seeds are unlikely to collide.
+pub fn request_id(seed: u64, request_number: u64) -> String {
+    let mut state = seed.wrapping_add(mix(request_number));
     let mut id = String::with_capacity(ID_CHARS);
     while id.len() < ID_CHARS {
         state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut bits = mix(state);
+        // A 64-bit number yields twelve characters of five bits.
         for _ in 0..12.min(ID_CHARS - id.len()) {
             id.extend(
                 ID_ALPHABET
@@ -33,7 +34,7 @@ pub fn request_id(seed: u64, count: u64) -> String {
     id
 }
 
-/// The finaliser of splitmix64: every bit of the input reaches every bit of the output, one to one.
+/// SplitMix64's finaliser: a bijection in which every input bit affects every output bit.
 fn mix(value: u64) -> u64 {
     let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -73,7 +74,9 @@ mod tests {
 
     #[test]
     fn ids_are_unique_and_have_the_aws_format() {
-        let ids: BTreeSet<_> = (0..10_000).map(|count| request_id(7, count)).collect();
+        let ids: BTreeSet<_> = (0..10_000)
+            .map(|request_number| request_id(7, request_number))
+            .collect();
         assert_eq!(ids.len(), 10_000);
         assert!(ids.iter().all(|id| id.len() == 52));
         assert!(

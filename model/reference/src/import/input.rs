@@ -86,7 +86,7 @@ impl Service {
 
     /// Loads items into an opened import. For duplicate keys the last item wins (IMPORT-014).
     ///
-    /// Pass an `Err` for a line that could not be parsed, and skip the rest of that object (IMPORT-017). Returns the
+    /// Pass an `Err` for a line that could not be parsed, and skip the rest of that S3 object (IMPORT-017). Returns the
     /// zero-based index and the error of each rejected item. They all count towards ErrorCount (IMPORT-012, -018,
     /// -019).
     pub fn import_items(
@@ -149,6 +149,7 @@ impl Service {
         }
     }
 
+    /// Records the result of an import, and lets its table, if it has one, become ACTIVE.
     fn end_import(&mut self, arn: &str, counts: Counts, failure: Option<Failure>) {
         let Some(import) = self.import_mut(arn) else {
             return;

@@ -19,6 +19,7 @@ type ImportKey = (String, String);
 #[derive(Debug, Default)]
 pub(crate) struct Imports {
     imports: BTreeMap<ImportKey, Import>,
+    /// Each import's expiry time in microseconds, and its ARN.
     expiries: BTreeSet<(i64, String)>,
     pub tokens: ImportTokens,
     pub ids: ResourceIds,

@@ -9,7 +9,7 @@ use lookback_protocol::wire::limits::{DescribeLimitsInput, DescribeLimitsOutput}
 use crate::service::{Call, Service};
 use crate::table::TABLE_UNITS_MAX;
 
-/// The documented defaults of an account.
+/// Returns DynamoDB's documented default capacity quotas for an account and a table.
 pub(crate) fn describe_limits(
     _: &mut Service,
     _: &Call<'_>,

@@ -90,9 +90,9 @@ pub(crate) fn batch_write_item(
             });
         }
     }
-    let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
+    let capacity_detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumed = ConsumptionByTable::default();
-    let mut collections =
+    let mut item_collections =
         Collections::from_request(input.return_item_collection_metrics.as_deref());
     for Write {
         table,
@@ -105,7 +105,8 @@ pub(crate) fn batch_write_item(
         let item_or_key = Arc::new(item_or_key);
         let item = is_put.then(|| Arc::clone(&item_or_key));
         let existing = target.get(service, &key);
-        if detail.is_requested() {
+        if capacity_detail.is_requested() {
+            // The cost factor is 1.0 because a batch is not a transaction.
             let consumption = consumed.for_table(name_without_arn(&table));
             consumption.write(
                 &target.definition,
@@ -117,12 +118,12 @@ pub(crate) fn batch_write_item(
         if item.is_some() || existing.is_some() {
             target.commit(service, &key, item);
         }
-        collections.record_write(service, name_without_arn(&table), &target, &item_or_key)?;
+        item_collections.record_write(service, name_without_arn(&table), &target, &item_or_key)?;
     }
     Ok(BatchWriteItemOutput {
         unprocessed_items: Some(unprocessed),
-        consumed_capacity: consumed.to_wire(detail, RequestKind::Plain),
-        item_collection_metrics: collections.into_wire(),
+        consumed_capacity: consumed.to_wire(capacity_detail, RequestKind::Plain),
+        item_collection_metrics: item_collections.into_wire(),
     })
 }
 
@@ -171,31 +172,36 @@ pub(crate) fn batch_get_item(
     let targets = requested
         .iter()
         .map(|(table, ..)| Target::find(service, call, table));
-    let targets = targets.collect::<Result<Vec<_>, _>>().map_err(|missing| {
-        if requested.iter().any(|(_, _, _, keys)| has_duplicates(keys)) {
-            duplicate_keys_error()
-        } else {
-            missing
-        }
-    })?;
-    let mut remaining = 0..processed_count(service, request_count);
-    let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
+    let targets = targets
+        .collect::<Result<Vec<_>, _>>()
+        .map_err(|lookup_error| {
+            if requested.iter().any(|(_, _, _, keys)| has_duplicates(keys)) {
+                duplicate_keys_error()
+            } else {
+                lookup_error
+            }
+        })?;
+    // Each key that is read consumes one element of this range. Once it is empty, keys are left unprocessed.
+    let mut read_budget = 0..processed_count(service, request_count);
+    let capacity_detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumed = ConsumptionByTable::default();
     let mut responses = BTreeMap::new();
     let mut unprocessed = BTreeMap::new();
     let mut bytes = 0;
-    for ((table, table_request, projection, items), target) in requested.into_iter().zip(targets) {
+    for ((table, table_request, projection, parsed_keys), target) in
+        requested.into_iter().zip(targets)
+    {
         let mut keys = BTreeSet::new();
         let mut found = Vec::new();
         let mut leftover = Vec::new();
-        for (item, wire) in items.iter().zip(&table_request.keys) {
-            let key = get::admit(&target.rules, item)?;
+        for (parsed_key, wire_key) in parsed_keys.iter().zip(&table_request.keys) {
+            let key = get::admit(&target.rules, parsed_key)?;
             if !keys.insert(key.clone()) {
                 // Two spellings of one number are accepted, and the item is returned once (record 17.7).
                 if table_request
                     .keys
                     .iter()
-                    .filter(|other| *other == wire)
+                    .filter(|other| *other == wire_key)
                     .count()
                     > 1
                 {
@@ -206,10 +212,10 @@ pub(crate) fn batch_get_item(
             let existing = target.get(service, &key);
             let size_bytes = existing.as_deref().map_or(0, item_size_bytes);
             bytes += size_bytes;
-            if bytes > READ_BYTES_MAX || remaining.next().is_none() {
-                leftover.push(wire.clone());
+            if bytes > READ_BYTES_MAX || read_budget.next().is_none() {
+                leftover.push(wire_key.clone());
             } else {
-                if detail.is_requested() {
+                if capacity_detail.is_requested() {
                     let units = ReadMode::from_consistent_read(table_request.consistent_read)
                         .units(size_bytes);
                     consumed.for_table(name_without_arn(table)).read(units);
@@ -229,7 +235,7 @@ pub(crate) fn batch_get_item(
     Ok(BatchGetItemOutput {
         responses: Some(responses),
         unprocessed_keys: Some(unprocessed),
-        consumed_capacity: consumed.to_wire(detail, RequestKind::Plain),
+        consumed_capacity: consumed.to_wire(capacity_detail, RequestKind::Plain),
     })
 }
 

@@ -82,15 +82,15 @@ pub(super) enum RequestKind {
 /// The capacity consumed on one table.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Consumption {
-    table: f64,
-    local: BTreeMap<String, f64>,
-    global: BTreeMap<String, f64>,
+    table_units: f64,
+    units_by_local_index: BTreeMap<String, f64>,
+    units_by_global_index: BTreeMap<String, f64>,
 }
 
 impl Consumption {
     /// Adds a read from the table.
     pub fn read(&mut self, units: f64) {
-        self.table += units;
+        self.table_units += units;
     }
 
     /// Adds a read from an index.
@@ -98,16 +98,16 @@ impl Consumption {
         self.add_index(definition, &index.name, units);
     }
 
-    /// Adds a write that replaces `old` with `new`. `factor` is 2 in a transaction.
+    /// Adds a write that replaces `old` with `new`. `cost_factor` is 2 in a transaction, and otherwise 1.
     pub fn write(
         &mut self,
         definition: &Definition,
         old: Option<&Item>,
         new: Option<&Item>,
-        factor: f64,
+        cost_factor: f64,
     ) {
         let bytes = |item: Option<&Item>| item.map_or(0, item_size_bytes);
-        self.table += factor * blocks(bytes(old).max(bytes(new)), WRITE_BLOCK_BYTES);
+        self.table_units += cost_factor * blocks(bytes(old).max(bytes(new)), WRITE_BLOCK_BYTES);
         for index in definition.indexes() {
             let units = index_write_units(definition, index, old, new);
             if units > 0.0 {
@@ -119,9 +119,9 @@ impl Consumption {
 
     fn add_index(&mut self, definition: &Definition, name: &str, units: f64) {
         let indexes = if definition.is_global(name) {
-            &mut self.global
+            &mut self.units_by_global_index
         } else {
-            &mut self.local
+            &mut self.units_by_local_index
         };
         *indexes.entry(name.to_owned()).or_default() += units;
     }
@@ -149,16 +149,19 @@ impl Consumption {
                     .collect()
             })
         };
-        let indexes = self.local.values().chain(self.global.values());
-        let total = to_capacity(self.table + indexes.sum::<f64>());
+        let indexes = self
+            .units_by_local_index
+            .values()
+            .chain(self.units_by_global_index.values());
+        let total = to_capacity(self.table_units + indexes.sum::<f64>());
         Some(ConsumedCapacity {
             table_name: Some(table.to_owned()),
             capacity_units: total.capacity_units,
             read_capacity_units: total.read_capacity_units,
             write_capacity_units: total.write_capacity_units,
-            table: (detail == CapacityDetail::Indexes).then(|| to_capacity(self.table)),
-            local_secondary_indexes: index_capacities(&self.local),
-            global_secondary_indexes: index_capacities(&self.global),
+            table: (detail == CapacityDetail::Indexes).then(|| to_capacity(self.table_units)),
+            local_secondary_indexes: index_capacities(&self.units_by_local_index),
+            global_secondary_indexes: index_capacities(&self.units_by_global_index),
             vector_indexes: None,
         })
     }
@@ -189,7 +192,7 @@ impl ConsumptionByTable {
     }
 }
 
-/// The size of an item's projected attributes.
+/// The size of an item's entry in an index with the `projected` attributes. `None` means all attributes.
 pub(super) fn entry_size_bytes(projected: Option<&[&str]>, item: &Item) -> usize {
     let is_projected = |name: &str| projected.is_none_or(|projected| projected.contains(&name));
     item.iter()
@@ -198,6 +201,7 @@ pub(super) fn entry_size_bytes(projected: Option<&[&str]>, item: &Item) -> usize
         .sum()
 }
 
+/// The number of blocks that `bytes` occupy, at least one.
 fn blocks(bytes: usize, block_bytes: usize) -> f64 {
     let blocks = bytes.div_ceil(block_bytes).max(1);
     // The count always fits: an item has at most 400 blocks, and a page a few hundred.

@@ -67,10 +67,11 @@ pub(crate) fn update_continuous_backups(
     })
 }
 
-/// ContinuousBackupsStatus becomes ENABLED automatically, independently of point-in-time recovery (PITR-CFG-002). The
-/// window is reported only while recovery is enabled (PITR-CFG-003, -004).
+/// Describes a table's continuous backups. ContinuousBackupsStatus becomes ENABLED automatically, independently of
+/// point-in-time recovery (PITR-CFG-002). The restorable period is reported only while recovery is enabled
+/// (PITR-CFG-003, -004).
 fn describe(table: &Table, now_us: i64, reports_window_days: bool) -> ContinuousBackupsDescription {
-    let ready = now_us >= table.backups_ready_us || table.pitr.window().is_some();
+    let are_backups_enabled = now_us >= table.backups_ready_us || table.pitr.window().is_some();
     let recovery = match table.pitr.window() {
         Some(window) => PointInTimeRecoveryDescription {
             point_in_time_recovery_status: Some("ENABLED".to_owned()),
@@ -86,7 +87,12 @@ fn describe(table: &Table, now_us: i64, reports_window_days: bool) -> Continuous
         },
     };
     ContinuousBackupsDescription {
-        continuous_backups_status: if ready { "ENABLED" } else { "DISABLED" }.to_owned(),
+        continuous_backups_status: if are_backups_enabled {
+            "ENABLED"
+        } else {
+            "DISABLED"
+        }
+        .to_owned(),
         point_in_time_recovery_description: Some(recovery),
     }
 }

@@ -16,7 +16,7 @@ use crate::table::{GlobalIndex, Insights, Status, Table, Transition};
 use crate::tenant::table_name;
 
 const DEFAULT_MODE: &str = "ACCESSED_AND_THROTTLED_KEYS";
-const PAGE_MAX: usize = 100;
+const DEFAULT_PAGE_SIZE: usize = 100;
 
 pub(crate) fn update(
     service: &mut Service,
@@ -39,14 +39,15 @@ pub(crate) fn update(
     let current = table.insights.get(&input.index_name);
     let current_mode = current.map(|insights| insights.mode.as_str());
     let status = status(current, call);
-    let enables = input.contributor_insights_action == "ENABLE";
-    let mode = if enables {
+    let is_enable_request = input.contributor_insights_action == "ENABLE";
+    let mode = if is_enable_request {
         input.contributor_insights_mode.as_deref()
     } else {
         current_mode
     };
     let mode = mode.unwrap_or(DEFAULT_MODE).to_owned();
-    let change = match (enables, status) {
+    // The transitional and the final status, or `None` if the request changes nothing.
+    let change = match (is_enable_request, status) {
         (true, "ENABLING" | "ENABLED") if current_mode == Some(&mode) => None,
         (true, _) => Some(("ENABLING", "ENABLED")),
         (false, "ENABLING") => {
@@ -61,7 +62,7 @@ pub(crate) fn update(
         table_name: Some(name.to_owned()),
         index_name: input.index_name.clone(),
         contributor_insights_status: Some(change.map_or(status, |(during, _)| during).to_owned()),
-        contributor_insights_mode: (enables || current.is_some()).then(|| mode.clone()),
+        contributor_insights_mode: (is_enable_request || current.is_some()).then(|| mode.clone()),
     };
     if let Some((during, after)) = change {
         let insights = Insights {
@@ -113,15 +114,15 @@ pub(crate) fn list(
         .as_deref()
         .map(|name| table_name(name, "tableName", call.caller))
         .transpose()?;
-    let tokens = NextTokens::new(service.choices.seed, "ListContributorInsights");
+    let page_tokens = NextTokens::new(service.choices.seed, "ListContributorInsights");
     let start = input
         .next_token
         .as_deref()
-        .map(|token| tokens.decode(token))
+        .map(|token| page_tokens.decode(token))
         .transpose()?
         .unwrap_or_default();
     let limit = match input.max_results {
-        None | Some(0) => PAGE_MAX,
+        None | Some(0) => DEFAULT_PAGE_SIZE,
         Some(limit) => usize::try_from(limit)
             .map_err(|_| ServiceError::validation("MaxResults must not be negative"))?,
     };
@@ -143,7 +144,7 @@ pub(crate) fn list(
             continue;
         }
         if summaries.len() == limit {
-            next_token = Some(tokens.encode(&position));
+            next_token = Some(page_tokens.encode(&position));
             break;
         }
         summaries.push(ContributorInsightsSummary {
@@ -188,8 +189,8 @@ fn global_index<'a>(
     }
 }
 
-/// The CloudWatch rules that the service would create: for partition and sort keys (PK, SK), by consumption and by
-/// throttling (C, T).
+/// The names of the CloudWatch rules that DynamoDB would create. Each has a code for the partition key (PK) or sort key
+/// (SK), followed by C for consumed capacity or T for throttling.
 fn rule_names(table: &Table, index: Option<&GlobalIndex>, insights: &Insights) -> Vec<String> {
     let (resource, has_sort_key) = match index {
         Some(GlobalIndex { index, .. }) => (

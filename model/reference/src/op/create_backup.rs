@@ -31,6 +31,7 @@ pub(crate) fn create_backup(
     let statistics = storage.store(store_id).statistics(call.now_us);
     let table = tenant.table_in_any_state(name)?;
     let source = SourceTable::capture(table, table.definition_at(metadata_as_of_us), statistics);
+    // The creation time is truncated to milliseconds.
     let created_us = call.now_us - call.now_us.rem_euclid(1_000);
     let backup = Backup {
         id: tenant.backup_ids.next(seed, serial, created_us),

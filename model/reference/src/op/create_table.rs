@@ -28,7 +28,7 @@ pub(crate) fn create_table(
     reject_unsupported_create_parameters(input)?;
     let definition = Definition::from_create(input, call.caller)?;
     check_throughput_limit(definition.throughput, &call.caller.region)?;
-    let warm = WarmThroughputState::from_create(input, &definition)?;
+    let warm_throughput = WarmThroughputState::from_create(input, &definition)?;
     let tags =
         merge_and_validate_tags(&BTreeMap::new(), input.tags.as_deref().unwrap_or_default())?;
     let policy = input
@@ -53,7 +53,7 @@ pub(crate) fn create_table(
     };
     service.add_table(call, table);
     let table = service.tenant(call.caller).table_in_any_state(&name)?;
-    table.warm = warm;
+    table.warm = warm_throughput;
     table.policy = Policy::new(policy.map(|document| PolicyRevision {
         changed_ms: call.now_us / MILLISECOND_US,
         document: Some(document),

@@ -22,8 +22,9 @@ enum CursorKey {
 }
 
 impl Cursor {
-    /// Parses a start key, which must have exactly the source's key attributes. The error for an empty value names
-    /// `index_for_errors` if given, even when another index is being read (AWS record 14.10 in `corpus/records`).
+    /// Parses a start key, which must have exactly the key attributes of the table and of the index that is read, if
+    /// any. The error for an empty value names `index_for_errors` if given, even when another index is being read (AWS
+    /// record 14.10 in `corpus/records`).
     pub fn parse(
         start: Option<WireItem>,
         source: Source<'_>,
@@ -32,19 +33,22 @@ impl Cursor {
         let Some(start) = start else { return Ok(None) };
         let item = item_from_wire(start)?;
         for keys in [source.definition.schema.as_attributes(), source.schema()] {
-            let empty = |attribute: &KeyAttribute| empty_key_value(item.get(&attribute.name)?);
-            let mut empty = keys
+            let type_name_if_empty =
+                |attribute: &KeyAttribute| empty_key_value(item.get(&attribute.name)?);
+            let mut empty_attributes = keys
                 .iter()
-                .filter_map(|attribute| Some((attribute, empty(attribute)?)));
-            if let (Some(index), Some((key, kind))) = (index_for_errors, empty.next()) {
-                return Err(empty_index_key(kind, &index.name, &key.name));
+                .filter_map(|attribute| Some((attribute, type_name_if_empty(attribute)?)));
+            if let (Some(index), Some((attribute, type_name))) =
+                (index_for_errors, empty_attributes.next())
+            {
+                return Err(empty_index_key(type_name, &index.name, &attribute.name));
             }
             keys.refuse_empty(&item)?;
         }
         let invalid = || ServiceError::validation("The provided starting key is invalid");
-        let table = &source.definition.schema;
-        let key = table
-            .key_of_argument(&table.key_attributes(&item))
+        let table_schema = &source.definition.schema;
+        let key = table_schema
+            .key_of_argument(&table_schema.key_attributes(&item))
             .map_err(|_| invalid())?;
         let position = if let Some(index) = source.index {
             let index_key = index
@@ -56,11 +60,11 @@ impl Cursor {
         } else {
             CursorKey::Table(key)
         };
-        let expected = match position {
-            CursorKey::Table(_) => table.attributes().count(),
+        let expected_attribute_count = match position {
+            CursorKey::Table(_) => table_schema.attributes().count(),
             CursorKey::Index(_) => source.cursor_attributes(&item).len(),
         };
-        if item.len() != expected {
+        if item.len() != expected_attribute_count {
             return Err(invalid());
         }
         Ok(Some(Self { item, position }))
@@ -86,7 +90,7 @@ impl Cursor {
         }
     }
 
-    /// The position in an index.
+    /// The index entry's key (index key, then table key), or `None` if a table is being read.
     pub fn entry(&self) -> Option<&EntryKey> {
         match &self.position {
             CursorKey::Table(_) => None,

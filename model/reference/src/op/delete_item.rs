@@ -23,7 +23,7 @@ pub(crate) fn delete_item(
         conditional_operator: input.conditional_operator,
         return_values: input.return_values.as_deref(),
     };
-    let (item_or_key, options) =
+    let (key_attributes, options) =
         PutOrDeleteOptions::parse(input.key, parameters).map_err(ServiceError::with_error_count)?;
     let condition = options
         .condition(condition_text, names)
@@ -35,7 +35,7 @@ pub(crate) fn delete_item(
     );
     let target = Target::find(service, call, &input.table_name)?;
     // `admit` validates the request against the table's schema and returns the encoded key.
-    let key = delete::admit(&target.rules, &item_or_key)?;
+    let key = delete::admit(&target.rules, &key_attributes)?;
     let existing = target.get(service, &key);
     let guard = Guard {
         condition: condition.as_ref(),
@@ -60,7 +60,7 @@ pub(crate) fn delete_item(
         item_collection_metrics: requested_metrics.item_collection_metrics(
             service,
             &target,
-            &item_or_key,
+            &key_attributes,
         )?,
     })
 }

@@ -21,10 +21,13 @@ pub(crate) fn delete_table(
     let removed_us = call.now_us + service.choices.table_deletion_us(serial);
     let backups_allowed_until_us =
         removed_us.min(call.now_us + service.choices.deletion_grace_us(serial));
-    // Wait until recovery can no longer be disabled, which would prevent the backup (SYSTEM-BACKUP-010).
+    // Disabling point-in-time recovery prevents the SYSTEM backup, so the backup is listed only once that is no longer
+    // possible (SYSTEM-BACKUP-010).
     let system_backup_us =
         backups_allowed_until_us.max(call.now_us + service.choices.system_backup_us(serial));
+    // A quota error is returned below, after the errors about the table's state.
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
+    // The first commit that the SYSTEM backup will not contain.
     let first_excluded = service.position();
     let tenant = service.tenant(call.caller);
     let table = tenant.table_in_any_state(name)?;

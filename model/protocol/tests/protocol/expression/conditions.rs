@@ -4,6 +4,7 @@ use lookback_protocol::expression::{Condition, ExpressionKind};
 
 use super::{Request, item, n, request, s, sample};
 
+/// Whether the condition expression is true for the sample item.
 fn holds(text: &str) -> bool {
     let request = request();
     let condition = Condition::parse(ExpressionKind::Condition, text, &mut request.placeholders());
@@ -13,14 +14,14 @@ fn holds(text: &str) -> bool {
 }
 
 #[track_caller]
-fn all_hold(texts: &[&str]) {
+fn assert_all_true(texts: &[&str]) {
     for text in texts {
         assert!(holds(text), "{text}");
     }
 }
 
 #[track_caller]
-fn none_hold(texts: &[&str]) {
+fn assert_all_false(texts: &[&str]) {
     for text in texts {
         assert!(!holds(text), "{text}");
     }
@@ -28,7 +29,7 @@ fn none_hold(texts: &[&str]) {
 
 #[test]
 fn numbers_compare_by_value() {
-    all_hold(&[
+    assert_all_true(&[
         "num = :ten",
         "num < :hundred",
         "num >= :ten",
@@ -37,19 +38,19 @@ fn numbers_compare_by_value() {
         "num <> :one",
         ":one < num",
     ]);
-    none_hold(&["num < :ten", "num > :hundred", "num = :one", "num <> :ten"]);
+    assert_all_false(&["num < :ten", "num > :hundred", "num = :one", "num <> :ten"]);
 }
 
 #[test]
 fn strings_and_binaries_compare_by_bytes() {
-    all_hold(&["word > :ban", "word <> :red", "bin > :bytes"]);
-    none_hold(&["word < :ban", "bin = :bytes"]);
+    assert_all_true(&["word > :ban", "word <> :red", "bin > :bytes"]);
+    assert_all_false(&["word < :ban", "bin = :bytes"]);
 }
 
 #[test]
 fn values_of_different_types_are_different_and_have_no_order() {
-    all_hold(&["word <> :one", "num <> :red", "NOT word = :one"]);
-    none_hold(&[
+    assert_all_true(&["word <> :one", "num <> :red", "NOT word = :one"]);
+    assert_all_false(&[
         "word = :one",
         "word < :one",
         "word > :one",
@@ -59,9 +60,9 @@ fn values_of_different_types_are_different_and_have_no_order() {
 }
 
 #[test]
-fn a_missing_attribute_equals_nothing() {
-    all_hold(&["nowhere <> :one", "NOT nowhere = :one", "nowhere <> absent"]);
-    none_hold(&[
+fn a_missing_attribute_satisfies_no_comparison_except_not_equal() {
+    assert_all_true(&["nowhere <> :one", "NOT nowhere = :one", "nowhere <> absent"]);
+    assert_all_false(&[
         "nowhere = :one",
         "nowhere < :one",
         "nowhere = absent",
@@ -72,28 +73,28 @@ fn a_missing_attribute_equals_nothing() {
 
 #[test]
 fn between_includes_both_bounds() {
-    all_hold(&[
+    assert_all_true(&[
         "num BETWEEN :ten AND :eleven",
         "num between :one and :ten",
         ":ten BETWEEN :one AND num",
     ]);
-    none_hold(&["num BETWEEN :eleven AND :hundred"]);
+    assert_all_false(&["num BETWEEN :eleven AND :hundred"]);
 }
 
 #[test]
 fn in_holds_if_any_operand_is_equal() {
-    all_hold(&[
+    assert_all_true(&[
         "num IN (:one, :ten)",
         "num in(:ten)",
         "num IN (:one, nowhere, :ten)",
         ":ten IN (word, num)",
     ]);
-    none_hold(&["num IN (:one, :red, nowhere)"]);
+    assert_all_false(&["num IN (:one, :red, nowhere)"]);
 }
 
 #[test]
-fn precedence_is_not_then_and_then_or() {
-    all_hold(&[
+fn not_binds_tighter_than_and_which_binds_tighter_than_or() {
+    assert_all_true(&[
         "num = :ten OR num = :ten AND num = :one",
         "num = :one AND num = :one OR num = :ten",
         "NOT num = :one AND num = :ten",
@@ -101,7 +102,7 @@ fn precedence_is_not_then_and_then_or() {
         "not not num = :ten",
         "num BETWEEN :one AND :ten AND flag = :true",
     ]);
-    none_hold(&[
+    assert_all_false(&[
         "(num = :ten OR num = :ten) AND num = :one",
         "NOT num = :ten OR num = :one",
         "NOT (num = :ten)",
@@ -110,7 +111,7 @@ fn precedence_is_not_then_and_then_or() {
 
 #[test]
 fn parentheses_may_surround_conditions_and_operands() {
-    all_hold(&[
+    assert_all_true(&[
         "(num = :ten)",
         "(num) = (:ten)",
         "(num = :ten) AND ((num = :one) OR (num = :ten))",
@@ -120,13 +121,13 @@ fn parentheses_may_surround_conditions_and_operands() {
 
 #[test]
 fn existence_functions_follow_nested_paths() {
-    all_hold(&[
+    assert_all_true(&[
         "attribute_exists(nothing)",
         "attribute_exists(info.deep.x) AND attribute_exists(info.arr[1].v)",
         "attribute_not_exists(info.arr[2])",
         "attribute_not_exists(letters.a) and attribute_not_exists(num[0])",
     ]);
-    none_hold(&[
+    assert_all_false(&[
         "attribute_exists(nowhere)",
         "attribute_not_exists(num)",
         "attribute_exists(letters[3])",
@@ -134,15 +135,15 @@ fn existence_functions_follow_nested_paths() {
 }
 
 #[test]
-fn attribute_type_compares_descriptors() {
-    all_hold(&["attribute_type(word, :S)", "attribute_type(nothing, :NULL)"]);
-    none_hold(&["attribute_type(num, :S)", "attribute_type(nowhere, :S)"]);
+fn attribute_type_matches_the_type_name_of_the_value() {
+    assert_all_true(&["attribute_type(word, :S)", "attribute_type(nothing, :NULL)"]);
+    assert_all_false(&["attribute_type(num, :S)", "attribute_type(nowhere, :S)"]);
 }
 
 #[test]
 fn begins_with_applies_to_strings_and_binaries() {
-    all_hold(&["begins_with(word, :ban)", "begins_with(bin, :bytes)"]);
-    none_hold(&[
+    assert_all_true(&["begins_with(word, :ban)", "begins_with(bin, :bytes)"]);
+    assert_all_false(&[
         "begins_with(word, :red)",
         "begins_with(num, :ban)",
         "begins_with(nowhere, :ban)",
@@ -152,13 +153,13 @@ fn begins_with_applies_to_strings_and_binaries() {
 
 #[test]
 fn contains_searches_strings_sets_and_lists() {
-    all_hold(&[
+    assert_all_true(&[
         "contains(word, :ban)",
         "contains(tags, :red)",
         "contains(nums, :one)",
         "contains(bin, :bytes)",
     ]);
-    none_hold(&[
+    assert_all_false(&[
         "contains(tags, :ban)",
         "contains(nums, :ten)",
         "contains(letters, :red)",
@@ -179,13 +180,13 @@ fn size_counts_utf_16_units_bytes_and_entries() {
         );
         assert!(condition.unwrap().holds(Some(&item)), "{text}");
     }
-    all_hold(&[
+    assert_all_true(&[
         "size(word) > :one AND size(word) < :ten",
         "size(letters) < size(word)",
         "size(tags) = size(nums)",
         "size(info) > :one",
     ]);
-    none_hold(&[
+    assert_all_false(&[
         "size(num) > :one",
         "size(nowhere) > :one",
         "size(nowhere) = :one",
@@ -204,7 +205,7 @@ fn an_absent_item_has_no_attributes() {
 
 #[test]
 fn whitespace_is_optional_and_keywords_ignore_case() {
-    all_hold(&[
+    assert_all_true(&[
         "num=:ten aNd\n\tnum>:one",
         "nOt num In(:one)",
         "size ( word )>:one",

@@ -21,7 +21,8 @@ fn parse(text: &str) -> Result<KeyCondition, lookback_protocol::error::ServiceEr
     KeyCondition::parse(text, &mut request.placeholders(), &schema())
 }
 
-fn range(text: &str) -> Option<RangeCondition> {
+/// Parses a key condition whose partition key is `:red`, and returns its condition on the sort key.
+fn parse_range_condition(text: &str) -> Option<RangeCondition> {
     let condition = parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     assert_eq!(condition.hash, s("red"), "{text}");
     condition.range
@@ -29,35 +30,35 @@ fn range(text: &str) -> Option<RangeCondition> {
 
 #[test]
 fn a_hash_value_alone_selects_a_partition() {
-    assert_eq!(range("pk = :red"), None);
-    assert_eq!(range("(pk = :red)"), None);
-    assert_eq!(range(":red = pk"), None);
+    assert_eq!(parse_range_condition("pk = :red"), None);
+    assert_eq!(parse_range_condition("(pk = :red)"), None);
+    assert_eq!(parse_range_condition(":red = pk"), None);
 }
 
 #[test]
 fn the_range_attribute_may_have_one_condition() {
     assert_eq!(
-        range("pk = :red AND num = :ten"),
+        parse_range_condition("pk = :red AND num = :ten"),
         Some(RangeCondition::Equal(n("10")))
     );
     assert_eq!(
-        range("#num < :ten and pk = :red"),
+        parse_range_condition("#num < :ten and pk = :red"),
         Some(RangeCondition::Less(n("10")))
     );
     assert_eq!(
-        range("pk = :red AND num >= :ten"),
+        parse_range_condition("pk = :red AND num >= :ten"),
         Some(RangeCondition::GreaterOrEqual(n("10")))
     );
     assert_eq!(
-        range("pk = :red AND :ten >= num"),
+        parse_range_condition("pk = :red AND :ten >= num"),
         Some(RangeCondition::LessOrEqual(n("10")))
     );
     assert_eq!(
-        range("(pk = :red) AND (num > :ten)"),
+        parse_range_condition("(pk = :red) AND (num > :ten)"),
         Some(RangeCondition::Greater(n("10")))
     );
     assert_eq!(
-        range("pk = :red AND num BETWEEN :one AND :ten"),
+        parse_range_condition("pk = :red AND num BETWEEN :one AND :ten"),
         Some(RangeCondition::Between(n("1"), n("10")))
     );
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{item, n, s};
 
-/// The parameters of a request.
+/// The legacy parameters of an UpdateItem request.
 fn parameters(request: Value) -> WriteParameters {
     let input: lookback_protocol::wire::item::UpdateItemInput =
         serde_json::from_value(request).unwrap();
@@ -17,7 +17,8 @@ fn parameters(request: Value) -> WriteParameters {
     }
 }
 
-fn read(request: Value) -> Result<LegacyWrite, ServiceError> {
+/// Validates the legacy parameters of a request that has no UpdateExpression or ConditionExpression.
+fn parse_write(request: Value) -> Result<LegacyWrite, ServiceError> {
     parameters(request).read(None, None)
 }
 
@@ -34,8 +35,8 @@ fn any_legacy_parameter_counts_as_given() {
 }
 
 #[test]
-fn a_write_has_its_update_and_its_condition() {
-    let write = read(json!({
+fn legacy_parameters_convert_to_an_update_and_a_condition() {
+    let write = parse_write(json!({
         "AttributeUpdates": {"v": {"Action": "ADD", "Value": {"N": "2"}}},
         "Expected": {"v": {"Value": {"N": "1"}}, "w": {"Exists": false}},
         "ConditionalOperator": "OR",
@@ -51,7 +52,7 @@ fn a_write_has_its_update_and_its_condition() {
 #[test]
 fn absent_parameters_give_no_condition_and_no_update() {
     for request in [json!({}), json!({"AttributeUpdates": {}, "Expected": {}})] {
-        let write = read(request).unwrap();
+        let write = parse_write(request).unwrap();
         assert_eq!(write, LegacyWrite::default());
         assert!(write.condition().is_none());
         assert!(write.update().actions.is_empty());
@@ -60,17 +61,17 @@ fn absent_parameters_give_no_condition_and_no_update() {
 
 #[test]
 fn mixing_with_expressions_is_rejected_and_names_the_parameters() {
-    let all = json!({"AttributeUpdates": {}, "ConditionalOperator": "OR"});
-    let refused = |update: Option<&str>, condition: Option<&str>| {
-        let read = parameters(all.clone()).read(update, condition);
-        read.unwrap_err().to_string()
+    let legacy_request = json!({"AttributeUpdates": {}, "ConditionalOperator": "OR"});
+    let error_when_mixed_with = |update: Option<&str>, condition: Option<&str>| {
+        let result = parameters(legacy_request.clone()).read(update, condition);
+        result.unwrap_err().to_string()
     };
     assert_eq!(
-        refused(Some("REMOVE x"), None),
+        error_when_mixed_with(Some("REMOVE x"), None),
         "ValidationException: Can not use both expression and non-expression parameters in the same request: \
          Non-expression parameters: {AttributeUpdates, ConditionalOperator} Expression parameters: {UpdateExpression}"
     );
-    let both = refused(Some("REMOVE x"), Some("attribute_exists(pk)"));
+    let both = error_when_mixed_with(Some("REMOVE x"), Some("attribute_exists(pk)"));
     assert!(
         both.ends_with("{UpdateExpression, ConditionExpression}"),
         "{both}"
@@ -78,10 +79,10 @@ fn mixing_with_expressions_is_rejected_and_names_the_parameters() {
 }
 
 #[test]
-fn an_operator_alone_is_rejected() {
-    let refused = read(json!({"ConditionalOperator": "AND"})).unwrap_err();
+fn a_conditional_operator_without_expected_is_rejected() {
+    let error = parse_write(json!({"ConditionalOperator": "AND"})).unwrap_err();
     assert_eq!(
-        refused.to_string(),
+        error.to_string(),
         "ValidationException: ConditionalOperator cannot be used without Filter or Expected"
     );
 }

@@ -1,3 +1,5 @@
+//! Validation of ExpressionAttributeNames and ExpressionAttributeValues.
+
 use std::collections::BTreeMap;
 
 use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders};
@@ -35,24 +37,24 @@ fn unused_placeholders_are_rejected() {
         .name("#c", "c")
         .value(":v", n("1"))
         .value(":w", n("1"));
-    let finished = |text: &str| {
+    let check_all_used_by = |text: &str| {
         let mut placeholders = request.placeholders();
         Condition::parse(ExpressionKind::Condition, text, &mut placeholders).unwrap();
         placeholders.finish()
     };
     assert_eq!(
-        error_message(finished("#c = :v")),
+        error_message(check_all_used_by("#c = :v")),
         "Value provided in ExpressionAttributeNames unused in expressions: keys: {#a, #b}"
     );
     assert_eq!(
-        error_message(finished("#a = #b AND #c = :w")),
+        error_message(check_all_used_by("#a = #b AND #c = :w")),
         "Value provided in ExpressionAttributeValues unused in expressions: keys: {:v}"
     );
-    assert!(finished("#a = :v AND #b = :w AND #c = :w").is_ok());
+    assert!(check_all_used_by("#a = :v AND #b = :w AND #c = :w").is_ok());
 }
 
 #[test]
-fn write_errors_start_with_the_error_count() {
+fn unused_placeholder_errors_of_item_writes_start_with_the_error_count() {
     let request = Request::default().name("#a", "a");
     assert_eq!(
         error_message(request.placeholders().counted().finish()),
@@ -64,14 +66,17 @@ fn write_errors_start_with_the_error_count() {
 fn placeholders_need_an_expression() {
     let request = Request::default().name("#a", "a").value(":v", n("1"));
     assert!(Placeholders::refuse_unused(None, None).is_ok());
-    let refuse = Placeholders::refuse_unused;
+    let check_without_expression = Placeholders::refuse_unused;
     assert_eq!(
-        error_message(refuse(Some(&request.names), Some(&request.values))),
+        error_message(check_without_expression(
+            Some(&request.names),
+            Some(&request.values)
+        )),
         "ExpressionAttributeNames can only be specified when using expressions"
     );
     assert_eq!(
-        error_message(refuse(None, Some(&request.values))),
+        error_message(check_without_expression(None, Some(&request.values))),
         "ExpressionAttributeValues can only be specified when using expressions"
     );
-    assert!(refuse(None, None).is_ok());
+    assert!(check_without_expression(None, None).is_ok());
 }

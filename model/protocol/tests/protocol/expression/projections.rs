@@ -1,3 +1,5 @@
+//! Evaluation and error messages of ProjectionExpression.
+
 use lookback_protocol::expression::Projection;
 use lookback_protocol::value::Item;
 

@@ -13,7 +13,7 @@ fn parse_error(text: &str) -> String {
     parse_error_for(ExpressionKind::Condition, text)
 }
 
-/// One line for each text: the text, then its error.
+/// Lists each expression, with its error on the next line.
 fn error_table(texts: &[&str]) -> String {
     texts
         .iter()
@@ -155,7 +155,7 @@ fn in_takes_at_most_100_operands() {
 fn an_expression_has_at_most_300_operators() {
     let request = request();
     let chain = |count: usize| vec!["num<:one"; count].join("OR ").replace("eOR", "e OR");
-    // 150 comparisons and 149 times OR.
+    // 150 comparisons and 149 ORs make 299 operators.
     assert!(
         Condition::parse(
             ExpressionKind::Condition,

@@ -1,6 +1,6 @@
 //! Property tests: printed condition trees parse back unchanged, and agree with a naive evaluator.
 
-use lookback_protocol::expression::condition::{Comparator, Operand as Parsed};
+use lookback_protocol::expression::condition::{Comparator, Operand as ParsedOperand};
 use lookback_protocol::expression::{Condition, ExpressionKind, Path};
 use lookback_protocol::value::Item;
 use proptest::prelude::*;
@@ -53,13 +53,13 @@ impl Operand {
         }
     }
 
-    fn to_parser_tree(self, request: &Request) -> Parsed<'_> {
+    fn to_parser_tree(self, request: &Request) -> ParsedOperand<'_> {
         match self {
-            Self::Attribute(name) => Parsed::Path(Path::attribute(NAMES[name])),
+            Self::Attribute(name) => ParsedOperand::Path(Path::attribute(NAMES[name])),
             Self::Size(name) => {
-                Parsed::Size(Box::new(Self::Attribute(name).to_parser_tree(request)))
+                ParsedOperand::Size(Box::new(Self::Attribute(name).to_parser_tree(request)))
             }
-            Self::Number(_) | Self::Text(_) => Parsed::Value(&request.values[&self.text()]),
+            Self::Number(_) | Self::Text(_) => ParsedOperand::Value(&request.values[&self.text()]),
         }
     }
 
@@ -210,10 +210,10 @@ impl Tree {
             Self::Exists(name) => attributes[*name].is_some(),
             Self::NotExists(name) => attributes[*name].is_none(),
             Self::BeginsWith(name, prefix) => {
-                text(*name).is_some_and(|it| it.starts_with(STRING_VALUES[*prefix]))
+                text(*name).is_some_and(|value| value.starts_with(STRING_VALUES[*prefix]))
             }
-            Self::Contains(name, part) => {
-                text(*name).is_some_and(|it| it.contains(STRING_VALUES[*part]))
+            Self::Contains(name, substring) => {
+                text(*name).is_some_and(|value| value.contains(STRING_VALUES[*substring]))
             }
         }
     }
@@ -277,7 +277,7 @@ fn naive_item() -> impl Strategy<Value = Vec<Option<NaiveValue>>> {
     let value = prop_oneof![
         Just(None),
         (0..4_i64).prop_map(|number| Some(NaiveValue::Number(number))),
-        (0..4_usize).prop_map(|word| Some(NaiveValue::Text(STRING_VALUES[word]))),
+        (0..4_usize).prop_map(|text_index| Some(NaiveValue::Text(STRING_VALUES[text_index]))),
     ];
     proptest::collection::vec(value, 4)
 }
@@ -311,15 +311,15 @@ proptest! {
     fn printing_and_parsing_round_trip(tree in tree()) {
         let request = constants();
         let text = tree.text();
-        let read = Condition::parse(ExpressionKind::Condition, &text, &mut request.placeholders());
-        prop_assert_eq!(read, Ok(tree.to_parser_tree(&request)), "{}", text);
+        let parsed = Condition::parse(ExpressionKind::Condition, &text, &mut request.placeholders());
+        prop_assert_eq!(parsed, Ok(tree.to_parser_tree(&request)), "{}", text);
     }
 
     #[test]
     fn evaluation_agrees_with_a_naive_evaluator(tree in tree(), attributes in naive_item()) {
         let request = constants();
         let text = tree.text();
-        let read = Condition::parse(ExpressionKind::Condition, &text, &mut request.placeholders());
-        prop_assert_eq!(read.unwrap().holds(Some(&item_of(&attributes))), tree.holds(&attributes), "{} of {:?}", text, attributes);
+        let parsed = Condition::parse(ExpressionKind::Condition, &text, &mut request.placeholders());
+        prop_assert_eq!(parsed.unwrap().holds(Some(&item_of(&attributes))), tree.holds(&attributes), "{} of {:?}", text, attributes);
     }
 }

@@ -1,3 +1,5 @@
+//! Evaluation of update expressions against the sample item.
+
 use lookback_protocol::expression::Update;
 use lookback_protocol::value::{AttributeValue, Item};
 
@@ -58,7 +60,7 @@ fn set_past_the_end_of_a_list_appends() {
 }
 
 #[test]
-fn set_computes_exactly() {
+fn set_adds_and_subtracts_numbers() {
     assert_eq!(
         value_after_update("SET num = num + :one", "num"),
         Some(n("11"))
@@ -91,7 +93,7 @@ fn operands_read_the_item_before_the_update() {
 }
 
 #[test]
-fn if_not_exists_gives_the_value_or_the_operand() {
+fn if_not_exists_gives_the_existing_value_or_the_fallback() {
     assert_eq!(
         value_after_update("SET num = if_not_exists(num, :one) + :one", "num"),
         Some(n("11"))
@@ -170,7 +172,7 @@ fn delete_shrinks_sets_and_drops_empty_ones() {
 }
 
 #[test]
-fn sections_combine_in_any_order() {
+fn set_remove_add_and_delete_clauses_combine_in_any_order() {
     let item = update(
         sample(),
         "REMOVE flag add num :one DELETE tags :set SET fresh = :one",

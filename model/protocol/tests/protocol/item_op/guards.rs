@@ -1,4 +1,5 @@
-//! Conditional writes. A `Guard` holds the condition of a write.
+//! Conditional writes. A `Guard` holds the condition of a write. The boolean argument of `with_condition` says
+//! whether the error for a failed condition includes the existing item.
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::expression::Update;
@@ -45,7 +46,7 @@ fn a_failed_condition_gives_conditional_check_failed() {
 }
 
 #[test]
-fn a_failure_includes_the_item_on_request() {
+fn a_failed_condition_returns_the_existing_item_if_requested() {
     let old = item(&[("a", n(2)), ("pk", s("p"))]);
     let failure =
         with_condition("a = :one", true, |guard| delete::apply(Some(&old), guard)).unwrap_err();

@@ -20,7 +20,7 @@ fn a_put_needs_index_keys_that_are_not_empty() {
 }
 
 #[test]
-fn a_statically_known_wrong_index_key_type_is_rejected_like_a_put() {
+fn an_index_key_type_mismatch_visible_in_the_expression_gives_the_same_error_as_a_put() {
     for text in [
         "SET genre = :one",
         "ADD genre :one",

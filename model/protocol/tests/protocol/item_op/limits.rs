@@ -35,7 +35,8 @@ fn an_updated_item_has_at_most_400_kilobytes() {
     );
 }
 
-/// Measures the space that `SET v = :v` leaves for the value, and the cost of each other action.
+/// The expression and its values may take 400 KB. `SET v = :v` counts as 23 bytes plus its value, and each further
+/// action reduces the room for that value by `extra_bytes`.
 #[test]
 fn an_update_expression_has_its_own_size_limit() {
     const VALUE_BYTES_MAX: usize = 400 * 1024 - 23;
@@ -52,7 +53,7 @@ fn an_update_expression_has_its_own_size_limit() {
         let update = Update::parse(text, &mut Placeholders::new(None, Some(&values)).unwrap());
         update::admit(&rules(), &item(&[("pk", s("p"))]), &update.unwrap()).is_err()
     };
-    for (extra_actions, bytes) in [
+    for (extra_actions, extra_bytes) in [
         ("", 0),
         (", w = :s", 21),
         (", m.x = :s", 26),
@@ -63,8 +64,11 @@ fn an_update_expression_has_its_own_size_limit() {
         (" REMOVE w", 2),
     ] {
         let text = format!("SET v = :v{extra_actions}");
-        assert!(!is_rejected(&text, VALUE_BYTES_MAX - bytes), "{text}");
-        assert!(is_rejected(&text, VALUE_BYTES_MAX - bytes + 1), "{text}");
+        assert!(!is_rejected(&text, VALUE_BYTES_MAX - extra_bytes), "{text}");
+        assert!(
+            is_rejected(&text, VALUE_BYTES_MAX - extra_bytes + 1),
+            "{text}"
+        );
     }
 }
 

@@ -32,8 +32,9 @@ fn update_creates_an_absent_item_from_its_key() {
         item(&[("a", n(1)), ("pk", s("p"))])
     );
     let key = item(&[("pk", s("p"))]);
-    let nothing = update_item::apply(&rules(), None, &key, &Update::default(), Guard::default());
-    assert_eq!(nothing.unwrap(), Some(key));
+    let after_empty_update =
+        update_item::apply(&rules(), None, &key, &Update::default(), Guard::default());
+    assert_eq!(after_empty_update.unwrap(), Some(key));
 }
 
 #[test]

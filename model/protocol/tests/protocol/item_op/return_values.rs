@@ -1,3 +1,5 @@
+//! The attributes that a write returns for each value of the ReturnValues parameter.
+
 use lookback_protocol::expression::{Placeholders, Update};
 use lookback_protocol::item_op::ReturnValues;
 use lookback_protocol::value::{AttributeValue, Item};
@@ -22,7 +24,7 @@ fn old() -> Item {
 }
 
 #[test]
-fn an_update_returns_what_was_asked_for() {
+fn an_update_returns_the_attributes_that_return_values_selects() {
     let text = "SET a = :red, doc.x = :red, fresh = :one REMOVE z";
     let returned_attributes = |selection| returned_attributes(selection, Some(&old()), text);
     assert_eq!(returned_attributes(ReturnValues::None), None);
@@ -67,7 +69,7 @@ fn a_created_item_has_no_old_values() {
 }
 
 #[test]
-fn an_update_that_leaves_no_value_returns_nothing() {
+fn updated_new_returns_nothing_if_the_update_only_removes() {
     assert_eq!(
         returned_attributes(ReturnValues::UpdatedNew, Some(&old()), "REMOVE a"),
         None

@@ -59,19 +59,24 @@ fn formula() -> impl Strategy<Value = (String, [bool; 8])> {
     ];
     leaf.prop_recursive(4, 24, 2, |inner| {
         prop_oneof![
-            (inner.clone(), inner.clone()).prop_map(|((left, l), (right, r))| {
-                (
-                    format!("({left}) AND ({right})"),
-                    std::array::from_fn(|row| l[row] && r[row]),
-                )
-            }),
-            (inner.clone(), inner.clone()).prop_map(|((left, l), (right, r))| {
-                (
-                    format!("({left}) OR ({right})"),
-                    std::array::from_fn(|row| l[row] || r[row]),
-                )
-            }),
-            inner.prop_map(|(text, holds)| (format!("NOT ({text})"), holds.map(|holds| !holds))),
+            (inner.clone(), inner.clone()).prop_map(
+                |((left, left_truth), (right, right_truth))| {
+                    (
+                        format!("({left}) AND ({right})"),
+                        std::array::from_fn(|row| left_truth[row] && right_truth[row]),
+                    )
+                }
+            ),
+            (inner.clone(), inner.clone()).prop_map(
+                |((left, left_truth), (right, right_truth))| {
+                    (
+                        format!("({left}) OR ({right})"),
+                        std::array::from_fn(|row| left_truth[row] || right_truth[row]),
+                    )
+                }
+            ),
+            inner
+                .prop_map(|(text, truth)| (format!("NOT ({text})"), truth.map(|is_true| !is_true))),
         ]
     })
 }
@@ -91,8 +96,8 @@ proptest! {
             prop_assert!(update.apply(sample()).map_or(true, |applied| applied.item.contains_key("pk")));
         }
         if let Ok(projection) = Projection::parse(&text, &mut request.placeholders()) {
-            let once = projection.project(&sample());
-            prop_assert!(once.keys().all(|name| sample().contains_key(name)));
+            let projected = projection.project(&sample());
+            prop_assert!(projected.keys().all(|name| sample().contains_key(name)));
         }
         if let Ok(condition) = KeyCondition::parse(&text, &mut request.placeholders(), &schema) {
             prop_assert!(schema.key_range(&condition.hash, condition.range.as_ref()).is_ok());
@@ -100,11 +105,11 @@ proptest! {
     }
 
     #[test]
-    fn conditions_obey_their_truth_table((text, holds) in formula()) {
+    fn conditions_obey_their_truth_table((text, truth_table) in formula()) {
         let request = Request::default().value(":one", n("1"));
         let condition = Condition::parse(ExpressionKind::Condition, &text, &mut request.placeholders());
         let condition = condition.unwrap();
-        for (row, expected) in holds.iter().enumerate() {
+        for (row, expected) in truth_table.iter().enumerate() {
             let item = ["a", "b", "c"]
                 .iter()
                 .enumerate()
