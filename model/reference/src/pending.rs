@@ -24,8 +24,9 @@ pub struct PendingTransfer<'a> {
 impl Service {
     /// Stops [`Service::apply`] from completing all due restores before each request.
     ///
-    /// The caller takes over that duty. While [`Service::has_due_restores`] is true, it must call [`Service::prepare_tables`]
-    /// before each request until that returns false. Otherwise the request may see an incomplete table.
+    /// A restore is due once its table is ACTIVE. The embedding program must then complete it: before each request,
+    /// while [`Service::has_due_restores`] is true, call [`Service::prepare_tables`] until `prepare_tables` returns
+    /// false. Otherwise the request may see an incomplete table.
     #[must_use]
     pub fn with_deferred_restores(mut self) -> Self {
         self.defers_restores = true;

@@ -75,13 +75,13 @@ pub(crate) fn check_table_quotas(
             "Only {TABLE_OPERATIONS_MAX} table operations can be done simultaneously"
         )));
     }
-    let indexed_creation = |table: &Table| {
+    let is_being_created_with_indexes = |table: &Table| {
         table.status(call.now_us) == Status::Creating
             && table.restored.is_none()
             && table.definition.indexes().next().is_some()
     };
     if operation == (TableOperation::Create { indexed: true })
-        && count(&indexed_creation) >= INDEXED_CREATIONS_MAX
+        && count(&is_being_created_with_indexes) >= INDEXED_CREATIONS_MAX
     {
         return Err(limit_exceeded(format_args!(
             "Only {INDEXED_CREATIONS_MAX} tables with secondary indexes can be created simultaneously"

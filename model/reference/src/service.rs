@@ -60,7 +60,7 @@ pub struct Service {
     pub(crate) buckets: Buckets,
     /// A cap on retained history. `None` keeps each table's full recovery period.
     pub(crate) history_us_max: Option<i64>,
-    /// Forces the current batch to be processed only in part.
+    /// Forces the current BatchGetItem or BatchWriteItem request to leave some of its items unprocessed.
     pub(crate) forces_partial_batch: bool,
     /// The resources of each account and region.
     pub(crate) tenants: BTreeMap<Caller, Tenant>,
@@ -75,9 +75,9 @@ pub struct Service {
     serial: u64,
     /// The times of future status changes, for [`Service::next_due`].
     pub(crate) status_changes_us: BTreeSet<i64>,
-    /// The ARNs of exports whose `_started` marker has yet to be written.
+    /// The ARNs of exports whose `_started` marker object has yet to be written to S3.
     pub(crate) exports_begun: VecDeque<String>,
-    /// The ids of exports that the buckets hold from earlier runs.
+    /// The ids of exports that the buckets hold from earlier runs. New exports must not reuse them.
     pub(crate) reserved_export_ids: BTreeSet<String>,
     /// Running exports, by due time and ARN.
     pub(crate) exports_running: BTreeSet<(i64, String)>,
@@ -187,15 +187,15 @@ impl Service {
         self.storage.background_step()
     }
 
-    /// Whether the host has an export to write or an import to read at `now_us`.
+    /// Whether the embedding program has export files to write or import files to read at `now_us`.
     pub fn files_due(&self, now_us: i64) -> bool {
         let now_us = self.now_us.max(now_us);
-        let first = [self.exports_running.first(), self.imports_waiting.first()];
-        let due = first
+        let earliest_transfers = [self.exports_running.first(), self.imports_waiting.first()];
+        let has_due_transfer = earliest_transfers
             .into_iter()
             .flatten()
             .any(|(due_us, _)| *due_us <= now_us);
-        (due || !self.exports_begun.is_empty()) && self.buckets == Buckets::Served
+        (has_due_transfer || !self.exports_begun.is_empty()) && self.buckets == Buckets::Served
     }
 
     /// The first instant after `now_us` at which some status changes by itself; `None` when nothing is pending.
@@ -269,12 +269,12 @@ impl Service {
         (description, active_us)
     }
 
-    /// The caller's resources, created on first use.
+    /// The resources of the caller's account and region. The entry is created on first use.
     pub(crate) fn tenant(&mut self, caller: &Caller) -> &mut Tenant {
         self.tenant_and_storage(caller).0
     }
 
-    /// Like [`Self::tenant`], for rules that also change storage.
+    /// Like [`Self::tenant`], but also borrows the item storage.
     pub(crate) fn tenant_and_storage(&mut self, caller: &Caller) -> (&mut Tenant, &mut Storage) {
         (
             self.tenants.entry(caller.clone()).or_default(),

@@ -1,9 +1,10 @@
-//! Multi-version item storage. The rest of the model uses it only through the items exported here.
+//! Multi-version item storage. The rest of the model uses it only through the types exported here.
 //!
 //! The contract:
 //!
 //! - Each table has a [`Store`], a log of item versions. A [`Snapshot`] selects one version of each key.
-//! - A snapshot can be read while it is pinned ([`Storage::pin`]) or inside the table's recovery window.
+//! - A snapshot can be read while it is pinned, that is, protected from garbage collection ([`Storage::pin`]), or while
+//!   it is inside the table's point-in-time recovery window.
 //! - A store outlives its table ([`Storage::drop_table`]) until its last pin is released.
 //!
 //! Garbage collection, restores and index backfills run in small steps so that no request waits for a whole table.
@@ -38,6 +39,7 @@ pub(crate) enum Pin {
 /// The references that the rest of the model has to one store.
 #[derive(Default)]
 pub(crate) struct StoreReferences {
+    /// How many tables use the store: one, or zero once its table is deleted.
     pub tables: usize,
     pub pins: Vec<Pin>,
 }

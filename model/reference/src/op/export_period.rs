@@ -15,9 +15,9 @@ const PERIOD_US_MAX: i64 = DAY_US;
 
 /// The time that an export request covers.
 pub(super) enum ExportScope {
-    /// A full export without a time.
+    /// A full export without an ExportTime, which exports the current state.
     Now,
-    /// A full export of an instant.
+    /// A full export as of ExportTime, in microseconds since the Unix epoch.
     Instant(i64),
     /// An incremental export.
     Changes(Period),
@@ -131,6 +131,7 @@ impl Period {
 
 impl ValidatedPeriod {
     /// Converts the period to its two snapshots. It must start inside the recovery window (EXPORT-INCR-008).
+    /// `includes_unchanged` says whether items that were rewritten with the same content are exported.
     pub fn into_changes(
         self,
         window: &Window,

@@ -200,8 +200,8 @@ fn check_encryption(input: &ExportTableToPointInTimeInput) -> Result<(), Service
     Ok(())
 }
 
-/// Validates ExportTime and truncates it to milliseconds. It must not exceed the latest restorable time, although
-/// omitting it exports the current state (EXPORT-FULL-007, -008).
+/// Validates ExportTime and truncates it to milliseconds. Unless `allows_recent_time` is set, it must not exceed the
+/// latest restorable time, even though a request without ExportTime exports the current state (EXPORT-FULL-007, -008).
 fn validate_export_time(
     window: &Window,
     requested_us: i64,

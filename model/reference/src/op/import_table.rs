@@ -31,16 +31,16 @@ pub(crate) fn import_table(
             input.input_format
         )));
     }
-    let create = create_table_input(input);
-    let mut indexes = create.global_secondary_indexes.iter().flatten();
+    let create_input = create_table_input(input);
+    let mut indexes = create_input.global_secondary_indexes.iter().flatten();
     if indexes.any(|index| index.warm_throughput.is_some()) {
         // Rejected, although the API model has this member (IMPORT-056).
         return Err(ServiceError::invalid_parameter(
             "WarmThroughput is not supported on Global Secondary Indexes via ImportTable",
         ));
     }
-    let name = table_name(&create.table_name, "tableName", call.caller)?.to_owned();
-    let definition = Definition::from_create(&create, call.caller)?;
+    let name = table_name(&create_input.table_name, "tableName", call.caller)?.to_owned();
+    let definition = Definition::from_create(&create_input, call.caller)?;
     let tenant = service.tenant(call.caller);
     let name_is_taken = tenant.tables.contains_key(&name);
     match tenant.imports.tokens.look_up(call.now_us, &token, &name) {
@@ -105,11 +105,11 @@ pub(crate) fn import_table(
     imports
         .tokens
         .remember(call.now_us, token, name, arn.clone());
-    let changes_us = [import.appears_us, import.ends_us, import.expires_us()];
+    let status_changes_us = [import.appears_us, import.ends_us, import.expires_us()];
     service.imports_waiting.insert((import.appears_us, arn));
     service.tenant(call.caller).imports.add(import);
-    for us in changes_us {
-        service.schedule(us);
+    for due_us in status_changes_us {
+        service.schedule(due_us);
     }
     Ok(ImportTableOutput {
         import_table_description: description,

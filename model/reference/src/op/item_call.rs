@@ -71,8 +71,8 @@ impl Target {
         service.storage.store(self.store).get(key).cloned()
     }
 
-    /// The item size limit applies to an item plus its local index entries (record 13.17). `message` is the error
-    /// message.
+    /// The item size limit applies to an item plus its local index entries (AWS record 13.17). `message` is the
+    /// error message.
     pub fn check_size_with_local_indexes(
         &self,
         item: &Item,
@@ -99,10 +99,10 @@ impl Target {
     }
 }
 
-/// The optional metrics in the response to a single-item write.
+/// Which optional metrics the request for a single-item write asks for.
 pub(super) struct RequestedMetrics {
     capacity: CapacityDetail,
-    is_collection_requested: bool,
+    wants_item_collection_metrics: bool,
 }
 
 impl RequestedMetrics {
@@ -110,7 +110,7 @@ impl RequestedMetrics {
     pub fn from_request(capacity: Option<&str>, metrics: Option<&str>) -> Self {
         Self {
             capacity: CapacityDetail::parse(capacity),
-            is_collection_requested: item_collection::is_requested(metrics),
+            wants_item_collection_metrics: item_collection::is_requested(metrics),
         }
     }
 
@@ -140,7 +140,7 @@ impl RequestedMetrics {
         target: &Target,
         item: &Item,
     ) -> Result<Option<ItemCollectionMetrics>, ServiceError> {
-        if self.is_collection_requested {
+        if self.wants_item_collection_metrics {
             item_collection::metrics(service, target, item)
         } else {
             Ok(None)
@@ -148,7 +148,7 @@ impl RequestedMetrics {
     }
 }
 
-/// The name of a table that was found by its name or its ARN.
+/// Extracts the table name from a TableName parameter, which is either the name or the table's ARN.
 pub(super) fn name_without_arn(table: &str) -> &str {
     table.rsplit_once('/').map_or(table, |(_, name)| name)
 }
@@ -163,13 +163,13 @@ pub(super) fn validate_write_values(
 ) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
     Placeholders::new(names, None)?;
     let values = values_from_wire(values)?;
-    let bytes = |values: &BTreeMap<String, AttributeValue>| {
+    let total_bytes = |values: &BTreeMap<String, AttributeValue>| {
         values
             .values()
             .map(AttributeValue::size_bytes)
             .sum::<usize>()
     };
-    if values.as_ref().map_or(0, bytes) > VALUES_BYTES_MAX {
+    if values.as_ref().map_or(0, total_bytes) > VALUES_BYTES_MAX {
         return Err(ServiceError::validation(
             "ExpressionAttributeValues exceeds max size",
         ));

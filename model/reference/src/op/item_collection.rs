@@ -14,8 +14,8 @@ use crate::service::Service;
 use crate::table::Definition;
 
 /// Whether ReturnItemCollectionMetrics is SIZE.
-pub(super) fn is_requested(name: Option<&str>) -> bool {
-    name == Some("SIZE")
+pub(super) fn is_requested(parameter: Option<&str>) -> bool {
+    parameter == Some("SIZE")
 }
 
 /// Measures an item's collection after a write. Only tables with local indexes report this. `item` must contain the
@@ -26,8 +26,8 @@ pub(super) fn metrics(
     item: &Item,
 ) -> Result<Option<ItemCollectionMetrics>, ServiceError> {
     let definition = &target.definition;
-    let hash = &definition.schema.hash.name;
-    let Some(value) = item.get(hash) else {
+    let partition_key_name = &definition.schema.hash.name;
+    let Some(value) = item.get(partition_key_name) else {
         return Ok(None);
     };
     if definition.local_indexes.is_empty() {
@@ -38,9 +38,11 @@ pub(super) fn metrics(
     for (_, item) in service.storage.store(target.store).range(&collection) {
         bytes += item_size_bytes(item) + local_entries_size_bytes(definition, item);
     }
-    // The estimate is a range of one gigabyte.
+    // The reported estimate is a range, one gigabyte wide, that contains the size.
     let whole_gb = u32::try_from(bytes >> 30).map_or(f64::MAX, f64::from);
-    let key: Item = [(hash.clone(), value.clone())].into_iter().collect();
+    let key: Item = [(partition_key_name.clone(), value.clone())]
+        .into_iter()
+        .collect();
     Ok(Some(ItemCollectionMetrics {
         item_collection_key: Some(AnswerItem::from(key)),
         size_estimate_range_gb: Some(vec![whole_gb, whole_gb + 1.0]),
@@ -66,15 +68,17 @@ pub(super) fn local_entries_size_bytes(definition: &Definition, item: &Item) -> 
 #[derive(Default)]
 pub(super) struct Collections {
     is_requested: bool,
-    visited: BTreeSet<(String, Vec<u8>)>,
+    /// The table name and encoded partition key of each collection recorded so far.
+    recorded_collections: BTreeSet<(String, Vec<u8>)>,
+    /// The metrics by table name.
     metrics: BTreeMap<String, Vec<ItemCollectionMetrics>>,
 }
 
 impl Collections {
     /// Reads ReturnItemCollectionMetrics.
-    pub fn from_request(name: Option<&str>) -> Self {
+    pub fn from_request(parameter: Option<&str>) -> Self {
         Self {
-            is_requested: is_requested(name),
+            is_requested: is_requested(parameter),
             ..Self::default()
         }
     }
@@ -92,7 +96,7 @@ impl Collections {
             return Ok(());
         };
         if !self
-            .visited
+            .recorded_collections
             .insert((table.to_owned(), schema.hash_prefix(hash)?))
         {
             return Ok(());

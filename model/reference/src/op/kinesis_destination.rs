@@ -33,7 +33,7 @@ pub(crate) fn enable(
             "EnableKinesisStreamingDestination must be DISABLED or ENABLE_FAILED to perform ENABLE operation.",
         ));
     }
-    let after = if is_callers_stream(&input.stream_arn, call.caller) {
+    let final_status = if is_callers_stream(&input.stream_arn, call.caller) {
         "ACTIVE"
     } else {
         "ENABLE_FAILED"
@@ -41,7 +41,7 @@ pub(crate) fn enable(
     let status = Transition {
         during: "ENABLING",
         ends_us,
-        after,
+        after: final_status,
     };
     let configuration = input
         .enable_kinesis_streaming_configuration
@@ -162,7 +162,8 @@ pub(crate) fn describe(
     })
 }
 
-/// The model has no Kinesis, so it assumes that every stream in the caller's account and region exists.
+/// Whether the ARN names a stream in the caller's account and region. The model has no Kinesis, so it assumes that
+/// every such stream exists.
 fn is_callers_stream(arn: &str, caller: &Caller) -> bool {
     arn.strip_prefix(&stream_arn_prefix(caller))
         .is_some_and(|name| !name.is_empty())
@@ -204,7 +205,8 @@ fn active_destination<'a>(
     }
 }
 
-/// The service says "enable" for every action (AWS record 18.9 in `corpus/records`).
+/// The error for a table or destination in the wrong state. DynamoDB's message says "enable" even for an update or a
+/// disable request (AWS record 18.9 in `corpus/records`).
 fn invalid_state(detail: &str) -> ServiceError {
     ServiceError::validation(format!(
         "Table is not in a valid state to enable Kinesis Streaming Destination: {detail}"

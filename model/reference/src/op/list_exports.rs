@@ -10,7 +10,7 @@ use crate::export::Export;
 use crate::service::{Call, Service};
 
 /// The page size if MaxResults is absent (EXPORT-API-013).
-const PAGE_DEFAULT: usize = 10;
+const PAGE_SIZE_DEFAULT: usize = 10;
 
 pub(crate) fn list_exports(
     service: &mut Service,
@@ -22,21 +22,23 @@ pub(crate) fn list_exports(
         .map(|arn| TableReference::parse(arn, call.caller))
         .transpose()?;
     let tokens = NextTokens::new(service.choices.seed, "ListExports");
-    let after = input.next_token.as_deref();
-    let after = after.map(|token| tokens.decode(token)).transpose()?;
+    let start_after_arn = input.next_token.as_deref();
+    let start_after_arn = start_after_arn
+        .map(|token| tokens.decode(token))
+        .transpose()?;
     let limit = input
         .max_results
         .and_then(|max_results| usize::try_from(max_results).ok())
-        .unwrap_or(PAGE_DEFAULT);
+        .unwrap_or(PAGE_SIZE_DEFAULT);
     let tenant = service.tenant(call.caller);
     // Exports of an earlier table with the same name are not listed (EXPORT-API-016, SURVIVAL-009).
-    let table_identity = match &table {
+    let table_arn_and_id = match &table {
         None => None,
-        Some(named) => {
+        Some(requested_table) => {
             let current_table = tenant
                 .tables
-                .get(named.name)
-                .filter(|_| named.in_caller_region);
+                .get(requested_table.name)
+                .filter(|_| requested_table.in_caller_region);
             let Some(current_table) = current_table else {
                 return Ok(page(Vec::new(), None));
             };
@@ -44,20 +46,23 @@ pub(crate) fn list_exports(
         }
     };
     let belongs_to_table =
-        |export: &&Export| table_identity.is_none_or(|(_, id)| export.table_id == id);
+        |export: &&Export| table_arn_and_id.is_none_or(|(_, id)| export.table_id == id);
     let mut found = tenant
         .exports
-        .iter_descending(after.as_deref(), table_identity.map(|(arn, _)| arn))
+        .iter_descending(
+            start_after_arn.as_deref(),
+            table_arn_and_id.map(|(arn, _)| arn),
+        )
         .filter(belongs_to_table);
-    let mut last = None;
+    let mut last_arn = None;
     let summaries = found.by_ref().take(limit).map(|export| {
-        last = Some(export.arn.as_str());
+        last_arn = Some(export.arn.as_str());
         export.summary()
     });
     let summaries: Vec<ExportSummary> = summaries.collect();
     // A page that ends with the last export has no token (EXPORT-API-014).
     let has_more = found.next().is_some();
-    let next = last.filter(|_| has_more).map(|arn| tokens.encode(arn));
+    let next = last_arn.filter(|_| has_more).map(|arn| tokens.encode(arn));
     Ok(page(summaries, next))
 }
 

@@ -10,7 +10,7 @@ use crate::import::Import;
 use crate::service::{Call, Service};
 
 /// The page size if PageSize is absent.
-const PAGE_DEFAULT: usize = 10;
+const PAGE_SIZE_DEFAULT: usize = 10;
 
 pub(crate) fn list_imports(
     service: &mut Service,
@@ -22,12 +22,14 @@ pub(crate) fn list_imports(
         .map(|arn| TableReference::parse(arn, call.caller))
         .transpose()?;
     let tokens = NextTokens::new(service.choices.seed, "ListImports");
-    let after = input.next_token.as_deref();
-    let after = after.map(|token| tokens.decode(token)).transpose()?;
+    let start_after_arn = input.next_token.as_deref();
+    let start_after_arn = start_after_arn
+        .map(|token| tokens.decode(token))
+        .transpose()?;
     let limit = input
         .page_size
         .and_then(|page_size| usize::try_from(page_size).ok())
-        .unwrap_or(PAGE_DEFAULT);
+        .unwrap_or(PAGE_SIZE_DEFAULT);
     let imports = &service.tenant(call.caller).imports;
     let belongs_to_table = |import: &&Import| {
         table.as_ref().is_none_or(|table| {
@@ -35,17 +37,17 @@ pub(crate) fn list_imports(
         })
     };
     let mut found = imports
-        .iter_descending(after.as_deref())
+        .iter_descending(start_after_arn.as_deref())
         .filter(belongs_to_table);
-    let mut last = None;
+    let mut last_arn = None;
     let summaries = found.by_ref().take(limit).map(|import| {
-        last = Some(import.arn.as_str());
+        last_arn = Some(import.arn.as_str());
         import.summary(call.now_us)
     });
     let summaries: Vec<ImportSummary> = summaries.collect();
     let has_more = found.next().is_some();
     Ok(ListImportsOutput {
-        next_token: last.filter(|_| has_more).map(|arn| tokens.encode(arn)),
+        next_token: last_arn.filter(|_| has_more).map(|arn| tokens.encode(arn)),
         import_summary_list: Some(summaries),
     })
 }

@@ -13,7 +13,7 @@ use lookback_protocol::wire::capacity::ConsumedCapacity;
 use super::capacity::{CapacityDetail, Consumption, ReadMode, RequestKind, entry_size_bytes};
 use crate::table::{Definition, Index};
 
-/// A page ends with the item that takes it over 1 MB.
+/// The page size limit. The item that exceeds it is the last one of the page.
 const PAGE_BYTES_MAX: usize = 1024 * 1024;
 
 /// The table or index that is read.
@@ -117,7 +117,7 @@ impl<'a> Selection<'a> {
                 "1 validation error detected: {text}"
             )))
         };
-        let global = source
+        let global_index = source
             .index
             .filter(|index| source.definition.is_global(&index.name));
         match (select, &projection) {
@@ -146,7 +146,7 @@ impl<'a> Selection<'a> {
             _ => {}
         }
         let projected = source.projected_names();
-        if let (Some(index), Some(projected)) = (global, &projected) {
+        if let (Some(index), Some(projected)) = (global_index, &projected) {
             if select == Some("ALL_ATTRIBUTES") {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Select type ALL_ATTRIBUTES is not supported for global secondary index {} because its projection \
@@ -240,7 +240,8 @@ pub(super) struct CapacityOptions<'a> {
     pub table: &'a str,
     pub detail: CapacityDetail,
     pub read_mode: ReadMode,
-    /// How many partitions a read visits if it reaches its end. Each costs at least one block.
+    /// How many partitions the Query or Scan visits if it runs to completion. Each costs at least the minimum charge
+    /// for a read.
     pub partitions: u8,
 }
 
@@ -267,7 +268,7 @@ pub(super) fn read_page<'s>(
     // A filter sees only the index's projected attributes.
     let filter_projection = projected.clone().filter(|_| filter.is_some());
     let filter_projection = filter_projection.map(Projection::of_attributes);
-    let passes = |item: &Item| {
+    let passes_filter = |item: &Item| {
         filter.is_none_or(|filter| match &filter_projection {
             Some(filter_projection) => filter.holds(Some(&filter_projection.project(item))),
             None => filter.holds(Some(item)),
@@ -286,7 +287,7 @@ pub(super) fn read_page<'s>(
         if selection.fetches_from_table && capacity.detail.is_requested() {
             consumption.read(capacity.read_mode.units(item_size_bytes(item)));
         }
-        if passes(item) {
+        if passes_filter(item) {
             page.count += 1;
             if !selection.count_only {
                 found.push(match &selection.projection {

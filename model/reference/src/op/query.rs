@@ -29,7 +29,7 @@ pub(crate) fn query(
             ("AttributesToGet", input.attributes_to_get.is_some()),
             ("QueryFilter", input.query_filter.is_some()),
             ("ConditionalOperator", operator.is_some()),
-            // With other expressions KeyConditions are accepted.
+            // The legacy KeyConditions conflicts only with KeyConditionExpression, not with the other expressions.
             (
                 "KeyConditions",
                 input.key_conditions.is_some() && key_expression.is_some(),

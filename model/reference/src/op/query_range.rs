@@ -32,7 +32,8 @@ impl<'a> QueryRange<'a> {
         })
     }
 
-    /// Whether another item may follow the last one of a page. In an index many entries can have the same key.
+    /// Whether another item may follow the last one of a page. Always true for an index, where many entries can have
+    /// the same key.
     pub fn continues_after(&self, last: &Item) -> bool {
         let schema = &self.source.definition.schema;
         if self.source.index.is_some() {
@@ -43,6 +44,7 @@ impl<'a> QueryRange<'a> {
             && key.is_ok_and(|key| self.has_keys_beyond(&self.range, key.as_bytes()))
     }
 
+    /// Whether `range` has room for a key that follows `key` in the query's direction.
     fn has_keys_beyond(&self, range: &KeyRange, key: &[u8]) -> bool {
         let rest = if self.forward {
             range.clone().after(key)
@@ -52,9 +54,9 @@ impl<'a> QueryRange<'a> {
         rest.end().is_none_or(|end| rest.start() < end)
     }
 
-    /// Rejects a start key that the query could not have ended with. All hash attributes except the last are checked
-    /// first, then the conditions on range attributes, then the last hash attribute (AWS records 10.25, 14.8 in
-    /// `corpus/records`).
+    /// Rejects an ExclusiveStartKey that this query could not have returned as its LastEvaluatedKey. All hash
+    /// attributes except the last are checked first, then the conditions on range attributes, then the last hash
+    /// attribute (AWS records 10.25, 14.8 in `corpus/records`).
     pub fn validate_start_key(
         &self,
         cursor: &Cursor,
@@ -66,14 +68,14 @@ impl<'a> QueryRange<'a> {
             "The provided starting key is outside query boundaries based on provided conditions";
         let invalid_key_message = "The provided exclusive start key is invalid";
         let schema = self.source.schema();
-        let mut start = cursor.values(schema.hash);
-        let (hash, range) = condition
+        let mut start_values = cursor.values(schema.hash);
+        let (hash_values, range_values) = condition
             .equal
             .split_at(schema.hash.len().min(condition.equal.len()));
-        let is_same_partition = start == hash;
+        let is_same_partition = start_values == hash_values;
         if !is_same_partition
-            && start.split_last().map(|(_, prefix)| prefix)
-                != hash.split_last().map(|(_, prefix)| prefix)
+            && start_values.split_last().map(|(_, prefix)| prefix)
+                != hash_values.split_last().map(|(_, prefix)| prefix)
         {
             return rejected(cannot_restart_message);
         }
@@ -84,23 +86,23 @@ impl<'a> QueryRange<'a> {
         {
             return rejected(invalid_key_message);
         }
-        let Some(next) = &condition.next else {
+        let Some(range_condition) = &condition.next else {
             return if is_same_partition {
                 Ok(())
             } else {
                 rejected(outside_range_message)
             };
         };
-        start.extend_from_slice(range);
-        let requested = schema.key_range(&start, Some(next))?;
+        start_values.extend_from_slice(range_values);
+        let requested_range = schema.key_range(&start_values, Some(range_condition))?;
         let position = cursor.position().as_bytes();
         let predicate_mismatch_message =
             "The provided starting key does not match the range key predicate";
-        if !requested.contains(position) {
+        if !requested_range.contains(position) {
             return rejected(predicate_mismatch_message);
         }
-        if self.source.index.is_none() && !self.has_keys_beyond(&requested, position) {
-            return rejected(match (next, is_same_partition) {
+        if self.source.index.is_none() && !self.has_keys_beyond(&requested_range, position) {
+            return rejected(match (range_condition, is_same_partition) {
                 (RangeCondition::Equal(_), true) => invalid_key_message,
                 (RangeCondition::BeginsWith(_), true) => outside_range_message,
                 (RangeCondition::Equal(_) | RangeCondition::BeginsWith(_), false) => {

@@ -59,12 +59,13 @@ impl<'a> TableReference<'a> {
     }
 }
 
-/// The differences between exports and imports in ARNs and error messages.
+/// A kind of resource, export or import: how it is named in ARNs and error messages.
 pub(super) struct ResourceKind {
     /// The resource type in the ARN.
     kind: &'static str,
     /// The name in error messages.
     title: &'static str,
+    /// The error code for a resource that is not found.
     code: ErrorCode,
     /// The text before and after the ARN in the not-found message (ERRORS-012).
     message_affixes: (&'static str, &'static str),
@@ -85,7 +86,8 @@ pub(super) const IMPORTS: ResourceKind = ResourceKind {
 };
 
 impl ResourceKind {
-    /// `Export not found: Export not found: <arn>`, `Import not found: Import with arn: <arn> doesn't exist`.
+    /// The error for an unknown ARN, with DynamoDB's wording:
+    /// `Export not found: Export not found: <arn>` or `Import not found: Import with arn: <arn> doesn't exist`.
     pub fn not_found(&self, arn: &str) -> ServiceError {
         let title = self.title;
         let (before, after) = self.message_affixes;

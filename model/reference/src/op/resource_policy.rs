@@ -76,7 +76,7 @@ struct Resource<'a> {
 }
 
 impl Resource<'_> {
-    /// The revision of the attached policy. Writers see it before readers do.
+    /// The id of the attached policy's latest revision, which GetResourcePolicy may not show yet.
     fn revision_id(&self) -> Option<String> {
         let latest = self.policy.latest().as_ref()?;
         latest
@@ -138,7 +138,8 @@ fn find_resource<'a>(
     })
 }
 
-/// Stores a new revision and returns its time.
+/// Stores a new revision and returns its time in milliseconds, which is also its id. A `document` of `None` deletes the
+/// policy.
 fn store_revision(
     service: &mut Service,
     call: &Call<'_>,
@@ -155,12 +156,12 @@ fn store_revision(
     }
     let mut changed_ms = call.now_us / MILLISECOND_US;
     if let Some(previous) = resource.policy.latest() {
-        let allowed_ms = previous.changed_ms + CHANGE_INTERVAL_MS;
-        if throttling == Throttling::Observed && changed_ms < allowed_ms {
+        let next_change_allowed_ms = previous.changed_ms + CHANGE_INTERVAL_MS;
+        if throttling == Throttling::Observed && changed_ms < next_change_allowed_ms {
             let message = format!(
                 "Resource-based policy for table {name} modified within the previous {CHANGE_INTERVAL_MS} \
                  milliseconds. Please try again after {}.",
-                iso_8601_millis(allowed_ms * MILLISECOND_US)
+                iso_8601_millis(next_change_allowed_ms * MILLISECOND_US)
             );
             return Err(ServiceError::new(ErrorCode::ThrottlingException, message));
         }

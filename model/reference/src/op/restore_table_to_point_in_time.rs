@@ -18,6 +18,7 @@ use crate::tenant::table_not_found;
 
 /// The source table. The not-found message depends on whether it was given by ARN.
 struct Source {
+    /// The account and region of the table.
     owner: Caller,
     name: String,
     by_arn: bool,
@@ -165,13 +166,14 @@ fn requested_restore_time(
 }
 
 /// Rounds the time to milliseconds and checks that it lies between the earliest restorable time and now. It may exceed
-/// the latest restorable time (records S15, S16).
+/// the latest restorable time (AWS records S15, S16). `nanosecond_digits` supplies the sub-microsecond digits of the
+/// latest restorable time in the error message.
 fn validate_restore_time(
     window: &Window,
     requested_us: i64,
     now_us: i64,
     table: &str,
-    nanoseconds: impl Fn(i64) -> i64,
+    nanosecond_digits: impl Fn(i64) -> i64,
 ) -> Result<i64, ServiceError> {
     let rounded_us = requested_us
         .saturating_add(500)
@@ -188,7 +190,7 @@ fn validate_restore_time(
              table '{table}'",
             iso_8601_shortest(rounded_us),
             iso_8601_shortest(earliest_us),
-            iso_8601_shortest_ns(window.latest_for_error_ns(now_us, nanoseconds))
+            iso_8601_shortest_ns(window.latest_for_error_ns(now_us, nanosecond_digits))
         ),
     ))
 }

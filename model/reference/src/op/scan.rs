@@ -19,7 +19,8 @@ use crate::service::{Call, Service};
 use crate::table::Billing;
 use crate::tenant::table_name;
 
-/// Inferred from the four units that a Scan of a new on-demand table consumes (AWS record 17.8 in `corpus/records`).
+/// The number of partitions of a new on-demand table, inferred from the four capacity units that a Scan of such a table
+/// consumes (AWS record 17.8 in `corpus/records`).
 const ON_DEMAND_PARTITIONS: u8 = 4;
 
 pub(crate) fn scan(
@@ -85,8 +86,8 @@ pub(crate) fn scan(
             key.name
         )));
     }
-    let any_index = definition.indexes().next();
-    let cursor = Cursor::parse(input.exclusive_start_key, source, any_index)?;
+    let index_for_errors = definition.indexes().next();
+    let cursor = Cursor::parse(input.exclusive_start_key, source, index_for_errors)?;
     if let (Some(segment), Some(cursor)) = (segment, &cursor) {
         segment.validate_start_key(cursor, source.schema().hash)?;
     }
@@ -94,18 +95,18 @@ pub(crate) fn scan(
     if let Some(index) = source.index {
         store.catch_up_index(&index.name, call.now_us);
     }
-    let hash = source.schema().hash;
+    let hash_attributes = source.schema().hash;
     let is_in_segment =
-        |item: &&Arc<Item>| segment.is_none_or(|segment| segment.contains(item, hash));
+        |item: &&Arc<Item>| segment.is_none_or(|segment| segment.contains(item, hash_attributes));
     let items = items_in_range(store, source, KeyRange::all(), cursor.as_ref(), true)?
         .filter(is_in_segment);
-    let whole_table = source.index.is_none() && segment.is_none() && cursor.is_none();
+    let scans_whole_table = source.index.is_none() && segment.is_none() && cursor.is_none();
     let capacity = CapacityOptions {
         table: name,
         detail: CapacityDetail::parse(input.return_consumed_capacity.as_deref()),
         read_mode: ReadMode::from_consistent_read(input.consistent_read),
         partitions: match definition.billing {
-            Billing::PayPerRequest if whole_table => ON_DEMAND_PARTITIONS,
+            Billing::PayPerRequest if scans_whole_table => ON_DEMAND_PARTITIONS,
             _ => 1,
         },
     };
@@ -141,8 +142,8 @@ struct Segment {
 
 impl Segment {
     /// Whether an item belongs to this segment, which depends only on its partition key.
-    fn contains(self, item: &Item, hash: &[KeyAttribute]) -> bool {
-        let values = hash
+    fn contains(self, item: &Item, hash_attributes: &[KeyAttribute]) -> bool {
+        let values = hash_attributes
             .iter()
             .filter_map(|attribute| item.get(&attribute.name));
         let text: String = values.map(|value| format!("{value:?}")).collect();
@@ -153,9 +154,9 @@ impl Segment {
     fn validate_start_key(
         self,
         cursor: &Cursor,
-        hash: &[KeyAttribute],
+        hash_attributes: &[KeyAttribute],
     ) -> Result<(), ServiceError> {
-        if self.contains(cursor.item(), hash) {
+        if self.contains(cursor.item(), hash_attributes) {
             return Ok(());
         }
         Err(ServiceError::validation(format!(

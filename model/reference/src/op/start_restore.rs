@@ -72,7 +72,7 @@ pub(crate) fn start_restore(
         origin,
     } = plan;
     let serial = service.next_serial();
-    let at = service.next_position();
+    let request_position = service.next_position();
     let item_count = service.storage.store(source).item_count();
     let table = NewTable {
         name: target.to_owned(),
@@ -96,7 +96,7 @@ pub(crate) fn start_restore(
         target,
         source,
         snapshot,
-        at,
+        request_position,
         active_us,
         last_copied_key: None,
     });

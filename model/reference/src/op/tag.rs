@@ -79,10 +79,10 @@ pub(crate) fn merge_and_validate_tags(
                 tag.key
             )));
         }
-        for (part, text) in [("Key", &tag.key), ("Value", &tag.value)] {
+        for (field, text) in [("Key", &tag.key), ("Value", &tag.value)] {
             if !text.chars().all(is_tag_character) {
                 return Err(ServiceError::validation(format!(
-                    "The Tag {part} provided is invalid, {part}: {text}"
+                    "The Tag {field} provided is invalid, {field}: {text}"
                 )));
             }
         }

@@ -34,7 +34,7 @@ pub(crate) fn transact_get_items(
         .iter()
         .map(|(get_request, _)| {
             let text = get_request.projection_expression.as_deref();
-            // Without an expression names are ignored (record 12.37).
+            // Without a ProjectionExpression, ExpressionAttributeNames is ignored (record 12.37).
             let names = get_request.expression_attribute_names.as_ref();
             parse_projection(text, names.filter(|_| text.is_some()), None)
         })
@@ -54,7 +54,7 @@ pub(crate) fn transact_get_items(
         })
         .collect::<Result<Vec<_>, _>>()?;
     let mut keys = Vec::with_capacity(members.len());
-    let mut distinct = BTreeSet::new();
+    let mut distinct_keys = BTreeSet::new();
     for ((_, key), target) in members.iter().zip(&targets) {
         target.rules.key.refuse_empty(key)?;
         // `admit` validates the key against the table's schema and encodes it.
@@ -68,7 +68,7 @@ pub(crate) fn transact_get_items(
                 ));
             }
         };
-        if !distinct.insert((target.store, key.clone())) {
+        if !distinct_keys.insert((target.store, key.clone())) {
             return Err(duplicate_item_error());
         }
         keys.push(key);

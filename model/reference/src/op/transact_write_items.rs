@@ -20,7 +20,7 @@ use crate::service::{Call, Service};
 pub(super) const TRANSACTION_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// A transaction costs twice what its writes cost alone.
-const TRANSACTION_FACTOR: f64 = 2.0;
+const TRANSACTION_COST_FACTOR: f64 = 2.0;
 
 pub(crate) fn transact_write_items(
     service: &mut Service,
@@ -29,8 +29,8 @@ pub(crate) fn transact_write_items(
 ) -> Result<TransactWriteItemsOutput, ServiceError> {
     let mut members = Vec::with_capacity(input.transact_items.len());
     let mut parse_error = None;
-    for wire in input.transact_items.clone() {
-        match parse_member(wire) {
+    for wire_member in input.transact_items.clone() {
+        match parse_member(wire_member) {
             Ok(member) => members.push(member),
             Err(error) => {
                 parse_error = Some(error);
@@ -57,7 +57,8 @@ pub(crate) fn transact_write_items(
     if let Some(token) = &input.client_request_token {
         let tokens = &mut service.tenant(call.caller).transaction_tokens;
         match tokens.look_up(call.now_us, token, &input) {
-            // A cancelled transaction can be retried with the same parameters (record 15.9).
+            // `Same` holds whether the earlier transaction committed. A cancelled one can be retried with the same
+            // parameters (AWS record 15.9).
             TokenLookup::New | TokenLookup::Same(false) => {}
             TokenLookup::Same(true) => {
                 return Ok(idempotent_response(service, call, &members, &input));
@@ -105,7 +106,7 @@ fn execute(
         })
         .collect::<Result<Vec<_>, _>>()?;
     let mut keys = Vec::with_capacity(members.len());
-    let mut distinct = BTreeSet::new();
+    let mut distinct_keys = BTreeSet::new();
     for ((member, expressions), target) in members.iter().zip(expressions).zip(&targets) {
         expressions.reject_empty_keys(&target.rules, member)?;
         let key = expressions
@@ -117,7 +118,7 @@ fn execute(
         if matches!(member.action, Action::Put) {
             target.check_size_with_local_indexes(&member.item, TOO_LARGE)?;
         }
-        if !distinct.insert((target.store, key.clone())) {
+        if !distinct_keys.insert((target.store, key.clone())) {
             return Err(duplicate_item_error());
         }
         keys.push(key);
@@ -136,7 +137,7 @@ fn execute(
     }
     let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumed = ConsumptionByTable::default();
-    let mut touched = Vec::with_capacity(outcomes.len());
+    let mut written_items = Vec::with_capacity(outcomes.len());
     for (((member, outcome), target), key) in members.iter().zip(outcomes).zip(targets).zip(&keys) {
         let table = name_without_arn(&member.table);
         let write = outcome?.map(|write| write.map(Arc::new));
@@ -145,16 +146,21 @@ fn execute(
             // A condition check costs as much as writing the item.
             let new = write.as_ref().map_or(old.as_deref(), Option::as_deref);
             let consumption = consumed.for_table(table);
-            consumption.write(&target.definition, old.as_deref(), new, TRANSACTION_FACTOR);
+            consumption.write(
+                &target.definition,
+                old.as_deref(),
+                new,
+                TRANSACTION_COST_FACTOR,
+            );
         }
         if let Some(write) = write {
             target.commit(service, key, write);
-            touched.push((table, target, &member.item));
+            written_items.push((table, target, &member.item));
         }
     }
     let mut collections =
         Collections::from_request(input.return_item_collection_metrics.as_deref());
-    for (table, target, item) in touched {
+    for (table, target, item) in written_items {
         collections.record_write(service, table, &target, item)?;
     }
     Ok(TransactWriteItemsOutput {
@@ -202,16 +208,16 @@ pub(super) fn duplicate_item_error() -> ServiceError {
 pub(super) fn cancellation_for_action_error(
     position: usize,
     error: ServiceError,
-    members: usize,
+    action_count: usize,
 ) -> ServiceError {
-    let mut errors = vec![None; members];
+    let mut errors = vec![None; action_count];
     if let Some(slot) = errors.get_mut(position) {
         *slot = Some(error);
     }
     cancellation_error(errors)
 }
 
-/// TransactionCanceledException with one reason for each member.
+/// TransactionCanceledException with one reason for each action.
 fn cancellation_error(errors: Vec<Option<ServiceError>>) -> ServiceError {
     let reasons: Vec<CancellationReason> = errors
         .into_iter()

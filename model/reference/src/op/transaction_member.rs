@@ -14,9 +14,11 @@ use super::item_call::{condition, validate_write_values};
 
 /// The kind of action.
 pub(super) enum Action {
+    /// A ConditionCheck, which writes nothing.
     Check,
     Put,
     Delete,
+    /// An update, with its UpdateExpression.
     Update(String),
 }
 
@@ -166,7 +168,7 @@ impl<'a> Expressions<'a> {
                 put::apply(existing, member.item.clone(), guard).map(|item| Some(Some(item)))
             }
             (Action::Delete, _) => {
-                delete::apply(existing, guard).map(|deletes| deletes.then_some(None))
+                delete::apply(existing, guard).map(|is_deleted| is_deleted.then_some(None))
             }
             (_, Some(update)) => update::apply(rules, existing, &member.item, update, guard)
                 .map(|item| item.map(Some)),

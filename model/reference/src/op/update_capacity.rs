@@ -18,22 +18,26 @@ pub(super) fn change_billing(
         .billing_mode
         .as_deref()
         .map_or(definition.billing, Billing::from_name);
-    let switched = billing != definition.billing;
-    let given = input.provisioned_throughput.as_ref();
-    if switched || given.is_some() {
+    let switches_billing_mode = billing != definition.billing;
+    let requested_throughput = input.provisioned_throughput.as_ref();
+    if switches_billing_mode || requested_throughput.is_some() {
         if let (Some(_), None, Billing::Provisioned) | (Some(_), Some(_), Billing::PayPerRequest) =
-            (&input.billing_mode, given, billing)
+            (&input.billing_mode, requested_throughput, billing)
         {
             let (verb, mode) = (
-                if given.is_some() { "cannot" } else { "must" },
+                if requested_throughput.is_some() {
+                    "cannot"
+                } else {
+                    "must"
+                },
                 billing.name(),
             );
             return Err(ServiceError::invalid_parameter(format_args!(
                 "ProvisionedThroughput {verb} be specified when BillingMode is {mode}"
             )));
         }
-        let throughput = table_throughput(billing, given)?;
-        if !switched && throughput == definition.throughput {
+        let throughput = table_throughput(billing, requested_throughput)?;
+        if !switches_billing_mode && throughput == definition.throughput {
             return Err(ServiceError::validation(format!(
                 "The provisioned throughput for the table will not change. The requested value equals the current \
                  value. Current ReadCapacityUnits provisioned for the table: {}. Requested ReadCapacityUnits: {}. \
@@ -48,7 +52,7 @@ pub(super) fn change_billing(
         check_throughput_limit(throughput, region)?;
         definition.throughput = throughput;
     }
-    if switched {
+    if switches_billing_mode {
         definition.billing = billing;
         definition.on_demand = None;
         for global in &mut definition.global_indexes {
@@ -57,14 +61,16 @@ pub(super) fn change_billing(
                 .global_secondary_index_updates
                 .as_deref()
                 .unwrap_or_default();
-            let given = updates
+            let requested_throughput = updates
                 .iter()
                 .filter_map(|update| update.update.as_ref())
                 .find(|update| update.index_name == global.index.name)
                 .and_then(|update| update.provisioned_throughput.as_ref());
             global.throughput = match billing {
                 Billing::PayPerRequest => Throughput::default(),
-                Billing::Provisioned => index_throughput(&global.index.name, billing, given)?,
+                Billing::Provisioned => {
+                    index_throughput(&global.index.name, billing, requested_throughput)?
+                }
             };
         }
     }
@@ -75,7 +81,7 @@ pub(super) fn change_billing(
     Ok(())
 }
 
-/// Whether a table that was and stays provisioned gets less capacity.
+/// Whether an update lowers the read or write capacity of a table that is provisioned both before and after it.
 pub(super) fn lowers_capacity(before: &Definition, after: &Definition) -> bool {
     let (old, new) = (before.throughput, after.throughput);
     before.billing == after.billing

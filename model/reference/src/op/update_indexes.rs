@@ -58,11 +58,11 @@ pub(super) fn is_allowed_while_updating(
     let Some(changing) = table.changing_index(now_us) else {
         return Ok(false);
     };
-    let deletes = |update: &GlobalSecondaryIndexUpdate| {
+    let deletes_index_being_created = |update: &GlobalSecondaryIndexUpdate| {
         let name = update.delete.as_ref().map(|delete| &delete.index_name);
         changing.removed_us.is_none() && name == Some(&changing.index.name)
     };
-    if updates.iter().any(deletes) {
+    if updates.iter().any(deletes_index_being_created) {
         return Ok(true);
     }
     let is_online_change =
@@ -73,23 +73,24 @@ pub(super) fn is_allowed_while_updating(
     }
 }
 
-/// Creates, updates and deletes global indexes. Returns the new indexes, which need a backfill.
+/// Creates, updates and deletes global indexes. Returns the new indexes, which need a backfill. At `completes_us` new
+/// indexes become ACTIVE and deleted ones disappear.
 pub(super) fn change_indexes(
     definition: &mut Definition,
     input: &UpdateTableInput,
     updates: &[GlobalSecondaryIndexUpdate],
-    done_us: i64,
+    completes_us: i64,
 ) -> Result<Vec<IndexStore>, ServiceError> {
     let mut added = Vec::new();
     for update in updates {
         if let Some(create) = &update.create {
             // The request must define all key attributes of a new index, even those that the table already defines.
-            let given = input.attribute_definitions.as_deref().unwrap_or_default();
-            let kinds = attribute_types(given)?;
+            let requested_attributes = input.attribute_definitions.as_deref().unwrap_or_default();
+            let types_by_attribute = attribute_types(requested_attributes)?;
             let redefines = |existing: &AttributeDefinition| {
-                let mut given = given.iter();
-                given.any(|given| {
-                    given.attribute_name == existing.attribute_name && given != existing
+                let mut attributes = requested_attributes.iter();
+                attributes.any(|attribute| {
+                    attribute.attribute_name == existing.attribute_name && attribute != existing
                 })
             };
             if definition.attribute_definitions().iter().any(redefines) {
@@ -98,7 +99,7 @@ pub(super) fn change_indexes(
                      defined.",
                 ));
             }
-            let schema = global_key_schema(&create.key_schema, &kinds)?;
+            let schema = global_key_schema(&create.key_schema, &types_by_attribute)?;
             let index = index(&create.index_name, schema, &create.projection)?;
             if definition
                 .indexes()
@@ -117,8 +118,8 @@ pub(super) fn change_indexes(
                     ),
                 ));
             }
-            let given = create.provisioned_throughput.as_ref();
-            if definition.billing == Billing::Provisioned && given.is_none() {
+            let requested_throughput = create.provisioned_throughput.as_ref();
+            if definition.billing == Billing::Provisioned && requested_throughput.is_none() {
                 return Err(ServiceError::invalid_parameter(format_args!(
                     "Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: {}",
                     index.name
@@ -126,13 +127,17 @@ pub(super) fn change_indexes(
             }
             added.push(definition.index_store(&index));
             definition.global_indexes.push(GlobalIndex {
-                throughput: index_throughput(&index.name, definition.billing, given)?,
+                throughput: index_throughput(
+                    &index.name,
+                    definition.billing,
+                    requested_throughput,
+                )?,
                 on_demand: on_demand_limits(
                     Some(&format!("index {}", index.name)),
                     definition.billing,
                     create.on_demand_throughput.as_ref(),
                 )?,
-                active_us: done_us,
+                active_us: completes_us,
                 removed_us: None,
                 index,
             });
@@ -148,7 +153,7 @@ pub(super) fn change_indexes(
                     "Cannot delete an index that is not a GlobalSecondaryIndex: {name}"
                 )));
             }
-            index_mut(definition, name, &input.table_name)?.removed_us = Some(done_us);
+            index_mut(definition, name, &input.table_name)?.removed_us = Some(completes_us);
         }
         if let Some(change) = &update.update {
             let billing = definition.billing;

@@ -47,7 +47,7 @@ impl ValidatedUpdate {
 
     fn expressions<'a>(
         &'a self,
-        (update, text): ExpressionTexts<'a>,
+        (update, condition_text): ExpressionTexts<'a>,
         names: Option<&'a BTreeMap<String, String>>,
     ) -> Result<(Update<'a>, Option<Condition<'a>>), ServiceError> {
         let mut placeholders = Placeholders::new(names, self.values.as_ref())?;
@@ -55,7 +55,8 @@ impl ValidatedUpdate {
             Some(text) => Update::parse(text, &mut placeholders)?,
             None => self.legacy.update(),
         };
-        let condition = condition(text, &mut placeholders)?.or_else(|| self.legacy.condition());
+        let condition =
+            condition(condition_text, &mut placeholders)?.or_else(|| self.legacy.condition());
         placeholders.finish()?;
         Ok((update, condition))
     }
@@ -80,7 +81,7 @@ pub(crate) fn update_item(
     let (update, condition) = validated
         .expressions(texts, names.as_ref())
         .map_err(ServiceError::with_error_count)?;
-    let returned = return_values(input.return_values.as_deref());
+    let requested_return_values = return_values(input.return_values.as_deref());
 
     let requested_metrics = RequestedMetrics::from_request(
         input.return_consumed_capacity.as_deref(),
@@ -109,7 +110,7 @@ pub(crate) fn update_item(
     if let Some(item) = &item {
         target.commit(service, &key, Some(Arc::clone(item)));
     }
-    let attributes = returned
+    let attributes = requested_return_values
         .of_updated(existing.as_deref(), item.as_deref(), &update)
         .map(AnswerItem::from);
     Ok(UpdateItemOutput {

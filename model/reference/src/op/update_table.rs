@@ -46,7 +46,7 @@ pub(crate) fn update_table(
     let serial = service.next_serial();
     let updated_us = call.now_us + service.choices.table_update_us(serial);
     let index_active_us = call.now_us + service.choices.index_creation_us(serial);
-    let lag = service.choices.global_index_lag(serial);
+    let index_lag = service.choices.global_index_lag(serial);
     let warm_times = WarmThroughputTimes {
         now_us: call.now_us,
         updated_us,
@@ -57,7 +57,7 @@ pub(crate) fn update_table(
     let table = service
         .tenant(call.caller)
         .table_for_settings(name, call.now_us)?;
-    let in_use = match table.status(call.now_us) {
+    let in_use_reason = match table.status(call.now_us) {
         Status::Active => None,
         Status::Updating if is_allowed_while_updating(table, updates, call.now_us)? => None,
         Status::Updating if input.provisioned_throughput.is_some() => Some(format!(
@@ -67,7 +67,7 @@ pub(crate) fn update_table(
         Status::Creating => Some(format!("Table is being created: {name}")),
         Status::Deleting => Some(format!("Table is being deleted: {name}")),
     };
-    if let Some(reason) = in_use {
+    if let Some(reason) = in_use_reason {
         return Err(in_use_error(&reason));
     }
     quota_check?;
@@ -85,22 +85,24 @@ pub(crate) fn update_table(
     if let Some(class) = &input.table_class {
         definition.infrequent_access = class == "STANDARD_INFREQUENT_ACCESS";
     }
-    let added = change_indexes(&mut definition, input, updates, index_active_us)?;
+    let added_indexes = change_indexes(&mut definition, input, updates, index_active_us)?;
     definition.check_index_names_and_projections()?;
-    let warm = table.warm.updated(input, &definition, warm_times)?;
+    let warm_throughput = table.warm.updated(input, &definition, warm_times)?;
     check_change_quotas(throttling, table, &definition, call.now_us)?;
     record_setting_changes(table, &definition, call.now_us);
-    let removed: Vec<String> = definition
+    let removed_indexes: Vec<String> = definition
         .global_indexes
         .iter()
         .filter(|global| global.removed_us == Some(index_active_us))
         .map(|global| global.index.name.clone())
         .collect();
-    table
-        .insights
-        .retain(|index, _| index.as_ref().is_none_or(|name| !removed.contains(name)));
+    table.insights.retain(|index, _| {
+        index
+            .as_ref()
+            .is_none_or(|name| !removed_indexes.contains(name))
+    });
     table.redefine(definition);
-    table.warm = warm;
+    table.warm = warm_throughput;
     table.updated_us = if updates.is_empty() {
         updated_us
     } else {
@@ -112,10 +114,10 @@ pub(crate) fn update_table(
         service.schedule(warm_times.warm_us);
     }
     let store = service.storage.store_mut(store);
-    for index in added {
-        store.add_index(index.with_lag(lag));
+    for index in added_indexes {
+        store.add_index(index.with_lag(index_lag));
     }
-    for name in removed {
+    for name in removed_indexes {
         store.remove_index(&name);
     }
     Ok(UpdateTableOutput {
@@ -138,7 +140,7 @@ fn changes_nothing(input: &UpdateTableInput) -> bool {
     *input == unchanged
 }
 
-/// ResourceInUseException of the calls that change or delete tables.
+/// The ResourceInUseException for a request to change or delete a table that is busy.
 pub(super) fn in_use_error(reason: &str) -> ServiceError {
     ServiceError::new(
         ErrorCode::ResourceInUseException,

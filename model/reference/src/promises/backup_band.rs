@@ -1,4 +1,4 @@
-//! An on-demand backup is accurate to one minute on either side of its request (CONSISTENCY-001..006).
+//! The time window of an on-demand backup: it reads each item within one minute of the request (CONSISTENCY-001..006).
 //!
 //! - A write committed a minute or more before the request is in the backup.
 //! - A write committed more than a minute after the request is not.
@@ -42,8 +42,8 @@ impl Choices {
         }
     }
 
-    /// The time from CreateBackup to AVAILABLE: milliseconds to minutes (LIFECYCLE-002). It lasts until the last item
-    /// has been read, so the contents of an AVAILABLE backup never change.
+    /// The time from CreateBackup to AVAILABLE: milliseconds to minutes (LIFECYCLE-002). It is at least the read
+    /// tolerance, so every item has been read by then and the contents of an AVAILABLE backup never change.
     pub(crate) fn backup_creation_us(&self, serial: u64) -> i64 {
         let permitted_us = (BAND_US, 5 * BAND_US);
         self.choose(

@@ -33,7 +33,9 @@ pub enum Throttling {
 /// The capacity and refill rate of a token bucket.
 #[derive(Clone, Copy, Debug)]
 struct Rate {
+    /// The most calls that can be made at once.
     burst: i64,
+    /// The sustained number of calls per minute.
     per_minute: i64,
 }
 
@@ -60,7 +62,8 @@ pub(crate) struct Throttle {
     buckets: BTreeMap<(Caller, &'static str), (i64, i64)>,
 }
 
-/// The tokens that one call costs. A rate of one call per minute adds one token per microsecond.
+/// The tokens that one call costs: the number of microseconds in a minute. A bucket thus gains exactly `per_minute`
+/// tokens per microsecond.
 const TOKENS_PER_CALL: i64 = 60 * SECOND_US;
 
 impl Throttle {
@@ -91,10 +94,10 @@ impl Throttle {
             .buckets
             .entry((caller.clone(), operation))
             .or_insert((capacity, now_us));
-        let gained = (now_us - *refilled_us)
+        let tokens_added = (now_us - *refilled_us)
             .min(capacity)
             .saturating_mul(rate.per_minute);
-        *tokens = tokens.saturating_add(gained).min(capacity);
+        *tokens = tokens.saturating_add(tokens_added).min(capacity);
         *refilled_us = now_us;
         if *tokens < TOKENS_PER_CALL {
             return Err(ServiceError::new(

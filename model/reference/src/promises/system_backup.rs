@@ -27,7 +27,8 @@ pub(crate) const LIFETIME_US: i64 = 35 * DAY_US;
 /// Appended to the table name. Names chosen by users cannot contain `$` (SYSTEM-BACKUP-002).
 const NAME_SUFFIX: &str = "$DeletedTableBackup";
 
-/// Creates the backups that are due, and adds the times at which they appear and expire to `schedule`.
+/// Creates the SYSTEM backups that are due for tables being deleted. Adds the times at which they appear and expire to
+/// `schedule`, the times of future status changes.
 pub(crate) fn take_due_system_backups(
     tenant: &mut Tenant,
     storage: &mut Storage,
@@ -65,6 +66,7 @@ fn system_backup(table: &Table, deletion: Deletion, totals: ItemTotals) -> Backu
         kind: BackupKind::System,
         created_us,
         visible_us: deletion.system_backup_us,
+        // AVAILABLE from the start.
         available_us: i64::MIN,
         expires_us: Some(created_us + LIFETIME_US),
         source,

@@ -1,5 +1,5 @@
 //! The indexes of a restored table: a subset of the source's, possibly renamed. A restore cannot add an index
-//! (RESTORE-017..021, -025, -026).
+//! (RESTORE-017..021, -025, -026). Global indexes need no backfill, so their `active_us` is `i64::MIN`.
 
 use std::collections::BTreeSet;
 
@@ -111,7 +111,7 @@ fn matches_override(
     key_schema: &[KeySchemaElement],
     projection: &Projection,
 ) -> bool {
-    fn included(projection: &Projection) -> BTreeSet<&str> {
+    fn non_key_attributes(projection: &Projection) -> BTreeSet<&str> {
         projection
             .non_key_attributes
             .iter()
@@ -121,7 +121,7 @@ fn matches_override(
     }
     key_schema_to_wire(index.schema.as_attributes()) == key_schema
         && index.projection.projection_type == projection.projection_type
-        && included(&index.projection) == included(projection)
+        && non_key_attributes(&index.projection) == non_key_attributes(projection)
 }
 
 fn no_such_index(name: &str) -> ServiceError {

@@ -22,8 +22,8 @@ pub(crate) struct Overrides<'a> {
 }
 
 /// The settings of a table restored from `source`. Keys, indexes, billing, capacity and encryption are
-/// inherited; stream, table class and deletion protection are not, and time to live, tags and point-in-time
-/// recovery belong to the table, so a new table has none (AWS record 2.4 in `corpus/records`).
+/// inherited; stream, table class and deletion protection are not. Time to live, tags and point-in-time recovery are
+/// not part of a [`Definition`], and a restored table starts without them (AWS record 2.4 in `corpus/records`).
 pub(crate) fn restored_definition(
     source: &Definition,
     overrides: &Overrides<'_>,

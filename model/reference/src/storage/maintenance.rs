@@ -8,6 +8,7 @@ use super::{Storage, StoreId};
 const VERSIONS_FREED_PER_STEP: usize = 64;
 /// Stores that each request sweeps for garbage, in round-robin order so that idle tables shrink too.
 const SWEPT_STORES_PER_CALL: usize = 2;
+/// Versions that such a sweep examines in each store.
 const SWEPT_VERSIONS_PER_STORE: usize = 4;
 
 impl Storage {
@@ -15,7 +16,7 @@ impl Storage {
     /// collects a bounded amount of garbage.
     pub fn before_request(&mut self, now_us: i64, defers_restores: bool) {
         if !defers_restores {
-            self.finish_restores(now_us);
+            self.finish_due_restores(now_us);
         }
         for _ in 0..SWEPT_STORES_PER_CALL {
             let from = self.last_swept.map_or(Bound::Unbounded, Bound::Excluded);
@@ -35,7 +36,8 @@ impl Storage {
             || self.free_garbage()
     }
 
-    /// Does one step of a store's due restore or index backfills. Returns `false` once they are complete.
+    /// Does one step towards making a store readable: copies a batch of its restore, if the table is already ACTIVE,
+    /// or else of its index backfills. Returns `false` once they are complete.
     pub fn prepare_step(&mut self, id: StoreId, now_us: i64) -> bool {
         self.continue_due_restore(id, now_us) || self.store_mut(id).backfill_step()
     }
@@ -45,7 +47,7 @@ impl Storage {
         if self.store(id).is_refresh_due(now_us) {
             self.finish_restore(id);
         }
-        self.store_mut(id).finish_due_indexes(now_us);
+        self.store_mut(id).finish_backfills_before_refresh(now_us);
     }
 
     /// Frees a part of the unreferenced stores. Returns whether more remains.

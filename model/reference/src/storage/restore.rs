@@ -21,7 +21,7 @@ pub(crate) struct Restore {
     /// The versions to copy.
     pub snapshot: Snapshot,
     /// The position of the restore request in the commit log.
-    pub at: Position,
+    pub request_position: Position,
     /// When the new table turns ACTIVE.
     pub active_us: i64,
     /// The last key processed.
@@ -29,16 +29,17 @@ pub(crate) struct Restore {
 }
 
 impl Storage {
-    /// Starts a restore. If future commits could still fall inside the snapshot, everything is copied immediately so
-    /// that they do not.
+    /// Starts a restore. If the snapshot reads some key later than the request, all items are copied immediately, so
+    /// that later commits cannot leak into the copy.
     pub fn restore(&mut self, mut restore: Restore) {
-        if restore.snapshot.cutoff_range().0 > restore.at {
-            // A restore to the present instant. Excluding later commits allows it to be copied in batches.
+        if restore.snapshot.cutoff_range().0 > restore.request_position {
+            // Even the earliest cutoff follows the request, so this is a restore to the present instant. Excluding
+            // later commits allows it to be copied in batches.
             restore.snapshot = Snapshot::Before {
-                first_excluded: restore.at,
+                first_excluded: restore.request_position,
             };
         }
-        let is_in_past = restore.snapshot.cutoff_range().1 <= restore.at;
+        let is_in_past = restore.snapshot.cutoff_range().1 <= restore.request_position;
         self.pin(restore.source, Pin::Snapshot(restore.snapshot));
         self.restoring.push(restore);
         let newest = self.restoring.len() - 1;
@@ -61,13 +62,13 @@ impl Storage {
     }
 
     /// Completes the restores whose tables are ACTIVE by now.
-    pub(super) fn finish_restores(&mut self, now_us: i64) {
-        self.finish(|restore| restore.active_us <= now_us);
+    pub(super) fn finish_due_restores(&mut self, now_us: i64) {
+        self.finish_restores_where(|restore| restore.active_us <= now_us);
     }
 
     /// Completes the restore into `target`, if there is one.
     pub(super) fn finish_restore(&mut self, target: StoreId) {
-        self.finish(|restore| restore.target == target);
+        self.finish_restores_where(|restore| restore.target == target);
     }
 
     /// Whether a table is ACTIVE at `now_us` but still lacks items.
@@ -87,12 +88,13 @@ impl Storage {
         true
     }
 
-    fn finish(&mut self, predicate: impl Fn(&Restore) -> bool) {
+    fn finish_restores_where(&mut self, predicate: impl Fn(&Restore) -> bool) {
         while let Some(index) = self.restoring.iter().position(&predicate) {
             self.advance_restore(index, usize::MAX);
         }
     }
 
+    /// Copies about `items_max` items for `restoring[index]`, and removes that restore if it is then complete.
     fn advance_restore(&mut self, index: usize, items_max: usize) {
         let mut restore = self.restoring.swap_remove(index);
         if self.copy_items(&mut restore, items_max) {
@@ -110,13 +112,13 @@ impl Storage {
             restore.last_copied_key.as_ref(),
             items_max,
         );
-        // Keys and values are shared.
+        // The copies share their keys and items with the source store.
         let items = items.map(|(key, item)| (key.clone(), Arc::clone(item)));
         let items: Vec<_> = items.collect();
         restore.last_copied_key = last.cloned();
         let target = self.store_mut(restore.target);
         for (key, item) in items {
-            target.load(restore.at, key, item);
+            target.load(restore.request_position, key, item);
         }
         restore.last_copied_key.is_some()
     }

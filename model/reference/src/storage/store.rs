@@ -44,25 +44,25 @@ use statistics::Statistics;
 
 use crate::table::Window;
 
-/// Versions that each write examines for garbage. It exceeds the one that a write adds, so collection keeps up.
+/// How many versions each write examines for garbage collection. A write adds only one, so collection keeps up.
 const VERSIONS_SWEPT_PER_WRITE: usize = 2;
 
 /// The versions of all items of one table.
 #[derive(Debug, Default)]
 pub(crate) struct Store {
     /// The live items with their older versions.
-    present: BTreeMap<Key, VersionChain>,
+    live_items: BTreeMap<Key, VersionChain>,
     /// The versions of deleted items.
     deleted: DeletedItems,
-    /// Garbage candidates among live keys: each key's oldest unexamined version, and every version that only a pin
-    /// keeps.
-    superseded: GcQueue<Key>,
+    /// The superseded versions of live items that garbage collection has to examine: each key's oldest unexamined
+    /// version, and every version that is kept only because it is pinned.
+    gc_queue: GcQueue<Key>,
     indexes: Vec<IndexStore>,
     /// Dropped indexes and TTL queues that are being freed.
     discarded: Vec<Discarded>,
     created_us: i64,
     /// The current item count and size. `statistics` reports them with a delay.
-    live: ItemTotals,
+    live_totals: ItemTotals,
     statistics: Statistics,
     retention: Retention,
     /// The TTL queue, if TTL is enabled.
@@ -92,7 +92,7 @@ impl Store {
 
     /// The current version of the item.
     pub fn get(&self, key: &Key) -> Option<&Arc<Item>> {
-        self.present.get(key).and_then(VersionChain::latest)
+        self.live_items.get(key).and_then(VersionChain::latest)
     }
 
     /// The live items whose keys lie in a range, in key order from either end.
@@ -100,7 +100,7 @@ impl Store {
         &'s self,
         range: &KeyRange,
     ) -> impl DoubleEndedIterator<Item = (&'s Key, &'s Arc<Item>)> + use<'s> {
-        let items = self.present.range::<[u8], _>(range.bounds());
+        let items = self.live_items.range::<[u8], _>(range.bounds());
         items.filter_map(|(key, chain)| Some((key, chain.latest()?)))
     }
 
@@ -116,20 +116,20 @@ impl Store {
         Option<&'a Key>,
     ) {
         let deleted = self.deleted.at(snapshot);
-        let (keys, last) = self.next_keys(after, keys_max, deleted.len());
+        let (keys, last) = self.next_page_key_range(after, keys_max, deleted.len());
         (self.items_in_range(snapshot, deleted, keys), last)
     }
 
-    /// The key range of the next page and its continuation key. Each page scans all `deleted_count` deleted keys, so it
-    /// covers at least as many live keys to keep the total work linear.
-    fn next_keys<'a>(
+    /// The key range of the next page and its continuation key. Each page scans all `deleted_count` deleted keys. To
+    /// keep the total work linear, a page therefore covers at least that many live keys.
+    fn next_page_key_range<'a>(
         &'a self,
         after: Option<&'a Key>,
         keys_max: usize,
         deleted_count: usize,
     ) -> ((Bound<&'a Key>, Bound<&'a Key>), Option<&'a Key>) {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-        let rest = self.present.range::<Key, _>((from, Bound::Unbounded));
+        let rest = self.live_items.range::<Key, _>((from, Bound::Unbounded));
         let last = rest
             .map(|(key, _)| key)
             .nth(keys_max.max(deleted_count).saturating_sub(1));
@@ -137,38 +137,41 @@ impl Store {
         ((from, to), last)
     }
 
+    /// The items at a snapshot within `keys`, in key order: merges the live items with `deleted`, the items that
+    /// existed at the snapshot and were deleted later.
     fn items_in_range<'a>(
         &'a self,
         snapshot: &'a Snapshot,
         deleted: Vec<(&'a Key, &'a Arc<Item>)>,
         keys: (Bound<&'a Key>, Bound<&'a Key>),
     ) -> impl Iterator<Item = (&'a Key, &'a Arc<Item>)> {
-        let mut present = search_all(self.present.range::<Key, _>(keys), snapshot).peekable();
+        let mut live = search_all(self.live_items.range::<Key, _>(keys), snapshot).peekable();
         let mut deleted = deleted
             .into_iter()
             .filter(move |(key, _)| keys.contains(*key))
             .peekable();
         std::iter::from_fn(move || {
-            let deleted_is_next = match (present.peek(), deleted.peek()) {
-                (Some((present, _)), Some((deleted, _))) => deleted < present,
+            let deleted_is_next = match (live.peek(), deleted.peek()) {
+                (Some((live, _)), Some((deleted, _))) => deleted < live,
                 (None, _) => true,
                 (Some(_), None) => false,
             };
             if deleted_is_next {
                 deleted.next()
             } else {
-                present.next()
+                live.next()
             }
         })
     }
 
-    /// Writes an item, or deletes it if `item` is `None`. If an index lags, returns the time at which all indexes will
-    /// show the write.
+    /// Writes an item at the log position `at`, or deletes it if `item` is `None`. If an index lags, returns the time
+    /// at which all indexes will show the write.
     pub fn commit(&mut self, at: Position, key: &Key, item: Option<Arc<Item>>) -> Option<i64> {
         assert!(self.table_deletion.is_none(), "write to a deleted table");
-        self.finish_due_indexes(at.instant_us);
-        self.statistics.before_write(at.instant_us, self.live);
-        let chain = self.present.get_mut(key);
+        self.finish_backfills_before_refresh(at.instant_us);
+        self.statistics
+            .before_write(at.instant_us, self.live_totals);
+        let chain = self.live_items.get_mut(key);
         let before = chain.as_deref().and_then(VersionChain::latest).cloned();
         if let Some(expiry) = &mut self.expiry {
             if let (Some(chain), Some(old)) = (&chain, &before) {
@@ -184,28 +187,29 @@ impl Store {
             visible_us = visible_us.max(index.apply_write(at, key, before.as_ref(), item.as_ref()));
         }
         if let Some(old) = &before {
-            self.live.remove(item_size_bytes(old));
+            self.live_totals.remove(item_size_bytes(old));
         }
         if let Some(new) = &item {
-            self.live.add(item_size_bytes(new));
+            self.live_totals.add(item_size_bytes(new));
         }
         match (chain, item) {
             (Some(chain), Some(item)) => {
                 let kept_previous = chain.push(Version { at, item }, &self.retention);
-                let is_queued = chain
-                    .superseded_before_last()
-                    .is_some_and(|until| !self.superseded.was_scanned(until));
-                if kept_previous && !is_queued {
-                    self.superseded.insert(at, key.clone());
+                // Queue the version just superseded only if no older version of this key still awaits examination.
+                let has_older_version_queued = chain
+                    .third_newest_superseded_at()
+                    .is_some_and(|superseded_at| !self.gc_queue.was_scanned(superseded_at));
+                if kept_previous && !has_older_version_queued {
+                    self.gc_queue.insert(at, key.clone());
                 }
             }
             (None, Some(item)) => {
-                self.present
+                self.live_items
                     .insert(key.clone(), VersionChain::new(at, item));
             }
             (Some(_), None) => {
                 let horizon_us = self.retention.horizon_us(at.instant_us);
-                if let Some((key, chain)) = self.present.remove_entry(key)
+                if let Some((key, chain)) = self.live_items.remove_entry(key)
                     && (chain.len() > 1 || self.retention.needs(horizon_us, chain.first_at(), at))
                 {
                     self.deleted.insert(key, chain, at);
@@ -219,12 +223,12 @@ impl Store {
 
     /// How many items are live.
     pub fn item_count(&self) -> u64 {
-        self.live.items
+        self.live_totals.items
     }
 
-    /// Whether nothing is live.
+    /// Whether the table currently has no items.
     pub fn is_empty(&self) -> bool {
-        self.live == ItemTotals::default()
+        self.live_totals == ItemTotals::default()
     }
 
     /// Loads an item during a restore or import, replacing any item with that key.
@@ -236,7 +240,7 @@ impl Store {
             instant_us: i64::MIN,
             ..at
         };
-        let entry = self.present.entry(key);
+        let entry = self.live_items.entry(key);
         let before = match &entry {
             Entry::Occupied(chain) => chain.get().latest().cloned(),
             Entry::Vacant(_) => None,
@@ -245,9 +249,9 @@ impl Store {
             index.replace(entry.key(), before.as_ref(), Some(&item));
         }
         if let Some(old) = &before {
-            self.live.remove(item_size_bytes(old));
+            self.live_totals.remove(item_size_bytes(old));
         }
-        self.live.add(item_size_bytes(&item));
+        self.live_totals.add(item_size_bytes(&item));
         entry.insert_entry(VersionChain::new(before_all_commits, item));
     }
 
@@ -269,7 +273,7 @@ impl Store {
     /// Enables TTL. An item is deleted `lag` after the time in its `attribute`.
     pub fn enable_ttl(&mut self, attribute: String, since_us: i64, lag: Lag) {
         let mut expiry = Expiry::new(attribute, since_us, lag);
-        for (key, chain) in &self.present {
+        for (key, chain) in &self.live_items {
             if let Some(item) = chain.latest() {
                 expiry.enqueue(key, chain.latest_at(), item);
             }
@@ -291,7 +295,7 @@ impl Store {
 
     /// The number of items and their bytes, as of the last refresh of the statistics (TABLE-019).
     pub fn statistics(&self, now_us: i64) -> ItemTotals {
-        self.statistics.read(now_us, self.live)
+        self.statistics.read(now_us, self.live_totals)
     }
 
     /// Whether a statistics refresh is due and has not been recorded yet.
@@ -301,7 +305,7 @@ impl Store {
 
     /// Prepares an index for reading: completes its backfill and applies the writes that are due.
     pub fn catch_up_index(&mut self, name: &str, now_us: i64) {
-        self.finish_index(name);
+        self.finish_backfill(name);
         if let Some(index) = self.indexes.iter_mut().find(|index| index.name() == name) {
             index.apply_pending(now_us);
         }
@@ -323,7 +327,11 @@ impl Store {
     /// The number of stored versions, for garbage collection tests.
     #[cfg(test)]
     pub fn version_count(&self) -> usize {
-        self.present.values().map(VersionChain::len).sum::<usize>() + self.deleted.version_count()
+        self.live_items
+            .values()
+            .map(VersionChain::len)
+            .sum::<usize>()
+            + self.deleted.version_count()
     }
 }
 

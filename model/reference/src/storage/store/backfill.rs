@@ -19,7 +19,7 @@ const ITEMS_PER_STEP: usize = if cfg!(test) { 1 } else { 1_000 };
 pub(super) struct Backfill {
     /// The last table key that was copied.
     last_copied_key: Option<Key>,
-    /// Later keys that were written during the backfill and are therefore already indexed.
+    /// Keys after `last_copied_key` that were written during the backfill and are therefore already indexed.
     indexed_ahead: BTreeSet<Key>,
 }
 
@@ -61,31 +61,32 @@ impl Store {
     pub fn add_index(&mut self, mut index: IndexStore) {
         index.start_statistics(self.statistics);
         index.backfill = Some(Backfill::default());
-        index.copy_items(&self.present, ITEMS_PER_STEP);
+        index.copy_items(&self.live_items, ITEMS_PER_STEP);
         self.indexes.push(index);
     }
 
     /// Advances each backfill by one step. Returns whether more remains.
     pub(in crate::storage) fn backfill_step(&mut self) -> bool {
         for index in &mut self.indexes {
-            index.copy_items(&self.present, ITEMS_PER_STEP);
+            index.copy_items(&self.live_items, ITEMS_PER_STEP);
         }
         self.indexes.iter().any(|index| index.backfill.is_some())
     }
 
-    /// Finishes an index that is about to be read.
-    pub(super) fn finish_index(&mut self, name: &str) {
+    /// Completes the backfill of an index that is about to be read.
+    pub(super) fn finish_backfill(&mut self, name: &str) {
         let mut indexes = self.indexes.iter_mut();
         if let Some(index) = indexes.find(|index| index.name() == name) {
-            index.copy_items(&self.present, usize::MAX);
+            index.copy_items(&self.live_items, usize::MAX);
         }
     }
 
-    /// Completes the backfills whose statistics are due, so that they count every item.
-    pub(in crate::storage) fn finish_due_indexes(&mut self, now_us: i64) {
+    /// Completes the backfill of each index whose statistics are due for a refresh, so that the refresh counts every
+    /// item.
+    pub(in crate::storage) fn finish_backfills_before_refresh(&mut self, now_us: i64) {
         for index in &mut self.indexes {
             if index.backfill.is_some() && index.is_refresh_due(now_us) {
-                index.copy_items(&self.present, usize::MAX);
+                index.copy_items(&self.live_items, usize::MAX);
             }
         }
     }

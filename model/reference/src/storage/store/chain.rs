@@ -51,9 +51,9 @@ pub(super) enum VersionChain {
 /// The result of examining a version for garbage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum GcOutcome {
-    /// It is still needed.
+    /// The version is still needed.
     Kept,
-    /// It was removed, and the next version now has its index.
+    /// The version was removed, so later versions have moved down by one index.
     Dropped,
     /// There is no such version, or it is the current one.
     Absent,
@@ -132,37 +132,38 @@ impl VersionChain {
     }
 
     /// When the third-newest version was superseded, if there is one.
-    pub fn superseded_before_last(&self) -> Option<Position> {
-        let superseded = self.len().checked_sub(2)?;
-        superseded.checked_sub(1)?;
-        self.get(superseded).map(|version| version.at)
+    pub fn third_newest_superseded_at(&self) -> Option<Position> {
+        let second_newest = self.len().checked_sub(2)?;
+        second_newest.checked_sub(1)?;
+        self.get(second_newest).map(|version| version.at)
     }
 
     /// The index of the version that was current just before a position.
     pub fn index_before(&self, position: Position) -> Option<usize> {
-        let before = match self {
+        let earlier_count = match self {
             Self::One(version) => usize::from(version.at < position),
             Self::Many(versions) => versions.partition_point(|version| version.at < position),
         };
-        before.checked_sub(1)
+        earlier_count.checked_sub(1)
     }
 
-    /// When a version was superseded, by the next one or by the key's deletion at `end`.
-    pub fn superseded_at(&self, index: usize, end: Option<Position>) -> Option<Position> {
+    /// When a version was superseded, by the next one or by the key's deletion at `deleted_at`.
+    pub fn superseded_at(&self, index: usize, deleted_at: Option<Position>) -> Option<Position> {
         self.get(index)?;
-        self.get(index + 1).map(|next| next.at).or(end)
+        self.get(index + 1).map(|next| next.at).or(deleted_at)
     }
 
-    /// Removes a version unless it is needed. `end` is the key's deletion; without it the last version is current and
-    /// stays.
+    /// Removes a version unless `retention` needs it. If the key has no `deleted_at`, its last version is current and
+    /// stays. `horizon_us` is the current value of [`Retention::horizon_us`].
     pub fn collect_version(
         &mut self,
         index: usize,
-        end: Option<Position>,
+        deleted_at: Option<Position>,
         retention: &Retention,
         horizon_us: i64,
     ) -> GcOutcome {
-        let (Some(version), Some(until)) = (self.get(index), self.superseded_at(index, end)) else {
+        let (Some(version), Some(until)) = (self.get(index), self.superseded_at(index, deleted_at))
+        else {
             return GcOutcome::Absent;
         };
         if retention.needs(horizon_us, version.at, until) {

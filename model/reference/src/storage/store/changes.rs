@@ -25,38 +25,40 @@ pub(crate) struct KeyChange<'a> {
 /// Combines the version chains of a key, which has several if it was deleted and created again.
 #[derive(Default)]
 struct ChangeBuilder<'a> {
-    last: Option<Position>,
+    /// The last write or deletion between the snapshots.
+    last_write: Option<Position>,
     before: Option<&'a Arc<Item>>,
     after: Option<&'a Arc<Item>>,
 }
 
 impl<'a> ChangeBuilder<'a> {
-    /// Adds one chain. `end` is its deletion, if any.
+    /// Adds one chain, which ends at `deleted_at` if the item was deleted. `from` and `to` are the log positions of the
+    /// two snapshots.
     fn add_chain(
         &mut self,
         chain: &'a VersionChain,
-        end: Option<Position>,
+        deleted_at: Option<Position>,
         from: Position,
         to: Position,
     ) {
-        let ended_before = |cutoff| end.is_some_and(|end| end < cutoff);
-        if !ended_before(from) {
+        let was_deleted_before = |cutoff| deleted_at.is_some_and(|deleted_at| deleted_at < cutoff);
+        if !was_deleted_before(from) {
             self.before = self.before.or(chain.last_before(from));
         }
-        if !ended_before(to) {
+        if !was_deleted_before(to) {
             self.after = self.after.or(chain.last_before(to));
         }
-        let written = chain.index_before(to).and_then(|index| chain.get(index));
-        let deleted = end.filter(|end| *end < to);
-        let last = deleted.or(written.map(|version| version.at));
-        self.last = self.last.max(last.filter(|last| *last >= from));
+        let last_version = chain.index_before(to).and_then(|index| chain.get(index));
+        let deleted = deleted_at.filter(|deleted_at| *deleted_at < to);
+        let last = deleted.or(last_version.map(|version| version.at));
+        self.last_write = self.last_write.max(last.filter(|last| *last >= from));
     }
 
     /// Returns `None` if the key was not written, or exists at neither snapshot (EXPORT-INCR-015).
     fn finish(self) -> Option<KeyChange<'a>> {
         (self.before.is_some() || self.after.is_some()).then_some(())?;
         Some(KeyChange {
-            last_write_us: self.last?.instant_us,
+            last_write_us: self.last_write?.instant_us,
             before: self.before,
             after: self.after,
         })
@@ -74,31 +76,31 @@ impl Store {
     ) -> (Vec<(&'a Key, KeyChange<'a>)>, Option<&'a Key>) {
         let (from, to) = (from.cutoff_range().0, to.cutoff_range().0);
         let deleted_count = self.deleted.alive_between(from, to).count();
-        let (keys, last) = self.next_keys(after, keys_max, deleted_count);
+        let (keys, last_key) = self.next_page_key_range(after, keys_max, deleted_count);
         let mut deleted: BTreeMap<&Key, ChangeBuilder<'_>> = BTreeMap::new();
         let deleted_items = self.deleted.alive_between(from, to);
-        for (key, end, chain) in deleted_items.filter(|(key, ..)| keys.contains(*key)) {
+        for (key, deleted_at, chain) in deleted_items.filter(|(key, ..)| keys.contains(*key)) {
             deleted
                 .entry(key)
                 .or_default()
-                .add_chain(chain, Some(end), from, to);
+                .add_chain(chain, Some(deleted_at), from, to);
         }
-        let mut written = Vec::new();
+        let mut changes = Vec::new();
         let mut deleted = deleted.into_iter().peekable();
-        for (key, chain) in self.present.range::<Key, _>(keys) {
+        for (key, chain) in self.live_items.range::<Key, _>(keys) {
             while let Some((deleted_key, builder)) =
                 deleted.next_if(|(deleted_key, _)| *deleted_key < key)
             {
-                written.extend(builder.finish().map(|written| (deleted_key, written)));
+                changes.extend(builder.finish().map(|change| (deleted_key, change)));
             }
             let same_key = deleted.next_if(|(deleted_key, _)| *deleted_key == key);
             let mut builder = same_key.map(|(_, builder)| builder).unwrap_or_default();
             builder.add_chain(chain, None, from, to);
-            written.extend(builder.finish().map(|written| (key, written)));
+            changes.extend(builder.finish().map(|change| (key, change)));
         }
-        written.extend(
+        changes.extend(
             deleted.filter_map(|(deleted_key, builder)| Some((deleted_key, builder.finish()?))),
         );
-        (written, last)
+        (changes, last_key)
     }
 }

@@ -1,8 +1,8 @@
 //! The history of deleted items. A table used as a queue has far more of these than live items.
 //!
-//! An item's lifetime is the number of commits from its creation to its deletion. Items with similar lifetimes share a
-//! level, ordered by deletion. To find the items that existed at a snapshot, each level is scanned only from the
-//! snapshot up to its maximum lifetime.
+//! An item's lifetime is the number of commits from its creation to its deletion. Items are grouped by lifetime into
+//! levels, and each level is ordered by time of deletion. An item that existed at a snapshot was deleted less than one
+//! lifetime later, so finding those items takes only a short scan of each level.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ struct DeletedItem {
 #[derive(Debug, Default)]
 struct Level {
     deleted_items: GcQueue<DeletedItem>,
-    /// How many versions of the item under examination have been kept.
+    /// How many versions garbage collection has kept of the item that it is examining: the index of the next version.
     kept_versions: usize,
 }
 
@@ -35,7 +35,7 @@ struct Level {
 pub(super) struct DeletedItems {
     /// Level n contains lifetimes below 4^(n+1) commits.
     levels: BTreeMap<u32, Level>,
-    /// A lower bound on the deletion time of every unexamined item.
+    /// A lower bound on the deletion time of the items that garbage collection has yet to examine. `None` if unknown.
     earliest_unexamined_us: Option<i64>,
 }
 
@@ -50,14 +50,18 @@ fn lifetime_limit(level: u32) -> u64 {
 }
 
 impl DeletedItems {
-    /// Adds an item that was deleted at `end`.
-    pub fn insert(&mut self, key: Key, chain: VersionChain, end: Position) {
-        let commits = end.sequence.saturating_sub(chain.first_at().sequence);
+    /// Adds an item that was deleted at the log position `deleted_at`.
+    pub fn insert(&mut self, key: Key, chain: VersionChain, deleted_at: Position) {
+        let commits = deleted_at
+            .sequence
+            .saturating_sub(chain.first_at().sequence);
         let level = self.levels.entry(level_for_lifetime(commits)).or_default();
-        level.deleted_items.insert(end, DeletedItem { key, chain });
+        level
+            .deleted_items
+            .insert(deleted_at, DeletedItem { key, chain });
         self.earliest_unexamined_us = self
             .earliest_unexamined_us
-            .map(|earliest_unexamined_us| earliest_unexamined_us.min(end.instant_us));
+            .map(|earliest_unexamined_us| earliest_unexamined_us.min(deleted_at.instant_us));
     }
 
     /// The deleted items that existed at a snapshot, in key order.
@@ -65,9 +69,12 @@ impl DeletedItems {
         let (earliest, latest) = snapshot.cutoff_range();
         let mut found: Vec<_> = self
             .alive_between(earliest, latest)
-            .filter_map(|(key, end, chain)| {
+            .filter_map(|(key, deleted_at, chain)| {
                 let cutoff = snapshot.cutoff(key);
-                Some((key, chain.last_before(cutoff).filter(|_| end >= cutoff)?))
+                Some((
+                    key,
+                    chain.last_before(cutoff).filter(|_| deleted_at >= cutoff)?,
+                ))
             })
             .collect();
         found.sort_unstable_by_key(|(key, _)| *key);
@@ -83,14 +90,16 @@ impl DeletedItems {
         self.levels.iter().flat_map(move |(number, level)| {
             // An item that existed at `latest` was created before the first later deletion. It was therefore deleted
             // within the level's maximum lifetime after that deletion.
-            let next_end = level.deleted_items.iter_from(latest).next();
-            let ended_by = next_end.map_or(u64::MAX, |(end, _)| {
-                end.sequence.saturating_add(lifetime_limit(*number))
+            let next_deletion = level.deleted_items.iter_from(latest).next();
+            let sequence_limit = next_deletion.map_or(u64::MAX, |(deleted_at, _)| {
+                deleted_at.sequence.saturating_add(lifetime_limit(*number))
             });
             let deleted_items = level.deleted_items.iter_from(earliest);
             deleted_items
-                .take_while(move |(end, _)| end.sequence < ended_by)
-                .map(|(end, deleted_item)| (&deleted_item.key, *end, &deleted_item.chain))
+                .take_while(move |(deleted_at, _)| deleted_at.sequence < sequence_limit)
+                .map(|(deleted_at, deleted_item)| {
+                    (&deleted_item.key, *deleted_at, &deleted_item.chain)
+                })
         })
     }
 
@@ -118,7 +127,8 @@ impl DeletedItems {
         false
     }
 
-    /// Examines the items deleted since this instant again, because a pin was released.
+    /// Makes garbage collection examine the items deleted since this instant again, because a backup, export or restore
+    /// no longer protects them.
     pub fn rescan_from(&mut self, since_us: i64) {
         self.earliest_unexamined_us = None;
         for level in self.levels.values_mut() {
@@ -161,21 +171,21 @@ impl DeletedItems {
 
 impl Level {
     fn collect_one(&mut self, retention: &Retention, horizon_us: i64) -> bool {
-        let Some((end, deleted_item)) = self.deleted_items.due(horizon_us) else {
+        let Some((deleted_at, deleted_item)) = self.deleted_items.due(horizon_us) else {
             return false;
         };
         let outcome = deleted_item.chain.collect_version(
             self.kept_versions,
-            Some(end),
+            Some(deleted_at),
             retention,
             horizon_us,
         );
         self.kept_versions += usize::from(outcome == GcOutcome::Kept);
         if deleted_item.chain.len() == 0 {
-            self.deleted_items.remove(end);
+            self.deleted_items.remove(deleted_at);
             self.kept_versions = 0;
         } else if self.kept_versions >= deleted_item.chain.len() {
-            self.deleted_items.keep(end);
+            self.deleted_items.keep(deleted_at);
             self.kept_versions = 0;
         }
         true

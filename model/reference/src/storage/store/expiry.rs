@@ -15,11 +15,13 @@ const EXPIRY_AGE_US_MAX: i64 = 5 * 365 * DAY_US;
 /// The items of a store that have an expiry time, ordered by when they will be deleted.
 #[derive(Debug)]
 pub(super) struct Expiry {
+    /// The name of the TTL attribute.
     attribute: String,
-    /// When TTL was enabled. No deletion is earlier.
+    /// When TTL was enabled. No item is deleted before then.
     since_us: i64,
     /// The delay between expiry and deletion, chosen pseudo-randomly for each version.
     lag: Lag,
+    /// The deletion time, in microseconds, and the key of each item.
     queue: BTreeSet<(i64, Key)>,
 }
 
@@ -64,13 +66,13 @@ impl Expiry {
             return None;
         };
         let expires_us = number.to_i64()?.checked_mul(SECOND_US)?;
-        let from_us = at.instant_us.max(self.since_us);
-        if expires_us < from_us.saturating_sub(EXPIRY_AGE_US_MAX) {
+        let earliest_deletion_us = at.instant_us.max(self.since_us);
+        if expires_us < earliest_deletion_us.saturating_sub(EXPIRY_AGE_US_MAX) {
             return None;
         }
         let hash_input = [key.as_bytes(), &at.sequence.to_le_bytes()].concat();
         let lag_us = self.lag.delay_us(&hash_input);
-        expires_us.max(from_us).checked_add(lag_us)
+        expires_us.max(earliest_deletion_us).checked_add(lag_us)
     }
 }
 
@@ -109,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn an_expiry_in_the_past_counts_from_the_write() {
+    fn an_item_written_already_expired_is_due_at_write_time_plus_lag() {
         assert_eq!(due_s(number("1799999999")), Some(NOW_S + 1));
     }
 

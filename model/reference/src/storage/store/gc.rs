@@ -1,8 +1,8 @@
 //! Incremental garbage collection of item versions.
 //!
-//! Each superseded version is examined once, in time order, after it leaves the recovery window. A pinned version
-//! stays, and is examined again when a pin is released. This includes idle keys and deleted items. No request pays for
-//! a whole table.
+//! Each superseded version is examined once, in time order, after it leaves the point-in-time recovery window, even if
+//! its key is deleted or never written again. A version that a backup, export or restore has pinned stays, and is
+//! examined again when a pin is released. The work is done in small steps, so no request waits for a whole table.
 
 use std::ops::Bound;
 
@@ -34,29 +34,36 @@ impl Discarded {
 /// When the table was deleted, and how far its remaining items have been examined.
 #[derive(Debug)]
 pub(super) struct TableDeletion {
-    end: Position,
-    state: ScanProgress,
+    deleted_at: Position,
+    scan_progress: ScanProgress,
 }
 
 /// The progress of a scan over all keys.
 #[derive(Debug)]
 enum ScanProgress {
-    /// Resume at the key after `key`, skipping its first `kept` versions.
-    After { key: Option<Key>, kept: usize },
+    /// Resume at the key after `key`, skipping its first `kept_versions` versions, which were examined and kept.
+    /// A `key` of `None` resumes at the first key.
+    After {
+        key: Option<Key>,
+        kept_versions: usize,
+    },
     /// All keys have been examined.
     Done,
 }
 
 impl ScanProgress {
-    const START: Self = Self::After { key: None, kept: 0 };
+    const START: Self = Self::After {
+        key: None,
+        kept_versions: 0,
+    };
 }
 
 impl Store {
     /// Examines a few superseded versions and frees those that are not needed. Returns at once if none is due.
-    pub(in crate::storage) fn sweep(&mut self, now_us: i64, versions: usize) {
+    pub(in crate::storage) fn sweep(&mut self, now_us: i64, versions_max: usize) {
         self.backfill_step();
         let horizon_us = self.retention.horizon_us(now_us);
-        for _ in 0..versions {
+        for _ in 0..versions_max {
             if self.free_discarded() {
                 continue;
             }
@@ -89,35 +96,35 @@ impl Store {
 
     /// Schedules everything superseded at or after this instant to be examined again.
     fn rescan_from(&mut self, since_us: i64) {
-        self.superseded.rescan_from(since_us);
+        self.gc_queue.rescan_from(since_us);
         self.deleted.rescan_from(since_us);
         if let Some(table_deletion) = &mut self.table_deletion {
-            table_deletion.state = ScanProgress::START;
+            table_deletion.scan_progress = ScanProgress::START;
         }
     }
 
     /// Marks the table as deleted. Only pinned versions will be kept.
-    pub(in crate::storage) fn mark_table_deleted(&mut self, end: Position) {
+    pub(in crate::storage) fn mark_table_deleted(&mut self, deleted_at: Position) {
         let indexes = self.indexes.drain(..).map(Discarded::Index);
         self.discarded.extend(indexes);
         self.disable_ttl();
         self.retention.set_window(None);
         self.table_deletion = Some(TableDeletion {
-            end,
-            state: ScanProgress::START,
+            deleted_at,
+            scan_progress: ScanProgress::START,
         });
     }
 
-    /// Frees up to `versions` versions, ignoring pins. Returns `true` when the store is empty.
-    pub(in crate::storage) fn free_versions(&mut self, versions: usize) -> bool {
+    /// Frees up to `versions_max` versions, ignoring pins. Returns `true` when the store is empty.
+    pub(in crate::storage) fn free_versions(&mut self, versions_max: usize) -> bool {
         let indexes = self.indexes.drain(..).map(Discarded::Index);
         self.discarded.extend(indexes);
         self.disable_ttl();
-        for _ in 0..versions {
+        for _ in 0..versions_max {
             let freed = self.free_discarded()
-                || self.free_queued()
+                || self.free_gc_queue_entry()
                 || self.deleted.free_one()
-                || self.free_present();
+                || self.free_live_version();
             if !freed {
                 return true;
             }
@@ -137,16 +144,13 @@ impl Store {
     }
 
     /// Frees one entry of the garbage queue. Returns `false` if there is none.
-    fn free_queued(&mut self) -> bool {
-        self.superseded
-            .first()
-            .map(|entry| entry.remove())
-            .is_some()
+    fn free_gc_queue_entry(&mut self) -> bool {
+        self.gc_queue.first().map(|entry| entry.remove()).is_some()
     }
 
     /// Frees one version of a live key. Returns `false` if there is none.
-    fn free_present(&mut self) -> bool {
-        let Some(mut first) = self.present.first_entry() else {
+    fn free_live_version(&mut self) -> bool {
+        let Some(mut first) = self.live_items.first_entry() else {
             return false;
         };
         first.get_mut().drop_oldest();
@@ -158,26 +162,26 @@ impl Store {
 
     /// Examines one superseded version of a live key. Returns `false` if none is due.
     fn collect_superseded(&mut self, horizon_us: i64) -> bool {
-        let Some((until, key)) = self.superseded.due(horizon_us) else {
+        let Some((superseded_at, key)) = self.gc_queue.due(horizon_us) else {
             return false;
         };
         let key = key.clone();
         // If the key has been deleted since, the version is among the deleted items and is collected there.
         let found = self
-            .present
+            .live_items
             .get_mut(&key)
-            .and_then(|chain| Some((chain.index_before(until)?, chain)));
-        let mut state = GcOutcome::Absent;
+            .and_then(|chain| Some((chain.index_before(superseded_at)?, chain)));
+        let mut outcome = GcOutcome::Absent;
         if let Some((index, chain)) = found {
-            state = chain.collect_version(index, None, &self.retention, horizon_us);
-            let next = index + usize::from(state == GcOutcome::Kept);
-            if let Some(until) = chain.superseded_at(next, None) {
-                self.superseded.insert(until, key);
+            outcome = chain.collect_version(index, None, &self.retention, horizon_us);
+            let next = index + usize::from(outcome == GcOutcome::Kept);
+            if let Some(superseded_at) = chain.superseded_at(next, None) {
+                self.gc_queue.insert(superseded_at, key);
             }
         }
-        match state {
-            GcOutcome::Kept => self.superseded.keep(until),
-            GcOutcome::Dropped | GcOutcome::Absent => self.superseded.remove(until),
+        match outcome {
+            GcOutcome::Kept => self.gc_queue.keep(superseded_at),
+            GcOutcome::Dropped | GcOutcome::Absent => self.gc_queue.remove(superseded_at),
         }
         true
     }
@@ -186,37 +190,46 @@ impl Store {
     /// due.
     fn collect_deleted_table(&mut self, horizon_us: i64) -> bool {
         // A deleted table is scanned key by key, so its queue is no longer needed.
-        if self.free_queued() {
+        if self.free_gc_queue_entry() {
             return true;
         }
-        let Some(TableDeletion { end, state }) = &mut self.table_deletion else {
+        let Some(TableDeletion {
+            deleted_at,
+            scan_progress,
+        }) = &mut self.table_deletion
+        else {
             return false;
         };
-        let ScanProgress::After { key, kept } = state else {
+        let ScanProgress::After { key, kept_versions } = scan_progress else {
             return false;
         };
-        if end.instant_us > horizon_us {
+        if deleted_at.instant_us > horizon_us {
             return false;
         }
         let from = key.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
         let next = self
-            .present
+            .live_items
             .range_mut::<Key, _>((from, Bound::Unbounded))
             .next();
         let Some((current_key, chain)) = next else {
-            *state = ScanProgress::Done;
+            *scan_progress = ScanProgress::Done;
             return false;
         };
-        let outcome = chain.collect_version(*kept, Some(*end), &self.retention, horizon_us);
-        *kept += usize::from(outcome == GcOutcome::Kept);
+        let outcome = chain.collect_version(
+            *kept_versions,
+            Some(*deleted_at),
+            &self.retention,
+            horizon_us,
+        );
+        *kept_versions += usize::from(outcome == GcOutcome::Kept);
         let remaining = chain.len();
-        if *kept >= remaining {
-            (*key, *kept) = (Some(current_key.clone()), 0);
+        if *kept_versions >= remaining {
+            (*key, *kept_versions) = (Some(current_key.clone()), 0);
         }
         if remaining == 0
             && let Some(current_key) = key
         {
-            self.present.remove(current_key);
+            self.live_items.remove(current_key);
         }
         true
     }

@@ -6,8 +6,9 @@ use std::ops::Bound;
 
 use super::chain::Position;
 
-/// Each entry is examined once it leaves the recovery window. A pinned entry stays in the queue, before the scan
-/// position, until releasing a pin moves that position back.
+/// A queue that garbage collection scans in order, examining each entry once it leaves the point-in-time recovery
+/// window. An entry that a backup, export or restore has pinned stays in the queue, behind the scan position. Releasing
+/// a pin moves the scan position back, so that the entry is examined again.
 #[derive(Debug)]
 pub(super) struct GcQueue<T> {
     entries: BTreeMap<Position, T>,
@@ -46,7 +47,8 @@ impl<T> GcQueue<T> {
         self.earliest_unexamined_us
     }
 
-    /// The first unexamined entry, if it was superseded at or before `horizon_us`, the garbage collection horizon.
+    /// The first unexamined entry, if it was superseded at or before `horizon_us`. Anything superseded later is still
+    /// needed.
     pub fn due(&mut self, horizon_us: i64) -> Option<(Position, &mut T)> {
         if self.earliest_unexamined_us > horizon_us {
             return None;

@@ -15,7 +15,7 @@ use super::statistics::{ItemTotals, Statistics};
 /// The sort key of an index entry: the index key, then the primary key.
 pub(crate) type EntryKey = (Key, Key);
 
-/// An item and its index key.
+/// An item's index key, and the item.
 type Entry<'i> = (Key, &'i Arc<Item>);
 
 /// The entries of one index. Items are shared with the table; projections are applied when read.
@@ -28,10 +28,10 @@ pub(crate) struct IndexStore {
     entries: BTreeMap<EntryKey, Arc<Item>>,
     /// The propagation delay. It is constant per key, so the changes to one item stay in order.
     lag: Lag,
-    /// Changes that are still propagating, by the time at which they become visible.
+    /// Changes that are still propagating, by the time at which they become visible and their commit sequence number.
     pending: BTreeMap<(i64, u64), Change>,
     /// The current entry count and size. `statistics` reports them with a delay.
-    live: ItemTotals,
+    live_totals: ItemTotals,
     statistics: Statistics,
     /// Set while the backfill is running.
     pub(super) backfill: Option<Backfill>,
@@ -55,7 +55,7 @@ impl IndexStore {
             entries: BTreeMap::new(),
             lag: Lag::default(),
             pending: BTreeMap::new(),
-            live: ItemTotals::default(),
+            live_totals: ItemTotals::default(),
             statistics: Statistics::default(),
             backfill: None,
         }
@@ -67,19 +67,19 @@ impl IndexStore {
         Self { lag, ..self }
     }
 
-    /// Statistics are refreshed together with those of the table.
+    /// Resets the index's statistics, and gives them the same refresh schedule as the table's.
     pub(super) fn start_statistics(&mut self, table_statistics: Statistics) {
         self.statistics = table_statistics.reset();
     }
 
     /// Records a due statistics refresh before the totals change.
     pub(super) fn before_write(&mut self, now_us: i64) {
-        self.statistics.before_write(now_us, self.live);
+        self.statistics.before_write(now_us, self.live_totals);
     }
 
     /// The number of entries and their bytes, as of the last refresh of the statistics (TABLE-019).
     pub fn statistics(&self, now_us: i64) -> ItemTotals {
-        self.statistics.read(now_us, self.live)
+        self.statistics.read(now_us, self.live_totals)
     }
 
     /// Whether a statistics refresh is due and has not been recorded yet.
@@ -116,7 +116,8 @@ impl IndexStore {
         for (key, item) in items {
             expected.replace(key, None, Some(item));
         }
-        self.live == expected.live && (!self.pending.is_empty() || self.entries == expected.entries)
+        self.live_totals == expected.live_totals
+            && (!self.pending.is_empty() || self.entries == expected.entries)
     }
 
     /// Frees one entry; `true` when nothing is left.
@@ -184,13 +185,13 @@ impl IndexStore {
         Some((self.schema.as_attributes().index_key_of_item(item)?, item))
     }
 
-    /// Statistics include the writes that are still propagating.
+    /// Updates the entry count and size for a write. They include writes that are still propagating.
     fn update_totals(&mut self, old: Option<&Entry<'_>>, new: Option<&Entry<'_>>) {
         if let Some((_, item)) = old {
-            self.live.remove(self.projected_bytes(item));
+            self.live_totals.remove(self.projected_bytes(item));
         }
         if let Some((_, item)) = new {
-            self.live.add(self.projected_bytes(item));
+            self.live_totals.add(self.projected_bytes(item));
         }
     }
 

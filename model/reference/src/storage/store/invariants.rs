@@ -24,7 +24,7 @@ impl Store {
             "the pins of {id:?} should be {pins:?}"
         );
         let mut totals = ItemTotals::default();
-        for (key, chain) in &self.present {
+        for (key, chain) in &self.live_items {
             let positions = (0..chain.len()).filter_map(|index| Some(chain.get(index)?.at));
             ensure!(
                 chain.len() > 0 && positions.is_sorted_by(|earlier, later| earlier < later),
@@ -34,13 +34,13 @@ impl Store {
         }
         // The totals of a deleted table are not updated as its items are collected.
         ensure!(
-            !is_live || totals == self.live,
+            !is_live || totals == self.live_totals,
             "{id:?} contains {totals:?} but counts {:?}",
-            self.live
+            self.live_totals
         );
         for index in &self.indexes {
             let items = self
-                .present
+                .live_items
                 .iter()
                 .filter_map(|(key, chain)| Some((key, chain.latest()?)));
             ensure!(

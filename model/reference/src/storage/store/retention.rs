@@ -16,7 +16,7 @@ pub(crate) struct Retention {
     position_pins: BTreeMap<u64, u32>,
     /// Pin counts of time-based snapshots, by instant. Each protects `tolerance_us` on both sides.
     instant_pins: BTreeMap<i64, u32>,
-    /// The largest read tolerance of any fuzzy snapshot pinned so far.
+    /// The largest `tolerance_us` of any [`Snapshot::Spread`] pinned so far: how far from its instant it reads a key.
     tolerance_us: i64,
     /// Pin counts of periods, by first and last instant.
     period_pins: BTreeMap<(i64, i64), u32>,
@@ -58,8 +58,9 @@ impl Retention {
             && self.period_pins == expected.period_pins
     }
 
-    /// The garbage collection horizon: versions superseded after this instant are always kept. That includes the
-    /// window's earliest instant, where an incremental export may begin (EXPORT-INCR-003).
+    /// The garbage collection horizon: versions superseded after this instant are always kept. A version
+    /// superseded exactly at the recovery window's earliest instant is kept too, because an incremental export may
+    /// begin there (EXPORT-INCR-003).
     pub fn horizon_us(&self, now_us: i64) -> i64 {
         let lookback_start_us = now_us.saturating_sub(self.backup_lookback_us);
         self.window.map_or(lookback_start_us, |window| {
@@ -117,8 +118,8 @@ impl Retention {
         decrement(&mut self.period_pins, (from_us, to_us));
     }
 
-    /// Whether a version that was current from one commit until the next can still be read. `horizon_us` is the current
-    /// value of [`Retention::horizon_us`].
+    /// Whether a version that was committed at `from` and superseded at `until` must be kept. `horizon_us` is the
+    /// current value of [`Retention::horizon_us`].
     pub fn needs(&self, horizon_us: i64, from: Position, until: Position) -> bool {
         if until.instant_us > horizon_us {
             return true;

@@ -66,9 +66,9 @@ impl Statistics {
         }
     }
 
-    /// The last instant at which statistics were due. The refresh is not a task: it is derived from the times
-    /// of writes and reads.
-    fn due_us(&self, now_us: i64) -> i64 {
+    /// The latest scheduled refresh at or before `now_us`, or the creation time if there is none. No background task
+    /// refreshes the totals: reads and writes check whether a refresh time has passed.
+    fn last_scheduled_refresh_us(&self, now_us: i64) -> i64 {
         let RefreshSchedule {
             first_us,
             period_us,
@@ -84,7 +84,7 @@ impl Statistics {
 
     /// Whether a statistics refresh is due and has not been recorded yet.
     pub fn is_due(&self, now_us: i64) -> bool {
-        self.due_us(now_us) > self.refreshed_us
+        self.last_scheduled_refresh_us(now_us) > self.refreshed_us
     }
 
     /// Zeroed statistics with the same refresh schedule.
@@ -92,20 +92,20 @@ impl Statistics {
         Self::new(self.created_us, self.refresh)
     }
 
-    /// The totals to report.
-    pub fn read(&self, now_us: i64, live: ItemTotals) -> ItemTotals {
+    /// The totals as of the last scheduled refresh. If no write has followed it, those are the current `live_totals`.
+    pub fn read(&self, now_us: i64, live_totals: ItemTotals) -> ItemTotals {
         if self.is_due(now_us) {
-            live
+            live_totals
         } else {
             self.totals
         }
     }
 
     /// Records a due refresh before a write changes the live totals.
-    pub fn before_write(&mut self, now_us: i64, live: ItemTotals) {
-        let due_us = self.due_us(now_us);
+    pub fn before_write(&mut self, now_us: i64, live_totals: ItemTotals) {
+        let due_us = self.last_scheduled_refresh_us(now_us);
         if due_us > self.refreshed_us {
-            (self.refreshed_us, self.totals) = (due_us, live);
+            (self.refreshed_us, self.totals) = (due_us, live_totals);
         }
     }
 }
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn fresh_data_counts_zero_until_six_hours_have_passed() {
+    fn a_new_table_reports_zero_totals_for_six_hours() {
         let mut statistics = Statistics::new(0, RefreshSchedule::default());
         statistics.before_write(HOUR_US, totals(0));
         assert_eq!(statistics.read(5 * HOUR_US, totals(3)), totals(0));
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_after_a_refresh_does_not_show_before_the_next_one() {
+    fn a_write_is_not_counted_until_the_next_refresh() {
         let mut statistics = Statistics::new(0, RefreshSchedule::default());
         statistics.before_write(7 * HOUR_US, totals(3));
         assert_eq!(statistics.read(8 * HOUR_US, totals(4)), totals(3));

@@ -86,7 +86,7 @@ impl StoreWithClock {
         snapshot
     }
 
-    /// Sweeps twice, because one pass stops at the last key.
+    /// Collects all garbage. Sweeps twice, because one pass stops at the last key.
     fn sweep_all(&mut self, now_us: i64) {
         for _ in 0..2 {
             self.store.sweep(now_us, 1_000);
@@ -104,165 +104,167 @@ impl StoreWithClock {
 
 #[test]
 fn a_snapshot_excludes_later_writes() {
-    let mut log = StoreWithClock::default();
-    log.put(1, "a", 1);
-    log.put(2, "b", 1);
-    let snapshot = log.pin_snapshot();
-    log.put(3, "a", 2);
-    log.delete(4, "b");
-    log.put(5, "c", 1);
+    let mut fixture = StoreWithClock::default();
+    fixture.put(1, "a", 1);
+    fixture.put(2, "b", 1);
+    let snapshot = fixture.pin_snapshot();
+    fixture.put(3, "a", 2);
+    fixture.delete(4, "b");
+    fixture.put(5, "c", 1);
     assert_eq!(
-        log.items_at(&snapshot),
+        fixture.items_at(&snapshot),
         vec![(*item("a", 1)).clone(), (*item("b", 1)).clone()]
     );
 }
 
 #[test]
 fn a_snapshot_separates_commits_of_the_same_instant() {
-    let mut log = StoreWithClock::default();
-    log.put(7, "a", 1);
-    let snapshot = log.pin_snapshot();
-    log.put(7, "a", 2);
-    assert_eq!(log.items_at(&snapshot), vec![(*item("a", 1)).clone()]);
-    assert_eq!(log.store.get(&key("a")), Some(&item("a", 2)));
+    let mut fixture = StoreWithClock::default();
+    fixture.put(7, "a", 1);
+    let snapshot = fixture.pin_snapshot();
+    fixture.put(7, "a", 2);
+    assert_eq!(fixture.items_at(&snapshot), vec![(*item("a", 1)).clone()]);
+    assert_eq!(fixture.store.get(&key("a")), Some(&item("a", 2)));
 }
 
 #[test]
 fn an_unpinned_version_is_dropped_when_overwritten() {
-    let mut log = StoreWithClock::default();
+    let mut fixture = StoreWithClock::default();
     for value in 0..1_000 {
-        log.put(i64::from(value), "a", value);
+        fixture.put(i64::from(value), "a", value);
     }
-    assert_eq!(log.store.version_count(), 1);
+    assert_eq!(fixture.store.version_count(), 1);
 }
 
 #[test]
 fn a_hot_key_with_an_old_snapshot_keeps_two_versions() {
-    let mut log = StoreWithClock::default();
-    log.put(0, "a", 0);
-    let snapshot = log.pin_snapshot();
+    let mut fixture = StoreWithClock::default();
+    fixture.put(0, "a", 0);
+    let snapshot = fixture.pin_snapshot();
     for value in 1..1_000 {
-        log.put(i64::from(value), "a", value);
+        fixture.put(i64::from(value), "a", value);
     }
-    assert_eq!(log.store.version_count(), 2);
-    assert_eq!(log.items_at(&snapshot), vec![(*item("a", 0)).clone()]);
+    assert_eq!(fixture.store.version_count(), 2);
+    assert_eq!(fixture.items_at(&snapshot), vec![(*item("a", 0)).clone()]);
 }
 
 #[test]
 fn writes_free_the_versions_of_a_released_snapshot() {
-    let mut log = StoreWithClock::default();
+    let mut fixture = StoreWithClock::default();
     for n in 0..10 {
-        log.put(0, &format!("k{n}"), 0);
+        fixture.put(0, &format!("k{n}"), 0);
     }
-    let snapshot = log.pin_snapshot();
+    let snapshot = fixture.pin_snapshot();
     for n in 0..10 {
-        log.put(1, &format!("k{n}"), 1);
+        fixture.put(1, &format!("k{n}"), 1);
     }
-    assert_eq!(log.store.version_count(), 20);
-    log.store.unpin(&snapshot);
+    assert_eq!(fixture.store.version_count(), 20);
+    fixture.store.unpin(&snapshot);
     for _ in 0..10 {
-        log.put(2, "other", 0);
+        fixture.put(2, "other", 0);
     }
-    assert_eq!(log.store.version_count(), 11);
+    assert_eq!(fixture.store.version_count(), 11);
 }
 
 #[test]
 fn frequent_restores_do_not_starve_garbage_collection() {
-    let mut log = StoreWithClock {
+    let mut fixture = StoreWithClock {
         store: Store::new(0, 10),
         ..StoreWithClock::default()
     };
-    let backup = log.pin_snapshot();
+    let backup = fixture.pin_snapshot();
     for n in 0..100 {
-        log.put(1, &format!("k{n}"), 0);
+        fixture.put(1, &format!("k{n}"), 0);
     }
-    log.pin_snapshot();
+    fixture.pin_snapshot();
     for n in 0..100 {
-        log.put(2, &format!("k{n}"), 1);
+        fixture.put(2, &format!("k{n}"), 1);
     }
-    log.sweep_all(100);
+    fixture.sweep_all(100);
     for now_us in 100..300 {
         let current = Snapshot::At { instant_us: now_us };
         let restored = if now_us % 2 == 0 { backup } else { current };
-        log.store.retention_mut().pin(&restored);
-        log.put(now_us, "k0", 2);
-        log.store.unpin(&restored);
+        fixture.store.retention_mut().pin(&restored);
+        fixture.put(now_us, "k0", 2);
+        fixture.store.unpin(&restored);
     }
-    let versions = log.store.version_count();
+    let versions = fixture.store.version_count();
+    // About 200 versions are needed: one pinned and one current for each of 100 keys.
     assert!(versions < 220, "{versions}");
 }
 
 #[test]
 fn frequent_backups_do_not_starve_garbage_collection() {
-    let mut log = StoreWithClock::default();
+    let mut fixture = StoreWithClock::default();
     for instant_us in 0..2 {
         for n in 0..100 {
-            log.put(instant_us, &format!("k{n}"), 0);
+            fixture.put(instant_us, &format!("k{n}"), 0);
         }
         if instant_us == 0 {
-            log.pin_snapshot();
+            fixture.pin_snapshot();
         }
     }
     for now_us in 2..300 {
-        let backup = log.pin_snapshot();
-        log.put(now_us, "k0", 1);
-        log.put(now_us, "k0", 2);
-        log.store.unpin(&backup);
+        let backup = fixture.pin_snapshot();
+        fixture.put(now_us, "k0", 1);
+        fixture.put(now_us, "k0", 2);
+        fixture.store.unpin(&backup);
     }
-    let versions = log.store.version_count();
+    let versions = fixture.store.version_count();
+    // About 200 versions are needed: one pinned and one current for each of 100 keys.
     assert!(versions < 220, "{versions}");
 }
 
 #[test]
 fn a_deleted_key_leaves_nothing_behind() {
-    let mut log = StoreWithClock::default();
-    log.put(0, "a", 0);
-    log.delete(1, "a");
-    assert_eq!(log.store.version_count(), 0);
+    let mut fixture = StoreWithClock::default();
+    fixture.put(0, "a", 0);
+    fixture.delete(1, "a");
+    assert_eq!(fixture.store.version_count(), 0);
 }
 
 #[test]
 fn a_fuzzy_snapshot_keeps_every_version_in_its_read_interval() {
-    let mut log = StoreWithClock::default();
+    let mut fixture = StoreWithClock::default();
     let snapshot = Snapshot::Spread {
         requested_us: 100,
         tolerance_us: 10,
         seed: 1,
     };
-    log.put(0, "a", 0);
-    log.store.retention_mut().pin(&snapshot);
+    fixture.put(0, "a", 0);
+    fixture.store.retention_mut().pin(&snapshot);
     for instant in [95_i64, 100, 105, 120, 130] {
-        log.put(instant, "a", instant as u32);
+        fixture.put(instant, "a", instant as u32);
     }
     // Kept: 0 (current at 90), 95, 100, 105 and the current 130. Version 120 is outside the read interval.
-    assert_eq!(log.store.version_count(), 5);
+    assert_eq!(fixture.store.version_count(), 5);
 }
 
 proptest! {
     #[test]
-    fn every_snapshot_equals_an_eager_copy(steps in prop::collection::vec((0_u8..6, 0_u8..5, 0_i64..3), 1..80)) {
-        let mut log = StoreWithClock::default();
-        let mut now = 0;
+    fn every_snapshot_equals_a_full_copy_taken_at_the_same_time(steps in prop::collection::vec((0_u8..6, 0_u8..5, 0_i64..3), 1..80)) {
+        let mut fixture = StoreWithClock::default();
+        let mut now_us = 0;
         let mut copies: Vec<(Snapshot, Vec<Item>)> = Vec::new();
-        for (number, (kind, name, gap)) in steps.into_iter().enumerate() {
-            now += gap;
-            let pk = format!("k{name}");
-            match kind {
-                0..=2 => log.put(now, &pk, number as u32),
-                3 => log.delete(now, &pk),
+        for (step, (action, key_number, gap_us)) in steps.into_iter().enumerate() {
+            now_us += gap_us;
+            let pk = format!("k{key_number}");
+            match action {
+                0..=2 => fixture.put(now_us, &pk, step as u32),
+                3 => fixture.delete(now_us, &pk),
                 4 => {
-                    let copy = log.store.range(&KeyRange::all()).map(|(_, item)| (**item).clone()).collect();
-                    let snapshot = log.pin_snapshot();
+                    let copy = fixture.store.range(&KeyRange::all()).map(|(_, item)| (**item).clone()).collect();
+                    let snapshot = fixture.pin_snapshot();
                     copies.push((snapshot, copy));
                 }
                 _ if !copies.is_empty() => {
-                    let (snapshot, _) = copies.remove(number % copies.len());
-                    log.store.unpin(&snapshot);
+                    let (snapshot, _) = copies.remove(step % copies.len());
+                    fixture.store.unpin(&snapshot);
                 }
                 _ => {}
             }
             for (snapshot, copy) in &copies {
-                prop_assert_eq!(&log.items_at(snapshot), copy);
+                prop_assert_eq!(&fixture.items_at(snapshot), copy);
             }
         }
     }
@@ -282,28 +284,28 @@ fn index(name: &str) -> IndexStore {
 
 proptest! {
     #[test]
-    fn a_backfilled_index_equals_one_that_always_existed(steps in prop::collection::vec((0_u8..5, 0_u8..12), 1..80), late in 0_usize..60) {
-        let mut log = StoreWithClock::default();
-        log.store.add_index(index("always"));
-        for (number, (kind, name)) in steps.into_iter().enumerate() {
-            if number == late {
-                log.store.add_index(index("late"));
+    fn a_backfilled_index_equals_one_that_always_existed(steps in prop::collection::vec((0_u8..5, 0_u8..12), 1..80), add_index_step in 0_usize..60) {
+        let mut fixture = StoreWithClock::default();
+        fixture.store.add_index(index("always"));
+        for (step, (action, key_number)) in steps.into_iter().enumerate() {
+            if step == add_index_step {
+                fixture.store.add_index(index("late"));
             }
-            let pk = format!("k{name:02}");
-            match kind {
-                0..=2 => log.put(number as i64, &pk, number as u32 % 7),
-                3 => log.delete(number as i64, &pk),
-                _ => drop(log.store.backfill_step()),
+            let pk = format!("k{key_number:02}");
+            match action {
+                0..=2 => fixture.put(step as i64, &pk, step as u32 % 7),
+                3 => fixture.delete(step as i64, &pk),
+                _ => drop(fixture.store.backfill_step()),
             }
         }
-        log.store.catch_up_index("late", log.now_us);
+        fixture.store.catch_up_index("late", fixture.now_us);
         let index_contents = |name: &str| {
-            let index = log.store.index(name)?;
+            let index = fixture.store.index(name)?;
             let items: Vec<_> = index.range(&KeyRange::all(), None, true).cloned().collect();
             Some((items, index.statistics(i64::MAX / 2)))
         };
-        if let Some(late) = index_contents("late") {
-            prop_assert_eq!(Some(late), index_contents("always"));
+        if let Some(backfilled) = index_contents("late") {
+            prop_assert_eq!(Some(backfilled), index_contents("always"));
         }
     }
 }
@@ -312,79 +314,91 @@ proptest! {
 fn an_idle_store_keeps_only_versions_in_the_recovery_window() {
     use crate::table::PointInTimeRecovery;
     let mut recovery = PointInTimeRecovery::default();
+    // A recovery period of one day, without lag.
     recovery.enable(ORIGIN, Some(1), 0);
-    let mut log = StoreWithClock::default();
+    let mut fixture = StoreWithClock::default();
     let window = recovery.window().copied();
-    log.store.retention_mut().set_window(window);
+    fixture.store.retention_mut().set_window(window);
     for day in 0..5 {
-        log.put(day * DAY_US, "a", day as u32);
+        fixture.put(day * DAY_US, "a", day as u32);
     }
     // Kept: the current version, the one at the window's earliest instant, and the one superseded exactly then, which
     // an incremental export may need.
-    log.sweep_all(4 * DAY_US);
-    assert_eq!(log.store.version_count(), 3);
-    log.sweep_all(4 * DAY_US + 1_000);
-    assert_eq!(log.store.version_count(), 2);
-    log.sweep_all(9 * DAY_US);
-    assert_eq!(log.store.version_count(), 1);
+    fixture.sweep_all(4 * DAY_US);
+    assert_eq!(fixture.store.version_count(), 3);
+    fixture.sweep_all(4 * DAY_US + 1_000);
+    assert_eq!(fixture.store.version_count(), 2);
+    fixture.sweep_all(9 * DAY_US);
+    assert_eq!(fixture.store.version_count(), 1);
 }
 
 #[test]
 fn a_deleted_table_keeps_only_pinned_versions() {
-    let mut log = StoreWithClock::default();
-    log.put(0, "kept", 0);
-    let snapshot = log.pin_snapshot();
-    log.put(1, "kept", 1);
-    log.put(2, "late", 0);
+    let mut fixture = StoreWithClock::default();
+    fixture.put(0, "kept", 0);
+    let snapshot = fixture.pin_snapshot();
+    fixture.put(1, "kept", 1);
+    fixture.put(2, "late", 0);
     let end = Position {
         instant_us: 3,
-        sequence: log.sequence,
+        sequence: fixture.sequence,
     };
-    log.store.mark_table_deleted(end);
-    log.sweep_all(3);
-    assert_eq!(log.store.version_count(), 1);
-    assert_eq!(log.items_at(&snapshot), vec![(*item("kept", 0)).clone()]);
-    log.store.unpin(&snapshot);
-    log.sweep_all(4);
-    assert_eq!(log.store.version_count(), 0);
+    fixture.store.mark_table_deleted(end);
+    fixture.sweep_all(3);
+    assert_eq!(fixture.store.version_count(), 1);
+    assert_eq!(
+        fixture.items_at(&snapshot),
+        vec![(*item("kept", 0)).clone()]
+    );
+    fixture.store.unpin(&snapshot);
+    fixture.sweep_all(4);
+    assert_eq!(fixture.store.version_count(), 0);
 }
 
 #[test]
 fn deleted_items_are_freed_once_outside_the_window() {
     use crate::table::PointInTimeRecovery;
     let mut recovery = PointInTimeRecovery::default();
+    // A recovery period of one day, without lag.
     recovery.enable(ORIGIN, Some(1), 0);
-    let mut log = StoreWithClock::default();
-    log.store
+    let mut fixture = StoreWithClock::default();
+    fixture
+        .store
         .retention_mut()
         .set_window(recovery.window().copied());
     for n in 0..100 {
-        log.put(n, &format!("k{n}"), 0);
-        log.delete(n, &format!("k{n}"));
+        fixture.put(n, &format!("k{n}"), 0);
+        fixture.delete(n, &format!("k{n}"));
     }
-    assert!(log.store.version_count() > 0);
-    log.sweep_all(3 * DAY_US);
-    assert_eq!(log.store.version_count(), 0);
+    assert!(fixture.store.version_count() > 0);
+    fixture.sweep_all(3 * DAY_US);
+    assert_eq!(fixture.store.version_count(), 0);
 }
 
 #[test]
 fn the_invariant_check_detects_a_corrupted_store() {
     let violation = |corrupt: fn(&mut StoreWithClock)| {
-        let mut log = StoreWithClock::default();
-        log.store.add_index(index("by-value"));
-        log.put(5, "a", 1);
+        let mut fixture = StoreWithClock::default();
+        fixture.store.add_index(index("by-value"));
+        fixture.put(5, "a", 1);
         let references = StoreReferences {
             tables: 1,
-            pins: vec![crate::storage::Pin::Snapshot(log.pin_snapshot())],
+            pins: vec![crate::storage::Pin::Snapshot(fixture.pin_snapshot())],
         };
-        log.store.check_invariants(StoreId(0), &references).unwrap();
-        corrupt(&mut log);
-        log.store
+        fixture
+            .store
+            .check_invariants(StoreId(0), &references)
+            .unwrap();
+        corrupt(&mut fixture);
+        fixture
+            .store
             .check_invariants(StoreId(0), &references)
             .unwrap_err()
             .to_string()
     };
-    assert!(violation(|log| log.put(4, "a", 2)).contains("out of order"));
-    assert!(violation(|log| log.store.live.bytes += 1).contains("counts"));
-    assert!(violation(|log| _ = log.store.indexes[0].free_one()).contains("index by-value"));
+    assert!(violation(|fixture| fixture.put(4, "a", 2)).contains("out of order"));
+    assert!(violation(|fixture| fixture.store.live_totals.bytes += 1).contains("counts"));
+    assert!(
+        violation(|fixture| _ = fixture.store.indexes[0].free_one()).contains("index by-value")
+    );
 }
