@@ -113,12 +113,12 @@ pub(crate) struct Table {
     pub backups_ready_us: i64,
     /// The table is UPDATING until this time.
     pub updated_us: i64,
-    /// Its source, if a restore created it.
+    /// The source of the restore that created the table, if any.
     pub restored: Option<RestoreOrigin>,
     /// Whether an import created it. No response reveals this (IMPORT-049).
     pub imported: bool,
     pub deletion: Option<Deletion>,
-    /// The keys, indexes, billing and other settings. Shared with the backups taken under them.
+    /// The keys, indexes, billing and other settings. Backups share this value until it changes.
     pub definition: Arc<Definition>,
     /// The item validation rules, derived from the definition.
     pub rules: Arc<ItemRules>,
@@ -136,14 +136,14 @@ pub(crate) struct Table {
     /// Contributor insights by global index name. `None` is the table itself.
     pub insights: BTreeMap<Option<String>, Insights>,
     pub pitr: PointInTimeRecovery,
-    /// When the stream was last enabled, which is also its label.
+    /// When the stream was last enabled. This time is also the stream's label.
     pub stream_since_us: i64,
     /// When the billing mode last became on-demand (BillingModeSummary).
     pub on_demand_since_us: Option<i64>,
     /// Whether the billing mode was ever switched. A provisioned table reports a BillingModeSummary only if it was once
     /// on-demand (TABLE-006).
     pub billing_was_switched: bool,
-    /// The times of the latest table class changes, oldest first, as many as the quota needs (TABLE-020).
+    /// The times of the latest table class changes, oldest first, at most [`CLASS_CHANGES_MAX`] (TABLE-020).
     pub class_changes_us: Vec<i64>,
     /// Whether CreateTable specified a TableClass. If so, DescribeTable reports it even if it is STANDARD (TABLE-020).
     pub has_explicit_table_class: bool,
@@ -155,7 +155,7 @@ pub(crate) struct Table {
     pub throughput_changes: ThroughputChanges,
     /// The warm throughput of the table and its global indexes.
     pub warm: WarmThroughputState,
-    /// Recent OnDemandThroughput changes with their previous values, for backups that record a stale value.
+    /// The time and the previous value of each recent OnDemandThroughput change, for backups that record a stale value.
     on_demand_history: Vec<(i64, Option<OnDemandThroughput>)>,
 }
 
@@ -168,12 +168,12 @@ const ON_DEMAND_HISTORY_US: i64 = 300 * SECOND_US;
 pub(crate) struct ThroughputChanges {
     pub increased_us: Option<i64>,
     decreased_us: Option<i64>,
-    /// Decreases on the day of the last one.
+    /// The number of decreases on the UTC day of `decreased_us`.
     decreases: u64,
 }
 
 impl ThroughputChanges {
-    /// Records a decrease. `at_us` is in the future for the decrease at the end of a restore.
+    /// Records a decrease. `at_us` may be in the future: a restore records a decrease for the time at which it ends.
     pub fn decrease(&mut self, at_us: i64) {
         self.decreases = self.decreases_today(at_us) + 1;
         self.decreased_us = Some(at_us);
@@ -327,8 +327,8 @@ impl Table {
 
     /// The current settings, with OnDemandThroughput as of a recent instant (BACKUP-CREATE-019).
     pub fn definition_at(&self, instant_us: i64) -> Arc<Definition> {
-        let mut later = self.on_demand_history.iter();
-        match later.find(|(changed_us, _)| *changed_us > instant_us) {
+        let mut changes = self.on_demand_history.iter();
+        match changes.find(|(changed_us, _)| *changed_us > instant_us) {
             Some((_, before)) if *before != self.definition.on_demand => Arc::new(Definition {
                 on_demand: before.clone(),
                 ..(*self.definition).clone()

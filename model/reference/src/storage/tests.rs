@@ -15,7 +15,7 @@ const START_US: i64 = 1_700_000_000_000_000;
 /// The maximum number of versions that one call may free.
 const FREED_BY_ONE_CALL_MAX: usize = 80;
 
-/// A service with a manual clock and one table, `music`.
+/// The test fixture: the DynamoDB model with a manual clock and one table, `music`.
 struct Aws {
     service: Service,
     now_us: i64,
@@ -67,6 +67,7 @@ impl Aws {
         self.call("DeleteItem", json!({"TableName": "music", "Key": key}));
     }
 
+    /// Enables or disables point-in-time recovery. `days` is the recovery period.
     fn set_recovery(&mut self, enabled: bool, days: Option<i64>) {
         let mut specification = json!({"PointInTimeRecoveryEnabled": enabled});
         if let Some(days) = days {
@@ -78,6 +79,7 @@ impl Aws {
         );
     }
 
+    /// Creates a backup, waits until it is available and returns its ARN.
     fn backup(&mut self) -> String {
         let input = json!({"TableName": "music", "BackupName": "nightly"});
         let body = self.call("CreateBackup", input);
@@ -110,7 +112,10 @@ impl Aws {
             let before = self.version_count();
             self.call("ListTables", json!({}));
             let freed = before - self.version_count();
-            assert!(freed <= FREED_BY_ONE_CALL_MAX, "{freed} with one call");
+            assert!(
+                freed <= FREED_BY_ONE_CALL_MAX,
+                "one call freed {freed} versions"
+            );
         }
         self.service.check_invariants().unwrap();
     }
@@ -273,11 +278,11 @@ fn a_restored_table_shares_its_items_with_the_source() {
     aws.call("RestoreTableFromBackup", restore);
     aws.now_us += 2 * SECOND_US;
     aws.call("ListTables", json!({}));
-    let everything = Snapshot::At {
+    let latest = Snapshot::At {
         instant_us: i64::MAX,
     };
     let items = |store: &Store| {
-        let (items, _) = store.page_at(&everything, None, usize::MAX);
+        let (items, _) = store.page_at(&latest, None, usize::MAX);
         items.map(|(_, item)| Arc::as_ptr(item)).collect::<Vec<_>>()
     };
     let stores: Vec<_> = aws.service.storage.stores.values().map(items).collect();
@@ -361,6 +366,7 @@ fn naming_an_unused_region_creates_no_tenant() {
 fn the_invariant_check_detects_corrupted_state() {
     type Corruption = fn(&mut Tenant, &mut Storage, Pin);
     const STORE: StoreId = StoreId(0);
+    // Each corruption comes with a text that the reported violation must contain.
     let corruptions: [(&str, Corruption); 9] = [
         ("pins", |_, storage, pin| storage.unpin(STORE, pin)),
         ("pins", |_, storage, pin| storage.pin(STORE, pin)),

@@ -11,7 +11,8 @@ pub(crate) const TABLE_UNITS_MAX: i64 = 40_000;
 /// Checks the capacity against the per-table limit of the account.
 ///
 /// # Errors
-/// LimitExceededException that names the first of the two numbers that is too high (AWS record 16.12 in `corpus/records`).
+/// LimitExceededException that names the read capacity if it is too high, and otherwise the write capacity (AWS record
+/// 16.12 in `corpus/records`).
 pub(crate) fn check_throughput_limit(
     throughput: Throughput,
     region: &str,
@@ -54,7 +55,7 @@ pub(crate) fn table_throughput(
 }
 
 /// Validates OnDemandThroughput: -1 removes a limit, and other values must be positive. `resource` names the table or
-/// index in error messages. Restores omit it (record 2.18).
+/// index in error messages. Restores pass `None`, because their messages name neither (record 2.18).
 pub(crate) fn on_demand_limits(
     resource: Option<&str>,
     billing: Billing,

@@ -99,7 +99,7 @@ impl Definition {
         Ok(())
     }
 
-    /// A definition that no key uses is rejected (VALIDATION-026).
+    /// Rejects an entry of AttributeDefinitions that no key uses (VALIDATION-026).
     fn check_all_definitions_used(&self, types: &AttributeTypes) -> Result<(), ServiceError> {
         let used = self.attribute_definitions();
         if used.len() == types.len() {
@@ -172,8 +172,8 @@ pub(crate) fn index(
     }
     let included = included.unwrap_or_default();
     if let Some(name) = (1..included.len()).find_map(|position| {
-        let (before, from) = included.split_at_checked(position)?;
-        from.first().filter(|name| before.contains(name))
+        let (before, rest) = included.split_at_checked(position)?;
+        rest.first().filter(|name| before.contains(name))
     }) {
         return Err(ServiceError::invalid_parameter(format_args!(
             "Duplicate attribute name in NonKeyAttributes: {name}"
@@ -256,8 +256,8 @@ fn global_indexes(
         .collect()
 }
 
-/// Validates TableClass (TABLE-020). The generic validation against the API model does not, because this error has its
-/// own message.
+/// Validates TableClass (TABLE-020). The generic validation against the API model skips this parameter, because an
+/// invalid value has its own error message.
 pub(crate) fn check_table_class(given: Option<&str>) -> Result<(), ServiceError> {
     match given {
         None | Some("STANDARD" | "STANDARD_INFREQUENT_ACCESS") => Ok(()),

@@ -61,7 +61,7 @@ impl From<&ProvisionedThroughput> for Throughput {
     }
 }
 
-/// Encryption with a key of KMS; a table without it uses the AWS owned key (TABLE-025).
+/// Encryption with a KMS key. A table without this setting uses the AWS owned key (TABLE-025).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Encryption {
     pub key_arn: String,
@@ -81,9 +81,10 @@ pub(crate) struct GlobalIndex {
     pub index: Index,
     pub throughput: Throughput,
     pub on_demand: Option<OnDemandThroughput>,
-    /// For an index added by UpdateTable: CREATING and backfilling until then (TABLE-011).
+    /// When an index added by UpdateTable finishes backfilling and becomes ACTIVE (TABLE-011). `i64::MIN` for an index
+    /// created with its table.
     pub active_us: i64,
-    /// For an index removed by UpdateTable: DELETING until then.
+    /// When an index deleted by UpdateTable disappears. It is DELETING until then.
     pub removed_us: Option<i64>,
 }
 

@@ -19,7 +19,7 @@ use crate::storage::ItemTotals;
 pub(crate) type StatisticsLookup<'a> = dyn Fn(Option<&str>) -> ItemTotals + 'a;
 
 impl Table {
-    /// The description now. A table that is being deleted shows neither keys nor attributes nor indexes
+    /// The TableDescription at `now_us`. A table that is being deleted shows neither keys nor attributes nor indexes
     /// (TABLE-012, AWS record S20 in `corpus/records`).
     pub fn describe(&self, now_us: i64, statistics: &StatisticsLookup<'_>) -> TableDescription {
         let status = self.status(now_us);
@@ -77,7 +77,7 @@ impl Table {
         description
     }
 
-    /// LatestStreamArn.
+    /// The ARN of the table's stream (LatestStreamArn), if the stream is enabled.
     pub fn stream_arn(&self) -> Option<String> {
         let label = || stream_label(self.stream_since_us);
         let stream = self.definition.stream.as_ref();

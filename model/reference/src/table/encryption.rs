@@ -48,7 +48,7 @@ pub(crate) fn encryption(
     Ok(Some(Encryption { key_arn }))
 }
 
-/// A key alias that KMS does not know (ERRORS-020).
+/// The error for a key alias that KMS does not know (ERRORS-020).
 fn no_such_alias(alias_arn: &str) -> ServiceError {
     ServiceError::validation(format!(
         "KMS validation error: com.amazonaws.services.kms.model.NotFoundException: Alias {alias_arn} is not found."

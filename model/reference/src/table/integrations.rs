@@ -23,7 +23,8 @@ impl Transition {
 #[derive(Debug)]
 pub(crate) struct KinesisDestination {
     pub status: Transition,
-    /// Reported only if a request has set it (AWS record 18.11 in `corpus/records`).
+    /// ApproximateCreationDateTimePrecision, reported only if a request has set it (AWS record 18.11 in
+    /// `corpus/records`).
     pub precision: Option<String>,
 }
 
@@ -31,6 +32,7 @@ pub(crate) struct KinesisDestination {
 #[derive(Debug)]
 pub(crate) struct Insights {
     pub status: Transition,
+    /// ContributorInsightsMode.
     pub mode: String,
     pub updated_us: i64,
 }

@@ -11,7 +11,8 @@ use lookback_protocol::wire::table::KeySchemaElement;
 use super::create::AttributeTypes;
 use super::name_set::format_name_set;
 
-/// The key schema of a table or a local index: one HASH element, then at most one RANGE element, all of them defined.
+/// Validates the key schema of a table or a local index: one HASH element, then at most one RANGE element, each with an
+/// entry in AttributeDefinitions.
 pub(super) fn key_schema(
     elements: &[KeySchemaElement],
     types: &AttributeTypes,
@@ -40,7 +41,7 @@ pub(super) fn key_schema(
     Ok(KeySchema { hash, range })
 }
 
-/// The key schema of a global index: up to four HASH elements, then up to four RANGE elements.
+/// Validates the key schema of a global index: up to four HASH elements, then up to four RANGE elements.
 pub(crate) fn global_key_schema(
     elements: &[KeySchemaElement],
     types: &AttributeTypes,
@@ -53,11 +54,11 @@ pub(crate) fn global_key_schema(
     if !elements.first().is_some_and(is_hash) {
         return Err(first_key_not_hash_error());
     }
-    let hashes = elements
+    let hash_key_count = elements
         .iter()
         .take_while(|element| is_hash(element))
         .count();
-    let (hash, range) = elements.split_at(hashes);
+    let (hash, range) = elements.split_at(hash_key_count);
     if range.iter().any(is_hash) {
         return Err(ServiceError::invalid_parameter(
             "All HASH key attributes must precede RANGE key attributes in the KeySchema",
@@ -82,14 +83,14 @@ pub(crate) fn global_key_schema(
             ),
         });
     }
-    let range = attributes.split_off(hashes);
+    let range = attributes.split_off(hash_key_count);
     Ok(IndexKeySchema {
         hash: attributes,
         range,
     })
 }
 
-/// A key schema on the wire.
+/// Converts a key schema to its wire format.
 pub(crate) fn key_schema_to_wire(schema: KeyAttributes<'_>) -> Vec<KeySchemaElement> {
     let elements_with_role = |role: &'static str, attributes: &[KeyAttribute]| {
         let element = |attribute: &KeyAttribute| KeySchemaElement {

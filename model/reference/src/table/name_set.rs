@@ -9,17 +9,17 @@ pub(crate) fn format_name_set<'a>(names: impl IntoIterator<Item = &'a str>) -> S
             set.push(name);
         }
     }
-    // Java doubles the table once it is filled to three quarters.
+    // A Java hash table starts with 16 buckets and doubles them whenever it is more than three quarters full.
     let mut buckets = 16;
     while set.len() * 4 > buckets * 3 {
         buckets *= 2;
     }
-    set.sort_by_key(|name| spread_hash(name) as usize % buckets);
+    set.sort_by_key(|name| java_hash(name) as usize % buckets);
     format!("[{}]", set.join(", "))
 }
 
-/// The hash of a text as Java's hash tables use it.
-fn spread_hash(text: &str) -> u32 {
+/// Java's `String.hashCode`, with the high bits mixed into the low ones as `HashMap` does.
+fn java_hash(text: &str) -> u32 {
     let hash = text.encode_utf16().fold(0_u32, |hash, unit| {
         hash.wrapping_mul(31).wrapping_add(unit.into())
     });

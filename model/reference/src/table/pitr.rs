@@ -21,12 +21,12 @@ pub(crate) struct Window {
     since_us: i64,
     /// The exact position at which recovery was enabled. The window starts on the preceding whole second, but no
     /// history before this position is kept.
-    enabled: Position,
+    enabled_at: Position,
     /// How far the latest restorable time is behind the present (PITR-CFG-014).
     lag_us: i64,
     pub period_days: i64,
     /// A cap on the window's length, regardless of the period.
-    max_us: i64,
+    length_us_max: i64,
 }
 
 impl PointInTimeRecovery {
@@ -50,19 +50,19 @@ impl PointInTimeRecovery {
                 let since_us = now_us - now_us.rem_euclid(SECOND_US);
                 self.window = Some(Window {
                     since_us,
-                    enabled: now,
+                    enabled_at: now,
                     lag_us,
                     period_days: period_days.unwrap_or(RECOVERY_PERIOD_DAYS_MAX),
-                    max_us: i64::MAX,
+                    length_us_max: i64::MAX,
                 });
             }
         }
     }
 
     /// Caps the window's length, regardless of the period.
-    pub fn cap_window_length(&mut self, max_us: i64) {
+    pub fn cap_window_length(&mut self, length_us_max: i64) {
         if let Some(window) = &mut self.window {
-            window.max_us = max_us;
+            window.length_us_max = length_us_max;
         }
     }
 
@@ -76,21 +76,21 @@ impl Window {
     /// EarliestRestorableDateTime. It has whole milliseconds, so the reported value is itself restorable (PITR-CFG-015,
     /// PITR-RESTORE-024).
     pub fn earliest_us(&self, now_us: i64) -> i64 {
-        let kept_us = self.max_us.min(self.period_days * DAY_US);
+        let kept_us = self.length_us_max.min(self.period_days * DAY_US);
         self.since_us.max(whole_milliseconds(now_us - kept_us))
     }
 
     /// The instant that a restore actually reads, which is never before recovery was enabled.
     pub fn snapshot_us(&self, restored_to_us: i64) -> i64 {
-        restored_to_us.max(self.enabled.instant_us)
+        restored_to_us.max(self.enabled_at.instant_us)
     }
 
     /// The snapshot that excludes writes at or after this instant, for the bounds of an incremental export
-    /// (EXPORT-INCR-003). It is never before recovery was enabled.
+    /// (EXPORT-INCR-003). The snapshot is never from before recovery was enabled.
     pub fn snapshot_before(&self, instant_us: i64) -> Snapshot {
-        if instant_us <= self.enabled.instant_us {
+        if instant_us <= self.enabled_at.instant_us {
             Snapshot::Before {
-                first_excluded: self.enabled,
+                first_excluded: self.enabled_at,
             }
         } else {
             Snapshot::At {
@@ -110,15 +110,16 @@ impl Window {
         self.earliest_us(now_us).max(now_us - self.lag_us)
     }
 
-    /// The latest restorable time in nanoseconds, for error messages (record S10). Once it has moved past the window's
-    /// start, `nanosecond_digits` supplies the nanosecond digits from the window's age.
+    /// The latest restorable time in nanoseconds, for error messages (record S10). The model's clock has only
+    /// microseconds, so `nanosecond_digits` derives the last three digits from the microseconds since recovery was
+    /// enabled. Those digits are zero while the latest restorable time is still the window's start.
     pub fn latest_for_error_ns(&self, now_us: i64, nanosecond_digits: impl Fn(i64) -> i64) -> i128 {
         let latest_us = self.latest_untruncated_us(now_us);
         let is_at_window_start = latest_us == self.earliest_us(now_us);
         let fraction_ns = if is_at_window_start {
             0
         } else {
-            nanosecond_digits(now_us - self.enabled.instant_us)
+            nanosecond_digits(now_us - self.enabled_at.instant_us)
         };
         i128::from(latest_us) * 1_000 + i128::from(fraction_ns)
     }

@@ -28,7 +28,7 @@ const STATEMENT_MEMBERS: [&str; 9] = [
     "Condition",
 ];
 
-/// The policy of a table or a stream. `None` means that it never had one.
+/// The policy of a table or a stream. `None` means that no policy was ever attached.
 pub(crate) type Policy = Propagated<Option<PolicyRevision>>;
 
 /// The result of attaching or deleting a policy.
@@ -76,6 +76,7 @@ pub(crate) fn canonical_policy(text: &str, caller: &Caller) -> Result<String, Se
     ))
 }
 
+/// Validates one statement and returns its canonical JSON. `sids` collects the statement ids (Sid) used so far.
 fn canonical_statement(
     statement: Value,
     sids: &mut BTreeSet<String>,
@@ -167,7 +168,7 @@ fn object_with_allowed_members(
     }
 }
 
-/// In a policy, a single value stands for a list of one.
+/// The elements of an array, or a single value as a list of one. A policy may use either form.
 fn into_list(value: Value) -> Vec<Value> {
     match value {
         Value::Array(values) => values,
@@ -185,6 +186,7 @@ fn non_empty_strings(value: Value, name: &str) -> Result<Vec<String>, String> {
         .ok_or_else(|| format!("{name} needs one or more strings"))
 }
 
+/// A single string as itself, and several as an array.
 fn string_or_list(strings: Vec<String>) -> Value {
     match strings.as_slice() {
         [single] => single.as_str().into(),

@@ -1,6 +1,6 @@
-//! Time to live: the setting (TTL-001..004).
+//! A table's time-to-live (TTL) setting (TTL-001..004).
 
-/// The setting of one table.
+/// Whether items expire, by which attribute, and when that may next be changed.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ttl {
     /// The expiry attribute, or `None` while TTL is disabled (TTL-002).

@@ -34,9 +34,9 @@ struct WarmSetting {
     /// Units per second.
     units: Throughput,
     /// Whether CreateTable set it. Only then is it reported before the table is ACTIVE (record 10.22).
-    given: bool,
+    is_explicit: bool,
     /// The value implied by a capacity or billing change, and when it takes effect.
-    capacity: Option<(Throughput, i64)>,
+    implied_by_capacity: Option<(Throughput, i64)>,
     /// The value requested by UpdateTable, and when it takes effect. The status is UPDATING until then (record 10.24).
     requested: Option<(Throughput, i64)>,
 }
@@ -45,9 +45,9 @@ struct WarmSetting {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WarmThroughputTimes {
     pub now_us: i64,
-    /// For capacity and billing mode.
+    /// When a new capacity or billing mode takes effect.
     pub updated_us: i64,
-    /// For the requested warm throughput.
+    /// When an explicitly requested warm throughput takes effect.
     pub warm_us: i64,
 }
 
@@ -132,7 +132,7 @@ impl WarmThroughputState {
         Ok(warm)
     }
 
-    /// The table's WarmThroughput description.
+    /// The table's WarmThroughput description. `active` is false while the table is CREATING.
     pub fn describe(&self, active: bool, now_us: i64) -> Option<TableWarmThroughputDescription> {
         let (units, status) = self.table.visible_state(active, now_us)?;
         Some(TableWarmThroughputDescription {
@@ -142,7 +142,7 @@ impl WarmThroughputState {
         })
     }
 
-    /// An index's WarmThroughput description.
+    /// An index's WarmThroughput description. `active` is false while the index is CREATING.
     pub fn describe_index(
         &self,
         name: &str,
@@ -162,8 +162,8 @@ impl WarmSetting {
     fn new(billing: Billing, throughput: Throughput) -> Self {
         Self {
             units: baseline(billing, throughput),
-            given: false,
-            capacity: None,
+            is_explicit: false,
+            implied_by_capacity: None,
             requested: None,
         }
     }
@@ -192,11 +192,11 @@ impl WarmSetting {
             )));
         }
         self.units = with_overrides(self.units, given);
-        self.given = true;
+        self.is_explicit = true;
         Ok(())
     }
 
-    /// Follows a capacity or billing change, but only upwards (record 10.21).
+    /// Schedules the warm throughput that a capacity or billing change implies. It can only rise (record 10.21).
     fn track_capacity(
         &mut self,
         billing: Billing,
@@ -206,7 +206,7 @@ impl WarmSetting {
         self.units = self.units_at(times.now_us);
         let is_pending = |(_, due_us): &(Throughput, i64)| *due_us > times.now_us;
         self.requested = self.requested.filter(is_pending);
-        self.capacity = Some((baseline(billing, throughput), times.updated_us));
+        self.implied_by_capacity = Some((baseline(billing, throughput), times.updated_us));
     }
 
     /// Applies an UpdateTable value. The latest request wins (record 10.24).
@@ -230,7 +230,7 @@ impl WarmSetting {
 
     fn units_at(&self, now_us: i64) -> Throughput {
         let is_due = |(_, due_us): &(Throughput, i64)| *due_us <= now_us;
-        [self.capacity, self.requested]
+        [self.implied_by_capacity, self.requested]
             .into_iter()
             .flatten()
             .filter(is_due)
@@ -243,7 +243,7 @@ impl WarmSetting {
     fn visible_state(&self, active: bool, now_us: i64) -> Option<(Throughput, &'static str)> {
         let changing = !active || self.requested.is_some_and(|(_, due_us)| now_us < due_us);
         let status = if changing { "UPDATING" } else { "ACTIVE" };
-        (active || self.given).then(|| (self.units_at(now_us), status))
+        (active || self.is_explicit).then(|| (self.units_at(now_us), status))
     }
 }
 
@@ -260,10 +260,10 @@ fn baseline(billing: Billing, throughput: Throughput) -> Throughput {
 
 /// The name of the first WarmThroughput parameter that is below the current `units`.
 fn first_lowered_parameter(units: Throughput, given: &WarmThroughput) -> Option<&'static str> {
-    let lower = |given: Option<i64>, now: i64| given.is_some_and(|given| given < now);
-    if lower(given.read_units_per_second, units.read) {
+    let is_lower = |given: Option<i64>, current: i64| given.is_some_and(|given| given < current);
+    if is_lower(given.read_units_per_second, units.read) {
         Some(READ_PARAMETER)
-    } else if lower(given.write_units_per_second, units.write) {
+    } else if is_lower(given.write_units_per_second, units.write) {
         Some(WRITE_PARAMETER)
     } else {
         None

@@ -35,7 +35,7 @@ fn start_backup(aws: &mut World) -> String {
     text(&aws.start_backup("music")["BackupArn"])
 }
 
-/// How many items of the backup have version 0, version 1, and are absent.
+/// Restores a backup to `target`. Returns how many items have version 0, have version 1, and are absent.
 fn restore_and_count_versions(aws: &mut World, arn: &str, target: &str) -> (usize, usize, usize) {
     aws.settle();
     aws.restore(arn, target);
@@ -127,7 +127,7 @@ fn a_later_write_can_be_included_without_an_earlier_one() {
 }
 
 #[test]
-fn items_created_or_deleted_within_a_minute_are_optional() {
+fn a_backup_may_or_may_not_contain_items_created_or_deleted_within_a_minute() {
     let mut aws = World::adversarial(3);
     aws.table("music");
     aws.advance_s(3_600);
@@ -183,7 +183,7 @@ fn item_read_times_depend_on_the_seed() {
 }
 
 #[test]
-fn reads_of_the_live_table_are_never_torn() {
+fn reads_of_the_live_table_return_the_latest_versions_during_a_backup() {
     let mut aws = world_with_old_items(8);
     write_all_items(&mut aws, 1);
     start_backup(&mut aws);
@@ -208,7 +208,7 @@ fn a_backup_right_after_a_restore_contains_every_restored_item() {
 }
 
 #[test]
-fn an_adversarial_backup_two_minutes_after_another_is_no_older() {
+fn a_backup_taken_two_minutes_after_another_has_no_older_item_versions() {
     for seed in 0..20 {
         let mut aws = World::adversarial(seed);
         aws.table("music");
@@ -222,19 +222,19 @@ fn an_adversarial_backup_two_minutes_after_another_is_no_older() {
             aws.advance_s(121);
         }
         aws.settle();
-        let mut before: Option<Items> = None;
+        let mut previous_items: Option<Items> = None;
         for (number, arn) in backup_arns.iter().enumerate() {
             let target = format!("again-{number}");
             aws.restore(arn.as_str().unwrap(), &target);
             let items = aws.items(&target);
-            for (key, item) in before.iter().flatten() {
-                let now = items.get(key).expect("an item was lost");
+            for (key, item) in previous_items.iter().flatten() {
+                let later_item = items.get(key).expect("an item was lost");
                 assert!(
-                    now["v"].as_i64() >= item["v"].as_i64(),
-                    "{seed}: {key} went back"
+                    later_item["v"].as_i64() >= item["v"].as_i64(),
+                    "{seed}: {key} has an older version in the later backup"
                 );
             }
-            before = Some(items);
+            previous_items = Some(items);
         }
     }
 }

@@ -31,6 +31,7 @@ fn rebased(transcript: Vec<Vec<u8>>, start_us: i64) -> Vec<Value> {
         .collect()
 }
 
+/// Makes every time in a JSON value relative to the start of the run.
 fn rebase(value: Value, start_ms: i64) -> Value {
     match value {
         // An item's expiry, in seconds.
@@ -88,7 +89,8 @@ fn rebase_quoted_times(text: &str, start_ms: i64) -> String {
     parts.join("'")
 }
 
-/// The 14 digits after `/backup/` are an instant in milliseconds.
+/// Makes the creation times in backup ARNs relative to the start. They are the 14 digits after `/backup/`, in
+/// milliseconds.
 fn rebase_backup_ids(text: &str, start_ms: i64) -> String {
     let mut parts = text.split("/backup/");
     let mut rebased = parts.next().unwrap().to_owned();

@@ -19,8 +19,8 @@ fn a_table_and_each_of_its_streams_have_separate_policies() {
         "music",
         json!({"ResourcePolicy": policy("OfTable"), "StreamSpecification": stream_enabled}),
     );
-    let get = |aws: &mut World, member: &str| {
-        let arn = aws.describe("music")[member].take();
+    let get_policy = |aws: &mut World, arn_field: &str| {
+        let arn = aws.describe("music")[arn_field].take();
         aws.call("GetResourcePolicy", json!({"ResourceArn": arn}))
             .map_or_else(|error| error.code, |body| body.to_string())
     };
@@ -30,12 +30,12 @@ fn a_table_and_each_of_its_streams_have_separate_policies() {
         json!({"ResourceArn": stream, "Policy": policy("OfStream")}),
     );
     assert_eq!(
-        get(&mut aws, "LatestStreamArn"),
+        get_policy(&mut aws, "LatestStreamArn"),
         "PolicyNotFoundException",
-        "reads lag"
+        "a new policy is not visible immediately"
     );
     aws.settle();
-    assert!(get(&mut aws, "LatestStreamArn").contains("OfStream"));
+    assert!(get_policy(&mut aws, "LatestStreamArn").contains("OfStream"));
     for stream in [json!({"StreamEnabled": false}), stream_enabled] {
         aws.ok(
             "UpdateTable",
@@ -43,8 +43,11 @@ fn a_table_and_each_of_its_streams_have_separate_policies() {
         );
         aws.settle();
     }
-    assert_eq!(get(&mut aws, "LatestStreamArn"), "PolicyNotFoundException");
-    assert!(get(&mut aws, "TableArn").contains("OfTable"));
+    assert_eq!(
+        get_policy(&mut aws, "LatestStreamArn"),
+        "PolicyNotFoundException"
+    );
+    assert!(get_policy(&mut aws, "TableArn").contains("OfTable"));
 }
 
 #[test]
@@ -98,30 +101,30 @@ fn the_lifecycle_of_a_kinesis_destination() {
     let mut aws = World::exact();
     aws.table("music");
     let table = aws.describe("music")["TableArn"].take();
-    let own_stream = table
+    let same_account_stream = table
         .as_str()
         .unwrap()
         .replace("dynamodb", "kinesis")
         .replace("table/", "stream/");
-    let own_stream = own_stream.as_str();
+    let same_account_stream = same_account_stream.as_str();
     let other_account_stream = "arn:aws:kinesis:us-east-1:999999999999:stream/music";
     let precision = "ApproximateCreationDateTimePrecision";
     let mut listed = Value::Null;
     for (action, stream, response, final_status) in [
         ("Enable", other_account_stream, "ENABLING", "ENABLE_FAILED"),
-        ("Enable", own_stream, "ENABLING", "ACTIVE"),
-        ("Enable", own_stream, "must be DISABLED", "ACTIVE"),
+        ("Enable", same_account_stream, "ENABLING", "ACTIVE"),
+        ("Enable", same_account_stream, "must be DISABLED", "ACTIVE"),
         (
             "Enable",
             other_account_stream,
             "must be DISABLED",
             "ENABLE_FAILED",
         ),
-        ("Disable", own_stream, "DISABLING", "DISABLED"),
-        ("Update", own_stream, "must be ACTIVE", "DISABLED"),
-        ("Enable", own_stream, "ENABLING", "ACTIVE"),
-        ("Update", own_stream, "UPDATING", "ACTIVE"),
-        ("Update", own_stream, "already set", "ACTIVE"),
+        ("Disable", same_account_stream, "DISABLING", "DISABLED"),
+        ("Update", same_account_stream, "must be ACTIVE", "DISABLED"),
+        ("Enable", same_account_stream, "ENABLING", "ACTIVE"),
+        ("Update", same_account_stream, "UPDATING", "ACTIVE"),
+        ("Update", same_account_stream, "already set", "ACTIVE"),
     ] {
         let input = json!({"TableName": table, "StreamArn": stream, "UpdateKinesisStreamingConfiguration": {precision: "MICROSECOND"}});
         let result = aws.call(&format!("{action}KinesisStreamingDestination"), input);

@@ -1,5 +1,5 @@
 //! Export behaviour that the conformance cases in `corpus/cases` cannot test: durations, adversarial mode, and writes
-//! exactly at the bounds of a period.
+//! exactly at the bounds of the period that an incremental export covers.
 
 use lookback_reference::Choices;
 use serde_json::json;
@@ -54,7 +54,7 @@ fn an_adversarial_export_reads_within_a_minute_of_the_request() {
     }
     assert!(
         skewed_count > 20,
-        "{skewed_count} of 30 exports beside their request"
+        "{skewed_count} of 30 exports read the item at a time other than their request"
     );
 }
 
@@ -155,7 +155,8 @@ fn an_incremental_export_survives_disabling_recovery_and_deleting_the_table() {
     assert_eq!(records(&due), expected);
 }
 
-/// EXPORT-INCR-018: undocumented, so adversarial mode does either, depending on the seed.
+/// EXPORT-INCR-018: AWS does not document whether a write that changes nothing is exported, so in adversarial mode it
+/// depends on the seed.
 #[test]
 fn an_unchanged_rewrite_may_or_may_not_be_exported() {
     let count = |choices| {
@@ -178,8 +179,8 @@ fn an_unchanged_rewrite_may_or_may_not_be_exported() {
     assert!(counts.contains(&0) && counts.contains(&1), "{counts:?}");
 }
 
-/// The evidence on AWS conflicts (C8): one source saw such times accepted, so adversarial mode accepts them for some
-/// seeds.
+/// Observations of AWS disagree (C8 in `corpus/records/conflicts.json`): one source saw such export times accepted, so
+/// adversarial mode accepts them for some seeds.
 #[test]
 fn an_export_time_in_the_last_five_minutes_may_be_accepted() {
     let is_accepted = |seed: &u64| {

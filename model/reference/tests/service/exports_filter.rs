@@ -74,7 +74,7 @@ fn a_filter_limits_what_is_exported() {
 }
 
 #[test]
-fn a_change_keeps_its_keys_under_a_projection_without_them() {
+fn incremental_export_records_keep_their_keys_when_the_projection_omits_them() {
     let mut aws = World::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.put("music", json!({"pk": "a", "v": 1, "w": 0}));

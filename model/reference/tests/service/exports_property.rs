@@ -1,6 +1,6 @@
 //! Property tests that compare exports with each other and with restores (EXPORT-INCR-024).
 //!
-//! Each check in `lookback_formats::laws` tests one such invariant and returns its violations.
+//! Each function imported from `lookback_formats::laws` makes one such comparison and returns the differences.
 
 use lookback_formats::laws::{
     Changes, ImageChange, check_replay, composed, composed_effect, quiet_backup, restored,
@@ -14,7 +14,7 @@ use crate::world::{CompletedExport, SECOND_US, World, export_period, export_time
 
 const TABLE: &str = "music";
 
-/// One step: a key, what to do with it, and how long to wait before, in seconds. Values 0 and 1 delete.
+/// One write: a key number, a value, and the seconds to wait beforehand. The values 0 and 1 delete the item instead.
 type Step = (u8, u8, i64);
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
@@ -156,7 +156,8 @@ fn check_incremental_exports_compose(fixture: Fixture) {
     assert_eq!(composed_effect(&table, &first, &second, &whole), []);
 }
 
-/// Without writes within a minute of a backup, it equals a restore to any instant in that time.
+/// A backup with no writes within a minute of its request equals a restore to any instant in that interval. `fraction`
+/// selects the instant, from a minute before the request (0) to a minute after it (255).
 fn check_idle_backup_equals_nearby_restore(fixture: Fixture, fraction: u8) {
     const TOLERANCE_US: i64 = 60 * SECOND_US;
     let Fixture { mut aws, .. } = fixture;

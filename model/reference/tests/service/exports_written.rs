@@ -74,7 +74,7 @@ fn a_finished_export_keeps_its_status() {
 }
 
 #[test]
-fn each_export_is_returned_once_and_not_before_it_is_due() {
+fn next_due_export_returns_each_export_once_and_never_early() {
     let mut aws = World::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.start_export("music", json!({}));
@@ -137,7 +137,7 @@ fn a_due_export_carries_its_final_description() {
 }
 
 #[test]
-fn an_unknown_arn_is_ignored() {
+fn export_written_ignores_an_unknown_arn() {
     let (mut aws, arn) = world_with_due_export();
     for unknown in ["", "x", &arn.replace("music", "other")] {
         aws.service.export_written(unknown, Ok(()));

@@ -98,7 +98,7 @@ fn global_indexes_catch_up_after_a_clock_jump() {
     assert_eq!(aws.scan_index("music", "by-genre").len(), 1);
 }
 
-/// Entries with the same index key, from either end.
+/// Pages through entries that all have the same index key, forwards and backwards.
 #[test]
 fn pagination_resumes_between_entries_with_equal_index_keys() {
     let mut aws = World::exact();
@@ -134,15 +134,15 @@ fn a_deleted_index_frees_its_name_and_no_longer_constrains_items() {
             "GlobalSecondaryIndexes": [global_index("by-genre", "genre", "ALL", None)],
         }),
     );
-    let change = |aws: &mut World, update: Value| {
+    let update_index = |aws: &mut World, update: Value| {
         aws.ok("UpdateTable", json!({
             "TableName": "music", "AttributeDefinitions": [definition("label")], "GlobalSecondaryIndexUpdates": [update],
         }));
         aws.settle();
     };
     aws.put("music", json!({"pk": "a", "genre": "jazz"}));
-    change(&mut aws, json!({"Delete": {"IndexName": "by-genre"}}));
-    change(
+    update_index(&mut aws, json!({"Delete": {"IndexName": "by-genre"}}));
+    update_index(
         &mut aws,
         json!({"Create": global_index("by-genre", "label", "ALL", None)}),
     );

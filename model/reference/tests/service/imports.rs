@@ -13,6 +13,7 @@ fn world_with_buckets() -> World {
     World::with_buckets(Choices::exact())
 }
 
+/// A successfully parsed source item, from plain JSON.
 fn item(
     item: Value,
 ) -> Result<lookback_protocol::value::Item, lookback_protocol::error::ServiceError> {
@@ -83,8 +84,8 @@ fn rejected_items_are_returned_with_their_errors() {
     let items = [item(json!({"pk": "a"})), item(json!({"v": 1}))];
     let rejected = aws.service.import_items(&arn, items);
     assert_eq!(rejected.len(), 1);
-    let (number, error) = &rejected[0];
-    assert_eq!(*number, 1);
+    let (item_index, error) = &rejected[0];
+    assert_eq!(*item_index, 1);
     assert_eq!(
         error.message.as_deref(),
         Some("One or more parameter values were invalid: Missing the key pk in the item")
@@ -171,7 +172,7 @@ fn a_table_rejects_most_operations_during_its_import() {
     assert_eq!(aws.status("music"), "CREATING");
     let ttl = json!({"Enabled": true, "AttributeName": "expires"});
     let recovery = json!({"PointInTimeRecoveryEnabled": true});
-    let on_music_table = |more: Value| merged(json!({"TableName": "music"}), more);
+    let on_music_table = |parameters: Value| merged(json!({"TableName": "music"}), parameters);
     for (operation, input, code) in [
         (
             "PutItem",

@@ -110,14 +110,14 @@ proptest! {
         aws.table("music");
         let mut expected: BTreeMap<u8, u8> = BTreeMap::new();
         // Each transaction maps keys to (action, value). Actions: 0 put, 1 delete, 2 add, 3 condition check.
-        for members in transactions {
-            let is_met = |(key, (action, value)): (&u8, &(u8, u8))| match action {
-                // Puts are unconditional. The other actions require this value.
+        for actions_by_key in transactions {
+            let is_condition_met = |(key, (action, value)): (&u8, &(u8, u8))| match action {
+                // Puts are unconditional. The other actions require the item's `v` to equal `value`.
                 0 => true,
                 _ => expected.get(key) == Some(value),
             };
-            let all_conditions_met = members.iter().all(is_met);
-            let member = |(key, (action, value)): (&u8, &(u8, u8))| {
+            let all_conditions_met = actions_by_key.iter().all(is_condition_met);
+            let transact_item = |(key, (action, value)): (&u8, &(u8, u8))| {
                 let table_name = json!({"TableName": "music"});
                 let key = json!({"pk": format!("k{key}")});
                 let conditional_request = json!({
@@ -137,11 +137,11 @@ proptest! {
                     _ => json!({"ConditionCheck": merged(table_name, conditional_request)}),
                 }
             };
-            let items: Vec<Value> = members.iter().map(member).collect();
+            let items: Vec<Value> = actions_by_key.iter().map(transact_item).collect();
             let answer = aws.call("TransactWriteItems", json!({"TransactItems": items}));
             prop_assert_eq!(answer.is_ok(), all_conditions_met, "{:?}", answer);
             if all_conditions_met {
-                for (key, (action, value)) in members {
+                for (key, (action, value)) in actions_by_key {
                     match action {
                         0 => { expected.insert(key, value); }
                         1 => { expected.remove(&key); }

@@ -50,7 +50,11 @@ fn delays_in_exact_mode_are_configurable() {
     );
     aws.table("music");
     let arn = text(&aws.start_backup("music")["BackupArn"]);
-    assert_eq!(aws.backup_status(&arn), "AVAILABLE", "at once");
+    assert_eq!(
+        aws.backup_status(&arn),
+        "AVAILABLE",
+        "a delay of zero makes the backup available immediately"
+    );
     aws.start_restore(&arn, "again", json!({}));
     aws.advance_us(6_999_999);
     assert_eq!(aws.status("again"), "CREATING");
@@ -300,7 +304,8 @@ fn list_backups_time_bounds_are_inclusive_at_millisecond_precision() {
     }
 }
 
-/// AWS record S10 in `corpus/records`: the latest restorable time has a fraction only after it moves past the window's start.
+/// AWS record S10 in `corpus/records`: the latest restorable time has fractional seconds only after it moves past the
+/// start of the recovery window.
 #[test]
 fn the_latest_restorable_time_in_errors_has_no_fraction_at_the_window_start() {
     let mut aws = World::exact();

@@ -42,7 +42,7 @@ proptest! {
     }
 }
 
-/// Runs 60 programs and sums their counters.
+/// Runs 60 programs and sums their counters. `choices` gives the model's configuration for each seed.
 fn run_many_programs(choices: impl Fn(u64) -> Choices) -> Tally {
     let mut runner = TestRunner::deterministic();
     (0..60).fold(Tally::default(), |sum, seed| {
@@ -89,7 +89,8 @@ fn adversarial_programs_exercise_every_feature() {
     assert!(tally.backups_differing_from_request_time > 5, "{tally:?}");
 }
 
-/// A program whose restore differs from the current table shrinks to a few steps with minimal gaps.
+/// Checks proptest's shrinking with a property that is false on purpose: that no restore differs from the current
+/// table. The counterexample must shrink to a few steps with short waits.
 #[test]
 fn a_failing_program_shrinks_to_few_steps_and_short_gaps() {
     let config = ProptestConfig {
@@ -114,7 +115,7 @@ fn a_failing_program_shrinks_to_few_steps_and_short_gaps() {
 
 /// The smallest program that distinguishes a point-in-time restore from a copy of the current table.
 #[test]
-fn a_restore_to_before_a_write_does_not_show_it() {
+fn a_restore_to_just_before_a_write_excludes_the_write() {
     let put = |gap_us, value| {
         Step::new(
             gap_us,

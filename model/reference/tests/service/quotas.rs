@@ -111,7 +111,7 @@ fn the_operation_limit_also_rejects_updates_deletions_restores_and_ttl_changes()
 }
 
 #[test]
-fn the_quota_is_per_account_and_region() {
+fn the_operation_limit_applies_to_each_region_separately() {
     let mut aws = world_at_operation_limit();
     aws.caller.region = "eu-west-1".to_owned();
     create(&mut aws, 0, json!({})).unwrap();
@@ -120,9 +120,9 @@ fn the_quota_is_per_account_and_region() {
 #[test]
 fn the_table_quota_is_2500() {
     let mut aws = World::throttled(Throttling::Documented);
-    for hundreds in 0..25 {
+    for batch in 0..25 {
         for number in 0..100 {
-            create(&mut aws, 100 * hundreds + number, json!({})).unwrap();
+            create(&mut aws, 100 * batch + number, json!({})).unwrap();
         }
         aws.settle();
     }
@@ -166,12 +166,12 @@ fn update(aws: &mut World, parameters: Value) -> Result<Value, ErrorResponse> {
         "UpdateTable",
         merged(json!({"TableName": "music"}), parameters),
     );
-    // Waiting for every pending change could move the clock far ahead and reset the daily quota.
+    // Advance by only a second: `settle` could move the clock far ahead and reset the daily quota.
     aws.advance_s(1);
     answer
 }
 
-/// Lowers the capacity of reads by one.
+/// Lowers the read capacity by one unit.
 fn decrease(aws: &mut World) -> Result<Value, ErrorResponse> {
     let read = aws.describe("music")["ProvisionedThroughput"]["ReadCapacityUnits"].clone();
     let lower = capacity(read.as_i64().unwrap() - 1, 1_000);
@@ -184,18 +184,18 @@ fn capacity_can_be_lowered_four_times_a_day_and_then_once_per_hour() {
     let mut aws = world_with_provisioned_table(Throttling::Documented);
     aws.now_us = 1_700_006_400_000_000; // 2023-11-15T00:00:00Z
     assert_eq!(accepted_count(10, |_| decrease(&mut aws)), 4);
-    let mut today = 4;
+    let mut decreases_today = 4;
     for _ in 0..22 {
         aws.advance_s(3_500);
         assert_eq!(
             accepted_count(1, |_| decrease(&mut aws)),
             0,
-            "after {today}"
+            "after {decreases_today} decreases"
         );
         aws.advance_s(100);
-        today += accepted_count(2, |_| decrease(&mut aws));
+        decreases_today += accepted_count(2, |_| decrease(&mut aws));
     }
-    assert_eq!(today, 26);
+    assert_eq!(decreases_today, 26);
     // Midnight.
     aws.now_us = 1_700_006_400_000_000 + 86_400_000_000;
     assert_eq!(accepted_count(10, |_| decrease(&mut aws)), 4);
@@ -253,7 +253,7 @@ fn observed_mode_requires_fifteen_seconds_between_deletion_protection_changes() 
     update(&mut unthrottled, protect(false)).unwrap();
 }
 
-// --- restores, exports and imports at once
+// --- concurrent restores, exports and imports
 
 #[test]
 fn at_most_50_restores_run_concurrently() {

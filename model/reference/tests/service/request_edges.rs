@@ -1,4 +1,4 @@
-//! Responses with too little evidence from AWS to be required of other services in a conformance case.
+//! Edge cases for which there is too little evidence from AWS for a conformance case to require them of other services.
 
 use serde_json::json;
 
@@ -10,6 +10,7 @@ fn a_full_scan_consumes_read_capacity_for_every_partition() {
     let mut aws = World::exact();
     aws.table("music");
     aws.put("music", json!({"pk": "a"}));
+    // An on-demand table has four partitions. A scan that stops at its limit is charged only for what it read.
     for (consistent, limit, units) in [(true, 9, 4.0), (false, 9, 2.0), (true, 1, 1.0)] {
         let scan = json!({"TableName": "music", "ConsistentRead": consistent, "Limit": limit, "ReturnConsumedCapacity": "TOTAL"});
         assert_eq!(
@@ -19,7 +20,7 @@ fn a_full_scan_consumes_read_capacity_for_every_partition() {
     }
 }
 
-/// Record 17.7.
+/// AWS record 17.7 in `corpus/records`.
 #[test]
 fn two_spellings_of_a_number_key_are_read_once() {
     let mut aws = World::exact();
@@ -57,7 +58,7 @@ fn table_arns_of_another_region_are_rejected() {
 }
 
 #[test]
-fn an_import_id_in_upper_case_is_well_formed() {
+fn an_upper_case_import_id_passes_validation() {
     let mut aws = World::exact();
     aws.table("music");
     let arn = text(&aws.describe("music")["TableArn"]) + "/import/01700000000000-ABCDEF01";

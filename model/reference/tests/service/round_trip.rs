@@ -150,8 +150,8 @@ fn manifests_match_the_description() {
     assert_eq!(items, summary.item_count);
     assert_eq!(json!(summary.item_count), description["ItemCount"]);
     assert_eq!(json!(summary.export_arn), description["ExportArn"]);
-    let times = serde_json::to_value(&summary).unwrap();
-    assert_eq!(times["exportTime"], times["startTime"]);
+    let summary_json = serde_json::to_value(&summary).unwrap();
+    assert_eq!(summary_json["exportTime"], summary_json["startTime"]);
 }
 
 /// IMPORT-028: importing the export's root folder also parses the manifests. With the wrong compression no item parses.
@@ -162,7 +162,10 @@ fn importing_the_root_folder_or_with_the_wrong_compression_fails() {
     let root = run_pending_import(&mut aws, &bucket);
     assert_eq!(root["ImportStatus"], "FAILED");
     assert_eq!(root["ImportedItemCount"], 8);
-    assert_eq!(root["ErrorCount"], 4, "four manifests and checksums");
+    assert_eq!(
+        root["ErrorCount"], 4,
+        "the two manifests and their two checksum files are not items"
+    );
     let data = format!("{folder}data/");
     aws.start_import("plain", import_parameters(&data, "DYNAMODB_JSON", "NONE"));
     let plain = run_pending_import(&mut aws, &bucket);

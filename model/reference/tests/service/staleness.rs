@@ -1,4 +1,4 @@
-//! The worst permitted staleness of descriptions and listings.
+//! How stale descriptions, listings and the settings recorded in backups can be, up to the longest permitted delays.
 
 use serde_json::{Value, json};
 
@@ -109,7 +109,7 @@ fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
     );
 }
 
-/// The state and the settings are those of the deletion, also when the backup is listed before its table is gone.
+/// A SYSTEM backup holds the table as of the DeleteTable call, even if it is listed before the table is gone.
 #[test]
 fn a_system_backup_listed_during_deletion_is_unique_and_complete() {
     for seed in 0..SEEDS {
@@ -130,7 +130,7 @@ fn a_system_backup_listed_during_deletion_is_unique_and_complete() {
 
 /// TAG-001.
 #[test]
-fn tags_are_seen_within_three_seconds() {
+fn new_tags_are_listed_within_three_seconds() {
     for seed in 0..SEEDS {
         let mut aws = World::adversarial(seed);
         aws.table("music");
@@ -225,7 +225,7 @@ fn limits_of_a_previous_billing_mode_are_not_reported() {
     assert_eq!(backup_read_limit(&mut aws), None);
     assert!(
         aws.now_us < START_US + 700 * SECOND_US,
-        "the switch was a moment ago"
+        "the backup must be taken soon after the billing mode switch"
     );
 }
 
@@ -258,7 +258,7 @@ fn adversarial_mode_omits_the_undocumented_recovery_window_days() {
     assert_eq!(recovery.get("PointInTimeRecoveryWindowDays"), None);
 }
 
-/// A second tag change builds on the first, even before that is visible (TAG-001).
+/// A second tag change builds on the first, even before the first is visible (TAG-001).
 #[test]
 fn readers_see_old_tags_until_a_change_propagates() {
     let mut aws = World::typical();

@@ -1,4 +1,4 @@
-//! Counts and sizes lag: they are refreshed every six hours.
+//! The item counts and sizes in table, index and backup descriptions lag: they are refreshed every six hours.
 
 use serde_json::{Value, json};
 
@@ -13,12 +13,13 @@ fn world_with_item() -> World {
     aws
 }
 
+/// ItemCount and TableSizeBytes of a table.
 fn table_statistics(aws: &mut World, table: &str) -> (Value, Value) {
     let table = aws.describe(table);
     (table["ItemCount"].clone(), table["TableSizeBytes"].clone())
 }
 
-/// ItemCount and IndexSizeBytes of an index.
+/// ItemCount and IndexSizeBytes of an index. `index_list_name` is GlobalSecondaryIndexes or LocalSecondaryIndexes.
 fn index_statistics(aws: &mut World, index_list_name: &str, name: &str) -> (Value, Value) {
     let table = aws.describe("music");
     let indexes = table[index_list_name].as_array().unwrap();
@@ -38,7 +39,7 @@ fn new_items_are_not_counted_before_the_first_refresh() {
 fn items_are_counted_after_six_hours() {
     let mut aws = world_with_item();
     aws.now_us = START_US + SIX_HOURS_US;
-    // Names and values: "pk" + "a" + "v" + a number of one digit.
+    // The size in bytes: "pk" 2, "a" 1, "v" 1, and 2 for a one-digit number.
     assert_eq!(table_statistics(&mut aws, "music"), (json!(1), json!(6)));
 }
 
@@ -60,7 +61,7 @@ fn a_refresh_happens_on_schedule_even_without_requests() {
     assert_eq!(
         table_statistics(&mut aws, "music").0,
         json!(1),
-        "as of six hours, when there was one"
+        "the table had one item at the six-hour refresh"
     );
 }
 
@@ -113,12 +114,12 @@ fn an_index_counts_its_entries_and_projected_bytes() {
         (json!(0), json!(0))
     );
     aws.now_us += 1;
-    // All attributes of both items: "pk" 2 + 1, "sk" 2 + 2, "genre" 5 + 4, and "year" 4 + 2 of the first.
+    // Bytes of name + value: "pk" 2 + 1, "sk" 2 + 2 and "genre" 5 + 4 for both items, and "year" 4 + 2 for the first.
     assert_eq!(
         index_statistics(&mut aws, global, "by-genre"),
         (json!(2), json!(38))
     );
-    // The keys of the item that has a year.
+    // The local index holds only the key attributes of the one item that has a year.
     assert_eq!(
         index_statistics(&mut aws, local, "by-year"),
         (json!(1), json!(13))
@@ -138,7 +139,7 @@ fn an_index_counts_its_entries_and_projected_bytes() {
 
 /// TABLE-019, A-45 in `ambiguities.json`.
 #[test]
-fn adversarial_statistics_are_those_of_some_instant_of_the_last_six_hours() {
+fn adversarial_statistics_are_at_most_six_hours_old() {
     let (mut current_count, mut stale_count) = (0, 0);
     for seed in 0..60 {
         let mut aws = World::adversarial(seed);
@@ -152,19 +153,20 @@ fn adversarial_statistics_are_those_of_some_instant_of_the_last_six_hours() {
             aws.advance_s(1_800);
             let table = aws.describe("music");
             let reported = table["ItemCount"].as_i64().unwrap();
-            let six_hours_ago = (count - SIX_HOURS_US / (1_800 * SECOND_US)).max(0);
+            let count_six_hours_ago = (count - SIX_HOURS_US / (1_800 * SECOND_US)).max(0);
             assert!(
-                (six_hours_ago..=count).contains(&reported),
+                (count_six_hours_ago..=count).contains(&reported),
                 "{seed}: {reported} of {count}"
             );
             assert_eq!(table["GlobalSecondaryIndexes"][0]["ItemCount"], reported);
             current_count += i32::from(reported == count);
+            // Eleven items behind is five and a half hours old.
             stale_count += i32::from(reported + 11 <= count);
         }
         assert_eq!(aws.now_us, first_us + 47 * 1_800 * SECOND_US);
     }
     assert!(
         current_count > 300 && stale_count > 50,
-        "{current_count} of now, {stale_count} almost six hours old"
+        "{current_count} counts were current, {stale_count} almost six hours old"
     );
 }

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::world::{World, error_response, text};
 
-/// How many of these calls are accepted at one instant.
+/// Sends the same request `calls` times at one instant and counts those that succeed. The others must be throttled.
 fn accepted_count(
     aws: &mut World,
     operation: &str,
@@ -66,7 +66,7 @@ fn observed_bursts_are_enforced() {
     assert_eq!(
         accepted_count(&mut aws, "CreateBackup", &create, 60),
         60,
-        "never seen to be throttled"
+        "AWS was never seen to throttle CreateBackup"
     );
 }
 

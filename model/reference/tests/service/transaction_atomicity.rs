@@ -1,4 +1,4 @@
-//! No point in time falls between the members of a transaction (ITEM-018): all of them commit at one instant.
+//! All writes of a transaction commit at one instant, so a point-in-time restore has all or none of them (ITEM-018).
 
 use serde_json::{Value, json};
 
@@ -14,11 +14,11 @@ fn transact(aws: &mut World, tables: &[&str], v: i64) {
         let item = wire_item(&json!({"pk": format!("{key}"), "v": v}));
         json!({"Put": {"TableName": table, "Item": item}})
     };
-    let members = tables
+    let puts = tables
         .iter()
         .flat_map(|table| (0..KEYS).map(move |key| (table, key)));
-    let members: Vec<Value> = members.map(put).collect();
-    aws.ok("TransactWriteItems", json!({"TransactItems": members}));
+    let puts: Vec<Value> = puts.map(put).collect();
+    aws.ok("TransactWriteItems", json!({"TransactItems": puts}));
 }
 
 /// Asserts that all items of a table have the same version, and returns it. `None` if the table is empty.
@@ -32,12 +32,13 @@ fn uniform_version(aws: &mut World, table: &str) -> Option<i64> {
     versions.dedup();
     assert!(
         items.is_empty() || items.len() == KEYS && versions.len() == 1,
-        "{table} is split: {items:?}"
+        "{table} has only part of a transaction: {items:?}"
     );
     versions.first().copied()
 }
 
-/// Restores the tables to each instant. Returns the RestoreDateTime of the response and the version of each table.
+/// Restores the tables to each instant. Returns, per instant, the reported RestoreDateTime and the item version in each
+/// restored table.
 fn restore_at_each_instant(
     aws: &mut World,
     tables: &[&str],
@@ -78,7 +79,8 @@ fn restore_at_each_instant(
     results
 }
 
-/// Two tables whose items get version 1 and, some milliseconds later, version 2, in the middle of a millisecond.
+/// Creates two tables and commits version 1 and, about 2 ms later, version 2 of all their items. Neither commit is on a
+/// whole millisecond. Returns the fixture and the two commit times.
 fn world_with_two_commits(mut aws: World) -> (World, [i64; 2]) {
     aws.create_table_with_pitr("red");
     aws.create_table_with_pitr("green");
@@ -92,7 +94,7 @@ fn world_with_two_commits(mut aws: World) -> (World, [i64; 2]) {
     (aws, [first_us, second_us])
 }
 
-/// Every microsecond is requested, although the service rounds to milliseconds.
+/// Requests a restore to every microsecond, although the service rounds restore times to milliseconds.
 #[test]
 fn a_restore_at_any_microsecond_around_two_commits_splits_no_transaction() {
     let (mut aws, [first_us, second_us]) = world_with_two_commits(World::exact());
@@ -134,7 +136,8 @@ fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
     }
 }
 
-/// A transaction at exactly that instant may be included or not (A-05 in `ambiguities.json`), but never in part.
+/// A transaction committed exactly at the restore time may be included or not (A-05 in `ambiguities.json`), but never
+/// in part.
 #[test]
 fn a_restore_to_the_commit_instant_splits_no_transaction() {
     let mut aws = World::exact();

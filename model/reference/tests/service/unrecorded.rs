@@ -252,7 +252,7 @@ fn the_arn_partition_depends_on_the_region() {
     }
 }
 
-/// DynamoDB Local has a region of this name.
+/// Uses the region name `local`, as DynamoDB Local does.
 #[test]
 fn a_region_of_any_name_can_restore_its_own_tables() {
     let mut aws = World::exact();

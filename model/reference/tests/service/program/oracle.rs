@@ -7,11 +7,11 @@ use serde_json::Value;
 
 use crate::world::{DAY_US, Items, SECOND_US};
 
-/// A table state that began between `first_us` and `last_us`. The two differ only for TTL deletions, which are observed
-/// after they happen.
+/// A table state that began between `began_us_min` and `began_us_max`. The two differ only for TTL deletions, whose
+/// exact time is unknown because they are observed after they happen.
 struct Snapshot {
-    first_us: i64,
-    last_us: i64,
+    began_us_min: i64,
+    began_us_max: i64,
     items: Items,
 }
 
@@ -63,8 +63,8 @@ pub enum TtlLag {
     AtMost(i64),
 }
 
-/// A table from its creation to its deletion. A reused name starts a new incarnation.
-pub struct Incarnation {
+/// The oracle's history of one table, from its creation to its deletion. A reused name starts a new history.
+pub struct TableHistory {
     snapshots: Vec<Snapshot>,
     /// The time of each key's last write.
     written_us: BTreeMap<String, i64>,
@@ -77,13 +77,13 @@ pub struct Incarnation {
     items_at_deletion: Option<Items>,
 }
 
-impl Incarnation {
+impl TableHistory {
     /// A new table with these items.
     pub fn new(items: Items) -> Self {
         let written_us = items.keys().map(|key| (key.clone(), i64::MIN)).collect();
         let first = Snapshot {
-            first_us: i64::MIN,
-            last_us: i64::MIN,
+            began_us_min: i64::MIN,
+            began_us_max: i64::MIN,
             items,
         };
         Self {
@@ -122,7 +122,7 @@ impl Incarnation {
         self.snapshots
             .iter()
             .skip(1)
-            .map(|snapshot| snapshot.last_us)
+            .map(|snapshot| snapshot.began_us_max)
             .collect()
     }
 
@@ -136,18 +136,19 @@ impl Incarnation {
                 None => items.remove(&key),
             };
         }
-        self.push(now_us, now_us, items);
+        self.push_snapshot(now_us, now_us, items);
     }
 
-    fn push(&mut self, first_us: i64, last_us: i64, items: Items) {
+    fn push_snapshot(&mut self, began_us_min: i64, began_us_max: i64, items: Items) {
         self.snapshots.push(Snapshot {
-            first_us,
-            last_us,
+            began_us_min,
+            began_us_max,
             items,
         });
     }
 
-    /// When an item expires (TTL-005), or `None` if it never does.
+    /// When an item expires (TTL-005), or `None` if it never does. An expiry time more than five years in the past is
+    /// ignored.
     fn expiry_us(&self, key: &str, item: &Value) -> Option<i64> {
         let expires_us = item.get("ttl")?.as_i64()? * SECOND_US;
         let from_us = self.ttl_enabled_us?.max(self.written_us[key]);
@@ -155,7 +156,7 @@ impl Incarnation {
     }
 
     /// Deletes each expired item at its expiry plus the lag, up to now. Returns the number of deletions.
-    pub fn expire(&mut self, now_us: i64, lag_us: i64) -> usize {
+    pub fn delete_expired_items(&mut self, now_us: i64, lag_us: i64) -> usize {
         let mut expired = 0;
         loop {
             let due = self
@@ -169,55 +170,62 @@ impl Incarnation {
             };
             let mut items = self.items().clone();
             items.remove(&key);
-            self.push(due_us, due_us, items);
+            self.push_snapshot(due_us, due_us, items);
             expired += 1;
         }
     }
 
     /// Records the TTL deletions since `before_us` and returns their number. Asserts that only expired items were deleted,
     /// and that no item outlived its expiry by more than the lag.
-    pub fn observe(&mut self, before_us: i64, now_us: i64, lag_us: i64, observed: Items) -> usize {
+    pub fn observe_ttl_deletions(
+        &mut self,
+        before_us: i64,
+        now_us: i64,
+        lag_us: i64,
+        observed: Items,
+    ) -> usize {
         let mut deleted_count = 0;
         for (key, item) in self.items() {
             let expiry_us = self.expiry_us(key, item);
             match observed.get(key) {
                 Some(observed_item) => {
-                    assert_eq!(observed_item, item, "{key} changed by itself");
+                    assert_eq!(observed_item, item, "{key} changed without a write");
                     let overdue = expiry_us.is_some_and(|expiry_us| now_us > expiry_us + lag_us);
                     assert!(!overdue, "{key} was not deleted in time");
                 }
                 None => {
                     let expired = expiry_us.is_some_and(|expiry_us| expiry_us <= now_us);
-                    assert!(expired, "{key} was deleted before its time");
+                    assert!(expired, "{key} was deleted before its expiry");
                     deleted_count += 1;
                 }
             }
         }
         assert_eq!(observed.len() + deleted_count, self.items().len());
         if deleted_count > 0 {
-            self.push(before_us, now_us, observed);
+            self.push_snapshot(before_us, now_us, observed);
         }
         deleted_count
     }
 
-    /// Whether a restore to `at_us` may return these items. `snapshots` is the snapshot count at the time of the request.
-    /// At the exact time of a commit, the states before and after it are both valid.
-    pub fn allows_at(&self, at_us: i64, snapshots: usize, observed: &Items) -> bool {
-        let snapshots = &self.snapshots[..snapshots];
+    /// Whether a restore to `at_us` may return these items. `snapshot_count` is the number of snapshots at the time of
+    /// the request. At the exact time of a commit, the states before and after it are both valid.
+    pub fn allows_at(&self, at_us: i64, snapshot_count: usize, observed: &Items) -> bool {
+        let snapshots = &self.snapshots[..snapshot_count];
         snapshots.iter().enumerate().any(|(number, snapshot)| {
-            if snapshot.first_us > at_us {
+            if snapshot.began_us_min > at_us {
                 return false;
             }
             let Some(next) = snapshots.get(number + 1) else {
                 return observed == &snapshot.items;
             };
-            if next.last_us < at_us {
+            if next.began_us_max < at_us {
                 return false;
             }
             // TTL deletions between two snapshots have an unknown order, so any subset of them may have happened.
-            let between = next.first_us <= at_us && next.first_us < next.last_us;
+            let is_during_ttl_deletions =
+                next.began_us_min <= at_us && next.began_us_min < next.began_us_max;
             observed == &snapshot.items
-                || between
+                || is_during_ttl_deletions
                     && next
                         .items
                         .iter()
@@ -235,12 +243,12 @@ impl Incarnation {
             .snapshots
             .iter()
             .skip(1)
-            .map(|snapshot| snapshot.last_us);
+            .map(|snapshot| snapshot.began_us_max);
         let candidates: Vec<&Items> = self
             .snapshots
             .iter()
             .zip(ends.chain([i64::MAX]))
-            .filter(|(snapshot, end_us)| snapshot.first_us <= to_us && from_us <= *end_us)
+            .filter(|(snapshot, end_us)| snapshot.began_us_min <= to_us && from_us <= *end_us)
             .map(|(snapshot, _)| &snapshot.items)
             .collect();
         let keys = candidates.iter().flat_map(|items| items.keys());
@@ -257,7 +265,7 @@ impl Incarnation {
             .snapshots
             .iter()
             .rev()
-            .find(|snapshot| snapshot.last_us <= at_us);
+            .find(|snapshot| snapshot.began_us_max <= at_us);
         &snapshot.unwrap().items
     }
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use lookback_reference::{Mode, Settings};
 use serde_json::{Value, json};
 
-use super::oracle::{Incarnation, TtlLag};
+use super::oracle::{TableHistory, TtlLag};
 use super::tally::Tally;
 use crate::world::{
     DAY_US, HOUR_US, Items, SECOND_US, World, global_index, merged, table_input, wire_item,
@@ -19,13 +19,13 @@ use crate::world::{
 use backups::Backup;
 use lookback_traffic::recovery::races::{Action, Step, When};
 
-/// Restored tables beyond this number are compared and deleted.
+/// How many table names steps can refer to. Once there are this many, a newly restored table is checked and deleted.
 const TABLES_MAX: usize = 6;
 
 /// A restore in progress.
 struct PendingRestore {
     target: String,
-    /// The index of the source table in `Run::incarnations`.
+    /// The index of the source table in `Run::histories`.
     source: usize,
     content: ExpectedContent,
 }
@@ -33,8 +33,8 @@ struct PendingRestore {
 /// The expected content of a restored table.
 #[derive(Clone, Copy)]
 enum ExpectedContent {
-    /// The state at `at_us`. `snapshots` is the snapshot count at the time of the request.
-    At { at_us: i64, snapshots: usize },
+    /// The state at `at_us`. `snapshot_count` is the number of oracle snapshots at the time of the request.
+    At { at_us: i64, snapshot_count: usize },
     /// The last state of a deleted table.
     AtDeletion,
     /// The content of the on-demand backup with this index.
@@ -47,29 +47,29 @@ pub struct Run {
     /// How often each feature was exercised.
     pub tally: Tally,
     /// How long after its expiry an item is deleted.
-    lag: TtlLag,
+    ttl_lag: TtlLag,
     /// The table names that steps refer to by index.
     tables: Vec<String>,
     /// The oracle's state of every table that was ever created. A reused name gets a new entry.
-    incarnations: Vec<Incarnation>,
-    /// The index in `incarnations` of the latest table with each name.
-    current: BTreeMap<String, usize>,
-    /// The names of the deleted tables, with their indexes in `incarnations`.
+    histories: Vec<TableHistory>,
+    /// The index in `histories` of the latest table with each name.
+    latest_by_name: BTreeMap<String, usize>,
+    /// The names of the deleted tables, with their indexes in `histories`.
     deleted: Vec<(String, usize)>,
     backups: Vec<Backup>,
     /// The maximum distance between a backup's request and the time at which it reads an item.
     tolerance_us: i64,
-    pending: Vec<PendingRestore>,
+    pending_restores: Vec<PendingRestore>,
     /// The number of restore target names generated so far.
     target_count: usize,
-    /// When `observe` last ran.
-    observed_us: i64,
+    /// When `check_background_changes` last ran.
+    last_checked_us: i64,
 }
 
 impl Run {
     /// Starts with two tables that have point-in-time recovery enabled, and one unused name.
     pub fn new(settings: Settings, start_us: i64) -> Self {
-        let lag = match settings.choices.mode {
+        let ttl_lag = match settings.choices.mode {
             Mode::Exact => TtlLag::Fixed(600 * SECOND_US),
             Mode::Typical => TtlLag::Fixed(6 * HOUR_US),
             Mode::Adversarial => TtlLag::AtMost(2 * DAY_US),
@@ -77,22 +77,23 @@ impl Run {
         let mut run = Self {
             world: World::new(settings, start_us),
             tally: Tally::default(),
-            lag,
+            ttl_lag,
             tables: ["red", "green", "blue"].map(str::to_owned).to_vec(),
-            incarnations: Vec::new(),
-            current: BTreeMap::new(),
+            histories: Vec::new(),
+            latest_by_name: BTreeMap::new(),
             deleted: Vec::new(),
             backups: Vec::new(),
-            tolerance_us: match lag {
+            // The TTL lag is variable only in adversarial mode, which is also the only mode with inexact backups.
+            tolerance_us: match ttl_lag {
                 TtlLag::Fixed(_) => 0,
                 TtlLag::AtMost(_) => 60 * SECOND_US,
             },
-            pending: Vec::new(),
+            pending_restores: Vec::new(),
             target_count: 0,
-            observed_us: start_us,
+            last_checked_us: start_us,
         };
-        run.create("red");
-        run.create("green");
+        run.create_table("red");
+        run.create_table("green");
         run.world.settle();
         run.set_recovery("red", true, None);
         run.set_recovery("green", true, Some(1));
@@ -103,21 +104,22 @@ impl Run {
     pub fn run(mut self, program: &[Step]) -> Self {
         for step in program {
             self.world.advance_us(step.gap_us);
-            self.observe();
+            self.check_background_changes();
             self.run_action(&step.action);
         }
         self.finish();
         self
     }
 
+    /// Restores every backup, and every table to several times, then compares each live table with the oracle.
     fn finish(&mut self) {
         self.wait_for_restores();
         for backup in 0..self.backups.len() {
             self.restore_backup(backup, false);
         }
         self.wait_for_restores();
-        let last = self.tables.len();
-        for table in 0..last {
+        let table_count = self.tables.len();
+        for table in 0..table_count {
             // Fractions of the recovery window, in units of 1/65,535.
             for window_fraction in [0, 13_000, 26_000, 39_000, 52_000, u16::MAX] {
                 self.restore(table, &When::Inside(window_fraction));
@@ -133,54 +135,54 @@ impl Run {
             }
             self.wait_for_restores();
         }
-        self.system_backups();
-        for (name, incarnation) in self.current.clone() {
+        self.check_system_backups();
+        for (name, number) in self.latest_by_name.clone() {
             if self.world.status(&name) == "ACTIVE" {
                 let items = self.world.items(&name);
-                assert_eq!(&items, self.incarnations[incarnation].items(), "{name}");
+                assert_eq!(&items, self.histories[number].items(), "{name}");
             }
         }
     }
 
     fn wait_for_restores(&mut self) {
-        self.observe();
-        while !self.pending.is_empty() {
+        self.check_background_changes();
+        while !self.pending_restores.is_empty() {
             let due_us = self.world.service.next_due(self.world.now_us);
             let due_us = due_us.expect("a restore never ended");
             self.world.now_us = due_us.min(self.world.now_us + 1_000 * SECOND_US);
-            self.observe();
+            self.check_background_changes();
         }
     }
 
     // --- background changes
 
     /// Checks TTL deletions and completed restores.
-    fn observe(&mut self) {
-        let (before_us, now_us) = (self.observed_us, self.world.now_us);
-        self.observed_us = now_us;
-        for (name, number) in self.current.clone() {
-            let incarnation = &self.incarnations[number];
-            if incarnation.deleted_us.is_some() || incarnation.ttl_enabled_us.is_none() {
+    fn check_background_changes(&mut self) {
+        let (before_us, now_us) = (self.last_checked_us, self.world.now_us);
+        self.last_checked_us = now_us;
+        for (name, number) in self.latest_by_name.clone() {
+            let history = &self.histories[number];
+            if history.deleted_us.is_some() || history.ttl_enabled_us.is_none() {
                 continue;
             }
             let observed = self.world.items(&name);
-            let incarnation = &mut self.incarnations[number];
-            let expired = match self.lag {
-                TtlLag::Fixed(lag_us) => incarnation.expire(now_us, lag_us),
+            let history = &mut self.histories[number];
+            let expired = match self.ttl_lag {
+                TtlLag::Fixed(lag_us) => history.delete_expired_items(now_us, lag_us),
                 TtlLag::AtMost(lag_us) => {
-                    incarnation.observe(before_us, now_us, lag_us, observed.clone())
+                    history.observe_ttl_deletions(before_us, now_us, lag_us, observed.clone())
                 }
             };
             assert_eq!(
                 &observed,
-                incarnation.items(),
-                "{name} after {expired} expired"
+                history.items(),
+                "{name} after {expired} TTL deletions"
             );
             self.tally.expired_items += expired;
         }
-        for pending in std::mem::take(&mut self.pending) {
+        for pending in std::mem::take(&mut self.pending_restores) {
             match &*self.world.status(&pending.target) {
-                "CREATING" => self.pending.push(pending),
+                "CREATING" => self.pending_restores.push(pending),
                 "ACTIVE" => self.check_restored(&pending),
                 status => panic!("{} is {status} after its restore", pending.target),
             }
@@ -189,12 +191,18 @@ impl Run {
 
     fn check_restored(&mut self, pending: &PendingRestore) {
         let observed = self.world.items(&pending.target);
-        let source = &self.incarnations[pending.source];
+        let source = &self.histories[pending.source];
         match pending.content {
-            ExpectedContent::At { at_us, snapshots } => {
-                let is_valid = source.allows_at(at_us, snapshots, &observed);
+            ExpectedContent::At {
+                at_us,
+                snapshot_count,
+            } => {
+                let is_valid = source.allows_at(at_us, snapshot_count, &observed);
                 let expected = source.snapshot_at(at_us);
-                assert!(is_valid, "at {at_us}: {observed:?}, not about {expected:?}");
+                assert!(
+                    is_valid,
+                    "at {at_us}: {observed:?}, but the nearest earlier snapshot is {expected:?}"
+                );
                 self.tally.restores_differing_from_current_table +=
                     usize::from(&observed != source.items());
             }
@@ -205,10 +213,10 @@ impl Run {
             ExpectedContent::Backup(number) => self.check_backup(number, &observed),
         }
         self.tally.restores += 1;
-        let with_v = |(_, item): &(String, Value)| item.get("v").is_some();
-        let indexed: Items = observed.clone().into_iter().filter(with_v).collect();
+        let has_index_key = |(_, item): &(String, Value)| item.get("v").is_some();
+        let indexed: Items = observed.clone().into_iter().filter(has_index_key).collect();
         assert_eq!(self.world.scan_index(&pending.target, "by-v"), indexed);
-        self.add_incarnation(&pending.target, Incarnation::new(observed));
+        self.add_history(&pending.target, TableHistory::new(observed));
         if self.tables.contains(&pending.target) {
             return;
         }
@@ -259,9 +267,11 @@ impl Run {
                 let input = json!({"TableName": name, "Key": {"pk": {"S": key}}});
                 self.write(&name, "DeleteItem", input, |_, _| vec![(key.clone(), None)]);
             }
-            Action::Batch { table, writes } => self.batch(&self.table_name(*table), writes),
+            Action::Batch { table, writes } => self.batch_write(&self.table_name(*table), writes),
             Action::Transact { writes, fails } => self.transact(writes, *fails),
-            Action::TimeToLive { table, on } => self.time_to_live(&self.table_name(*table), *on),
+            Action::TimeToLive { table, on } => {
+                self.set_time_to_live(&self.table_name(*table), *on)
+            }
             Action::Recovery { table, on, days } => {
                 self.set_recovery(&self.table_name(*table), *on, *days)
             }
@@ -269,7 +279,7 @@ impl Run {
             Action::Create { table } => {
                 let name = self.table_name(*table);
                 if self.world.status(&name) == "gone" {
-                    self.create(&name);
+                    self.create_table(&name);
                 }
             }
             Action::Restore { table, when } => self.restore(*table, when),
@@ -284,7 +294,7 @@ impl Run {
                 into_original,
             } => self.restore_backup(*backup, *into_original),
             Action::Rebirth { backup } => self.replace_table_from_backup(*backup),
-            other => panic!("the oracle does not know {other:?}"),
+            other => panic!("the oracle does not support {other:?}"),
         }
     }
 
@@ -293,7 +303,7 @@ impl Run {
         self.tables[number % self.tables.len()].clone()
     }
 
-    fn create(&mut self, name: &str) {
+    fn create_table(&mut self, name: &str) {
         let indexed = json!({
             "AttributeDefinitions": [
                 {"AttributeName": "pk", "AttributeType": "S"},
@@ -302,13 +312,13 @@ impl Run {
             "GlobalSecondaryIndexes": [global_index("by-v", "v", "ALL", None)],
         });
         self.world.ok("CreateTable", table_input(name, indexed));
-        self.add_incarnation(name, Incarnation::new(Items::new()));
+        self.add_history(name, TableHistory::new(Items::new()));
     }
 
-    fn add_incarnation(&mut self, name: &str, incarnation: Incarnation) {
-        self.current
-            .insert(name.to_owned(), self.incarnations.len());
-        self.incarnations.push(incarnation);
+    fn add_history(&mut self, name: &str, history: TableHistory) {
+        self.latest_by_name
+            .insert(name.to_owned(), self.histories.len());
+        self.histories.push(history);
     }
 
     fn delete_table(&mut self, name: &str) {
@@ -316,8 +326,8 @@ impl Run {
         let answer = self.world.call("DeleteTable", json!({"TableName": name}));
         assert_eq!(answer.is_ok(), status == "ACTIVE", "{name} was {status}");
         if answer.is_ok() {
-            let number = self.current[name];
-            self.incarnations[number].delete(self.world.now_us);
+            let number = self.latest_by_name[name];
+            self.histories[number].delete(self.world.now_us);
             self.deleted.push((name.to_owned(), number));
         }
     }

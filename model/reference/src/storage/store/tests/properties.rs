@@ -6,14 +6,14 @@ use lookback_protocol::time::{DAY_US, HOUR_US};
 use super::*;
 use crate::table::PointInTimeRecovery;
 
-/// How far from its request a fuzzy snapshot may read a key.
+/// How far from its request time a [`Snapshot::Spread`] may read a key.
 const TOLERANCE_US: i64 = 2 * HOUR_US;
 const KEY_COUNT: u8 = 5;
 
 /// A version in the oracle, with the interval in which it was current.
 struct OracleVersion {
     pk: String,
-    at: Position,
+    written_at: Position,
     until: Option<Position>,
     item: Arc<Item>,
 }
@@ -21,58 +21,60 @@ struct OracleVersion {
 /// The store, the oracle and the pinned snapshots.
 struct StoreAndOracle {
     /// The store under test.
-    log: StoreWithClock,
+    actual: StoreWithClock,
     oracle: Vec<OracleVersion>,
     pinned: Vec<Snapshot>,
 }
 
 impl StoreAndOracle {
+    /// An empty store with a recovery window of one day.
     fn new() -> Self {
-        let mut log = StoreWithClock {
+        let mut actual = StoreWithClock {
             store: Store::new(0, TOLERANCE_US),
             ..StoreWithClock::default()
         };
         let mut recovery = PointInTimeRecovery::default();
         recovery.enable(ORIGIN, Some(1), 0);
         let window = recovery.window().copied();
-        log.store.retention_mut().set_window(window);
+        actual.store.retention_mut().set_window(window);
         Self {
-            log,
+            actual,
             oracle: Vec::new(),
             pinned: Vec::new(),
         }
     }
 
     fn write(&mut self, now_us: i64, pk: &str, item: Option<Arc<Item>>) {
-        let at = Position {
+        let written_at = Position {
             instant_us: now_us,
-            sequence: self.log.sequence,
+            sequence: self.actual.sequence,
         };
         for version in &mut self.oracle {
             if version.pk == pk && version.until.is_none() {
-                version.until = Some(at);
+                version.until = Some(written_at);
             }
         }
         if let Some(item) = item.clone() {
             self.oracle.push(OracleVersion {
                 pk: pk.to_owned(),
-                at,
+                written_at,
                 until: None,
                 item,
             });
         }
-        self.log.write(now_us, pk, item);
+        self.actual.write(now_us, pk, item);
     }
 
     fn pin(&mut self, snapshot: Snapshot) {
-        self.log.store.retention_mut().pin(&snapshot);
+        self.actual.store.retention_mut().pin(&snapshot);
         self.pinned.push(snapshot);
     }
 
+    /// Unpins the snapshot at index `number`, modulo the number of pinned snapshots.
     fn release(&mut self, number: usize) {
         if let Some(number) = number.checked_rem(self.pinned.len()) {
             let snapshot = self.pinned.swap_remove(number);
-            self.log.store.unpin(&snapshot);
+            self.actual.store.unpin(&snapshot);
         }
     }
 
@@ -82,7 +84,7 @@ impl StoreAndOracle {
         for version in &self.oracle {
             let key = key(&version.pk);
             let cutoff = snapshot.cutoff(&key);
-            if version.at < cutoff && version.until.is_none_or(|until| until >= cutoff) {
+            if version.written_at < cutoff && version.until.is_none_or(|until| until >= cutoff) {
                 items.push((key, (*version.item).clone()));
             }
         }
@@ -97,19 +99,19 @@ impl StoreAndOracle {
         keys.sort_unstable();
         keys.dedup();
         let change_of_key = |pk: &str| {
-            let at = |cutoff: Position| {
+            let version_at = |cutoff: Position| {
                 self.oracle.iter().find(|version| {
                     version.pk == pk
-                        && version.at < cutoff
+                        && version.written_at < cutoff
                         && version.until.is_none_or(|until| until >= cutoff)
                 })
             };
-            let (before, after) = (at(from), at(to));
+            let (before, after) = (version_at(from), version_at(to));
             before.or(after)?;
             let versions = self.oracle.iter().filter(|version| version.pk == pk);
-            let instants = versions.flat_map(|version| [Some(version.at), version.until]);
-            let within = instants.flatten().filter(|at| (from..to).contains(at));
-            let last_write_us = within.max()?.instant_us;
+            let instants = versions.flat_map(|version| [Some(version.written_at), version.until]);
+            let writes_in_period = instants.flatten().filter(|at| (from..to).contains(at));
+            let last_write_us = writes_in_period.max()?.instant_us;
             let copy =
                 |version: Option<&OracleVersion>| version.map(|version| (*version.item).clone());
             Some((key(pk), last_write_us, copy(before), copy(after)))
@@ -124,7 +126,7 @@ impl StoreAndOracle {
         let copy = |item: Option<&Arc<Item>>| item.map(|item| (**item).clone());
         let (mut actual, mut after) = (Vec::new(), None);
         loop {
-            let (page, last) = self.log.store.changes_page((from, to), after, 1);
+            let (page, last) = self.actual.store.changes_page((from, to), after, 1);
             actual.extend(page.into_iter().map(|(key, change)| {
                 (
                     key.clone(),
@@ -140,13 +142,13 @@ impl StoreAndOracle {
         }
     }
 
-    /// The number of versions still needed once the window has passed all writes. `end` is the table's deletion; a
-    /// later snapshot still contains the final items.
+    /// The number of versions still needed once all writes have left the recovery window. `end` is the position of the
+    /// table's deletion, if any. A snapshot pinned after it still contains the final items.
     fn reachable_versions(&self, end: Option<Position>) -> usize {
         let needed = |version: &&OracleVersion| {
-            let retention = &self.log.store.retention;
+            let retention = &self.actual.store.retention;
             let until = version.until.or(end);
-            until.is_none_or(|until| retention.needs(i64::MAX, version.at, until))
+            until.is_none_or(|until| retention.needs(i64::MAX, version.written_at, until))
         };
         self.oracle.iter().filter(needed).count()
     }
@@ -172,16 +174,16 @@ fn run(
 ) -> (StoreAndOracle, i64) {
     let mut fixture = StoreAndOracle::new();
     let mut now_us = 0;
-    for (number, (kind, name, gap_us)) in steps.into_iter().enumerate() {
+    for (number, (action, key_number, gap_us)) in steps.into_iter().enumerate() {
         now_us += gap_us;
-        let pk = format!("k{name}");
-        match kind {
+        let pk = format!("k{key_number}");
+        match action {
             0..=3 => fixture.write(now_us, &pk, Some(item(&pk, number as u32))),
             4..=5 => fixture.write(now_us, &pk, None),
             6 => {
                 let first_excluded = Position {
                     instant_us: now_us,
-                    sequence: fixture.log.sequence,
+                    sequence: fixture.actual.sequence,
                 };
                 fixture.pin(Snapshot::Before { first_excluded });
             }
@@ -191,7 +193,7 @@ fn run(
                 seed: number as u64,
             }),
             8 => fixture.release(number),
-            _ => fixture.log.store.sweep(now_us, 3),
+            _ => fixture.actual.store.sweep(now_us, 3),
         }
         check(&fixture, now_us);
     }
@@ -204,9 +206,9 @@ proptest! {
         run(steps, |fixture, now_us| {
             let window_us = now_us.min(DAY_US);
             let instant_us = now_us - window_us / 100 * age_percent;
-            let within = Snapshot::At { instant_us };
-            for snapshot in fixture.pinned.iter().chain([&within]) {
-                assert_eq!(fixture.log.items_at(snapshot), fixture.expected_items(snapshot), "{snapshot:?} at {now_us}");
+            let in_window = Snapshot::At { instant_us };
+            for snapshot in fixture.pinned.iter().chain([&in_window]) {
+                assert_eq!(fixture.actual.items_at(snapshot), fixture.expected_items(snapshot), "{snapshot:?} at {now_us}");
             }
         });
     }
@@ -238,27 +240,27 @@ proptest! {
         let from_us = now_us - percent_us * (100 - start_percent);
         let to_us = (from_us + percent_us * length_percent).min(now_us);
         let snapshot = |instant_us: i64| Snapshot::At { instant_us: instant_us - 1 };
-        fixture.log.store.retention_mut().pin_period(from_us, to_us);
-        fixture.log.sweep_all(now_us + 10 * DAY_US);
+        fixture.actual.store.retention_mut().pin_period(from_us, to_us);
+        fixture.actual.sweep_all(now_us + 10 * DAY_US);
         let actual = fixture.actual_changes(&snapshot(from_us), &snapshot(to_us));
         prop_assert_eq!(actual, fixture.expected_changes(&snapshot(from_us), &snapshot(to_us)));
-        fixture.log.store.unpin_period(from_us, to_us);
-        fixture.log.sweep_all(now_us + 10 * DAY_US);
-        prop_assert_eq!(fixture.log.store.version_count(), fixture.reachable_versions(None));
+        fixture.actual.store.unpin_period(from_us, to_us);
+        fixture.actual.sweep_all(now_us + 10 * DAY_US);
+        prop_assert_eq!(fixture.actual.store.version_count(), fixture.reachable_versions(None));
     }
 
     #[test]
     fn unreachable_versions_are_eventually_freed(steps in random_steps()) {
         let (mut fixture, now_us) = run(steps, |_, _| {});
         let later_us = now_us + 10 * DAY_US;
-        fixture.log.sweep_all(later_us);
-        prop_assert_eq!(fixture.log.store.version_count(), fixture.reachable_versions(None));
+        fixture.actual.sweep_all(later_us);
+        prop_assert_eq!(fixture.actual.store.version_count(), fixture.reachable_versions(None));
         while !fixture.pinned.is_empty() {
             fixture.release(0);
-            fixture.log.sweep_all(later_us);
-            prop_assert_eq!(fixture.log.store.version_count(), fixture.reachable_versions(None));
+            fixture.actual.sweep_all(later_us);
+            prop_assert_eq!(fixture.actual.store.version_count(), fixture.reachable_versions(None));
             for snapshot in &fixture.pinned {
-                prop_assert_eq!(fixture.log.items_at(snapshot), fixture.expected_items(snapshot));
+                prop_assert_eq!(fixture.actual.items_at(snapshot), fixture.expected_items(snapshot));
             }
         }
     }
@@ -268,40 +270,40 @@ proptest! {
         let (mut fixture, now_us) = run(steps, |_, _| {});
         let end = Position {
             instant_us: now_us,
-            sequence: fixture.log.sequence,
+            sequence: fixture.actual.sequence,
         };
-        fixture.log.store.mark_table_deleted(end);
+        fixture.actual.store.mark_table_deleted(end);
         let later_us = now_us + 10 * DAY_US;
         loop {
-            fixture.log.sweep_all(later_us);
-            prop_assert_eq!(fixture.log.store.version_count(), fixture.reachable_versions(Some(end)));
+            fixture.actual.sweep_all(later_us);
+            prop_assert_eq!(fixture.actual.store.version_count(), fixture.reachable_versions(Some(end)));
             for snapshot in &fixture.pinned {
-                prop_assert_eq!(fixture.log.items_at(snapshot), fixture.expected_items(snapshot));
+                prop_assert_eq!(fixture.actual.items_at(snapshot), fixture.expected_items(snapshot));
             }
             if fixture.pinned.is_empty() {
                 break;
             }
             fixture.release(0);
         }
-        prop_assert_eq!(fixture.log.store.version_count(), 0);
+        prop_assert_eq!(fixture.actual.store.version_count(), 0);
     }
 
     #[test]
     fn garbage_collection_respects_its_budget(steps in random_steps(), budget in 1_usize..5) {
         let (mut fixture, now_us) = run(steps, |_, _| {});
-        let mut before = fixture.log.store.version_count();
+        let mut before = fixture.actual.store.version_count();
         for _ in 0..300 {
-            fixture.log.store.sweep(now_us + 10 * DAY_US, budget);
-            let after = fixture.log.store.version_count();
-            // Each step may free one version of a live key and one of a deleted item.
+            fixture.actual.store.sweep(now_us + 10 * DAY_US, budget);
+            let after = fixture.actual.store.version_count();
+            // Each unit of the budget may free one version of a live key and one of a deleted item.
             prop_assert!(before - after <= 2 * budget);
             before = after;
         }
-        while !fixture.log.store.free_versions(budget) {
-            let after = fixture.log.store.version_count();
+        while !fixture.actual.store.free_versions(budget) {
+            let after = fixture.actual.store.version_count();
             prop_assert!(before - after <= budget);
             before = after;
         }
-        prop_assert_eq!(fixture.log.store.version_count(), 0);
+        prop_assert_eq!(fixture.actual.store.version_count(), 0);
     }
 }

@@ -9,7 +9,7 @@ use crate::world::{Items, restore_input, text};
 pub(super) struct Backup {
     arn: String,
     table: String,
-    /// The index of the source table in `Run::incarnations`.
+    /// The index of the source table in `Run::histories`.
     source: usize,
     requested_us: i64,
     /// The table's items at the time of the request.
@@ -18,17 +18,18 @@ pub(super) struct Backup {
 }
 
 impl Run {
+    /// Calls CreateBackup, and records the table's items if the request is accepted.
     pub(super) fn backup(&mut self, name: &str) {
         let input = json!({"TableName": name, "BackupName": "any"});
         match self.world.call("CreateBackup", input) {
             Ok(body) => {
-                let source = self.current[name];
+                let source = self.latest_by_name[name];
                 self.backups.push(Backup {
                     arn: text(&body["BackupDetails"]["BackupArn"]),
                     table: name.to_owned(),
                     source,
                     requested_us: self.world.now_us,
-                    snapshot: self.incarnations[source].items().clone(),
+                    snapshot: self.histories[source].items().clone(),
                     deleted: false,
                 });
             }
@@ -42,6 +43,7 @@ impl Run {
         }
     }
 
+    /// Deletes the backup at index `backup`, modulo the number of backups.
     pub(super) fn delete_backup(&mut self, backup: usize) {
         let Some(number) = backup.checked_rem(self.backups.len()) else {
             return;
@@ -65,7 +67,7 @@ impl Run {
         }
         assert_eq!(code, "BackupInUseException");
         let restores_backup = |pending: &PendingRestore| matches!(pending.content, ExpectedContent::Backup(n) if n == number);
-        let is_being_restored = self.pending.iter().any(restores_backup);
+        let is_being_restored = self.pending_restores.iter().any(restores_backup);
         assert!(is_being_restored || self.world.backup_status(&backup.arn) == "CREATING");
         self.tally.backups_in_use += 1;
     }
@@ -83,17 +85,22 @@ impl Run {
         match self.world.call("RestoreTableFromBackup", input) {
             Ok(_) => {
                 self.tally.restores_into_original += usize::from(into_original);
-                self.pending.push(PendingRestore {
+                self.pending_restores.push(PendingRestore {
                     target,
                     source: self.backups[number].source,
                     content: ExpectedContent::Backup(number),
                 });
             }
             Err(error) => match &*error.code {
-                "LimitExceededException" => assert!(self.pending.len() >= 50),
+                // At most 50 restores may run concurrently.
+                "LimitExceededException" => assert!(self.pending_restores.len() >= 50),
                 "TableAlreadyExistsException" => assert_ne!(self.world.status(&target), "gone"),
                 "TableInUseException" => {
-                    assert!(self.pending.iter().any(|pending| pending.target == target));
+                    assert!(
+                        self.pending_restores
+                            .iter()
+                            .any(|pending| pending.target == target)
+                    );
                 }
                 code => self.check_backup_rejection(number, code),
             },
@@ -109,7 +116,7 @@ impl Run {
         self.delete_table(&name);
         if self.world.status(&name) == "DELETING" {
             self.world.wait_for_status(&name, "gone");
-            self.observe();
+            self.check_background_changes();
         }
         self.restore_backup(number, true);
     }
@@ -128,7 +135,7 @@ impl Run {
         } else {
             let from_us = backup.requested_us - self.tolerance_us;
             let to_us = backup.requested_us + self.tolerance_us;
-            let source = &self.incarnations[backup.source];
+            let source = &self.histories[backup.source];
             let is_valid = source.allows_between(from_us, to_us, observed);
             assert!(
                 is_valid,

@@ -9,7 +9,7 @@ use crate::program::When;
 use crate::world::{DAY_US, SECOND_US, merged, restore_input, timestamp_to_us};
 
 /// The maximum delay between DeleteTable and the listing of its SYSTEM backup.
-const SYSTEM_BACKUP_US_MAX: i64 = 10 * SECOND_US;
+const SYSTEM_BACKUP_DELAY_US_MAX: i64 = 10 * SECOND_US;
 
 impl Run {
     /// An unused name for a restored table.
@@ -23,8 +23,8 @@ impl Run {
         let name = self.table_name(table);
         let now_us = self.world.now_us;
         let status = self.world.status(&name);
-        let source = self.current.get(&name).copied();
-        let window = source.and_then(|source| self.incarnations[source].window);
+        let source = self.latest_by_name.get(&name).copied();
+        let window = source.and_then(|source| self.histories[source].window);
         let earliest_us = window.map_or(now_us, |window| window.earliest_us(now_us));
         let latest_us = match (&*status, when) {
             ("ACTIVE", When::Latest) => Some(self.check_window(&name)),
@@ -39,16 +39,16 @@ impl Run {
                 Some(earliest_us + i64::try_from(length_us).unwrap())
             }
             When::NearCommit { commit, after_ms } => {
-                let commits = source.map(|source| self.incarnations[source].commits_us());
+                let commits = source.map(|source| self.histories[source].commits_us());
                 let commits = commits.unwrap_or_default();
                 let number = commit.checked_rem(commits.len());
-                // The latest commits first.
+                // `commit` counts backwards from the latest commit.
                 let at_us = number.map_or(now_us, |number| commits[commits.len() - 1 - number]);
                 Some(at_us + after_ms * 1_000)
             }
             When::TooEarly(us) => Some(earliest_us - us),
             When::Future(us) => Some(now_us + us),
-            other => panic!("the oracle does not know {other:?}"),
+            other => panic!("the oracle does not support {other:?}"),
         };
         let requested_us = requested_us.map(|us| us - us.rem_euclid(1_000));
         let target = self.new_target_name();
@@ -62,7 +62,8 @@ impl Run {
             "CREATING" | "gone" => Some("TableNotFoundException"),
             _ if window.is_none() => Some("PointInTimeRecoveryUnavailableException"),
             _ if !in_window => Some("InvalidRestoreTimeException"),
-            _ if self.pending.len() >= 50 => Some("LimitExceededException"),
+            // At most 50 restores may run concurrently.
+            _ if self.pending_restores.len() >= 50 => Some("LimitExceededException"),
             _ => None,
         };
         let answer = self
@@ -81,26 +82,28 @@ impl Run {
                 return;
             }
         };
-        assert_eq!(expected_error, None, "{when:?} was admitted");
+        assert_eq!(expected_error, None, "{when:?} was accepted");
         let reported_time = &body["TableDescription"]["RestoreSummary"]["RestoreDateTime"];
         let restored_us = timestamp_to_us(reported_time);
         for expected_us in [requested_us, latest_us].into_iter().flatten() {
             assert_eq!(restored_us, expected_us);
         }
         let source = source.unwrap();
-        self.pending.push(PendingRestore {
+        self.pending_restores.push(PendingRestore {
             target,
             source,
             content: ExpectedContent::At {
-                // The window's start is rounded down to a second. Times before recovery was enabled give the state at enabling.
+                // The window's start is rounded down to a second, so it may precede the enabling of recovery. A restore
+                // to such a time returns the state at enabling.
                 at_us: restored_us.max(window.unwrap().enabled_us),
-                snapshots: self.incarnations[source].snapshot_count(),
+                snapshot_count: self.histories[source].snapshot_count(),
             },
         });
     }
 
-    /// Lists the SYSTEM backups. Asserts that each table deleted with recovery enabled has one, for 35 days.
-    pub(super) fn system_backups(&mut self) -> Vec<(String, usize)> {
+    /// Lists the SYSTEM backups. Asserts that each table deleted with recovery enabled has one, for 35 days. Returns
+    /// the ARN of each backup and the index of its source table in `histories`.
+    pub(super) fn check_system_backups(&mut self) -> Vec<(String, usize)> {
         let now_us = self.world.now_us;
         let body = self
             .world
@@ -116,14 +119,14 @@ impl Run {
         }
         let mut found = Vec::new();
         for (name, number) in &self.deleted {
-            let incarnation = &self.incarnations[*number];
-            let deleted_us = incarnation.deleted_us.unwrap();
+            let history = &self.histories[*number];
+            let deleted_us = history.deleted_us.unwrap();
             let created_us = deleted_us - deleted_us.rem_euclid(1_000);
             let arn = listed.remove(&(name.clone(), created_us));
             let expired = now_us >= created_us + 35 * DAY_US;
-            if incarnation.window.is_none() || expired {
+            if history.window.is_none() || expired {
                 assert_eq!(arn, None, "{name}");
-            } else if now_us >= deleted_us + SYSTEM_BACKUP_US_MAX {
+            } else if now_us >= deleted_us + SYSTEM_BACKUP_DELAY_US_MAX {
                 assert!(arn.is_some(), "{name} left no SYSTEM backup");
             }
             found.extend(arn.map(|arn| (arn, *number)));
@@ -133,8 +136,10 @@ impl Run {
         found
     }
 
+    /// Restores the SYSTEM backup at index `backup`, modulo their number. The target has the deleted table's name if
+    /// `into_original` is set, and a new name otherwise.
     pub(super) fn restore_system_backup(&mut self, backup: usize, into_original: bool) {
-        let backups = self.system_backups();
+        let backups = self.check_system_backups();
         let Some(number) = backup.checked_rem(backups.len()) else {
             return;
         };
@@ -147,7 +152,7 @@ impl Run {
         };
         let input = restore_input(&arn, &target, json!({}));
         match self.world.call("RestoreTableFromBackup", input) {
-            Ok(_) => self.pending.push(PendingRestore {
+            Ok(_) => self.pending_restores.push(PendingRestore {
                 target,
                 source,
                 content: ExpectedContent::AtDeletion,
@@ -155,10 +160,18 @@ impl Run {
             Err(error) => match &*error.code {
                 "TableAlreadyExistsException" => assert_ne!(self.world.status(&target), "gone"),
                 "TableInUseException" => {
-                    assert!(self.pending.iter().any(|pending| pending.target == target));
+                    assert!(
+                        self.pending_restores
+                            .iter()
+                            .any(|pending| pending.target == target)
+                    );
                 }
                 "BackupInUseException" => {
-                    assert!(self.pending.iter().any(|pending| pending.source == source));
+                    assert!(
+                        self.pending_restores
+                            .iter()
+                            .any(|pending| pending.source == source)
+                    );
                 }
                 code => panic!("{code}"),
             },

@@ -18,8 +18,8 @@ impl Run {
         match self.world.call("UpdateContinuousBackups", input) {
             Ok(_) => {
                 let now_us = self.world.now_us;
-                let incarnation = &mut self.incarnations[self.current[name]];
-                match (&mut incarnation.window, enabled) {
+                let history = &mut self.histories[self.latest_by_name[name]];
+                match (&mut history.window, enabled) {
                     (Some(window), true) => {
                         let before_us = window.earliest_us(now_us);
                         window.change_period(now_us, days);
@@ -47,7 +47,7 @@ impl Run {
             .world
             .ok("DescribeContinuousBackups", json!({"TableName": name}));
         let recovery = &body["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"];
-        let Some(window) = self.incarnations[self.current[name]].window else {
+        let Some(window) = self.histories[self.latest_by_name[name]].window else {
             assert_eq!(recovery, &json!({"PointInTimeRecoveryStatus": "DISABLED"}));
             return now_us;
         };
@@ -60,7 +60,7 @@ impl Run {
             "{recovery}"
         );
         // The TTL lag is variable only in adversarial mode, where the latest restorable time may also lag further.
-        let lag_us_max = match self.lag {
+        let lag_us_max = match self.ttl_lag {
             TtlLag::Fixed(_) => 300 * SECOND_US,
             TtlLag::AtMost(_) => 600 * SECOND_US,
         };

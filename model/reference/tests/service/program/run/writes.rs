@@ -8,7 +8,8 @@ use super::{Run, key_name};
 use crate::world::{Items, wire_item};
 
 impl Run {
-    /// Sends a write and applies it to the oracle. It may be rejected only if the table is not ACTIVE.
+    /// Sends a write and applies it to the oracle. The write may be rejected only if the table is not ACTIVE.
+    /// `expected_writes` maps the current items and the response to the keys written, where `None` deletes.
     pub(super) fn write(
         &mut self,
         name: &str,
@@ -18,9 +19,9 @@ impl Run {
     ) {
         match self.world.call(operation, input) {
             Ok(answer) => {
-                let incarnation = &mut self.incarnations[self.current[name]];
-                let writes = expected_writes(incarnation.items(), &answer);
-                incarnation.write(self.world.now_us, writes);
+                let history = &mut self.histories[self.latest_by_name[name]];
+                let writes = expected_writes(history.items(), &answer);
+                history.write(self.world.now_us, writes);
                 self.tally.writes += 1;
             }
             Err(error) => {
@@ -30,8 +31,8 @@ impl Run {
         }
     }
 
-    /// Sends a BatchWriteItem. The oracle skips the unprocessed items.
-    pub(super) fn batch(&mut self, name: &str, writes: &[(u8, Option<u8>)]) {
+    /// Sends a BatchWriteItem of (key, value) writes, where `None` deletes. The oracle skips the unprocessed items.
+    pub(super) fn batch_write(&mut self, name: &str, writes: &[(u8, Option<u8>)]) {
         let requests: Vec<Value> = writes
             .iter()
             .map(|(key, value)| match value {
@@ -44,11 +45,12 @@ impl Run {
         let input = json!({"RequestItems": {name: requests}});
         self.write(name, "BatchWriteItem", input, |_, answer| {
             let unprocessed = answer["UnprocessedItems"][name].as_array();
-            let is_done = |request: &&Value| {
+            let was_processed = |request: &&Value| {
                 !unprocessed.is_some_and(|unprocessed| unprocessed.contains(request))
             };
-            let done = requests.iter().zip(writes);
-            done.filter(|(request, _)| is_done(request))
+            let requests_and_writes = requests.iter().zip(writes);
+            requests_and_writes
+                .filter(|(request, _)| was_processed(request))
                 .map(|(_, (key, value))| (key_name(*key), value.map(|v| item(&key_name(*key), v))))
                 .collect()
         });
@@ -60,7 +62,7 @@ impl Run {
             .iter()
             .map(|(table, key, value)| ((self.table_name(*table), key_name(*key)), *value))
             .collect();
-        let mut members: Vec<Value> = writes
+        let mut transact_items: Vec<Value> = writes
             .iter()
             .map(|((table, key), value)| match value {
                 Some(value) => {
@@ -71,23 +73,23 @@ impl Run {
             .collect();
         let tables: BTreeSet<&String> = writes.keys().map(|(table, _)| table).collect();
         if fails {
-            members.push(json!({"ConditionCheck": {
+            transact_items.push(json!({"ConditionCheck": {
                 "TableName": tables.first().unwrap(),
                 "Key": {"pk": {"S": "never"}},
                 "ConditionExpression": "attribute_exists(pk)",
             }}));
         }
-        let input = json!({"TransactItems": members});
+        let input = json!({"TransactItems": transact_items});
         match self.world.call("TransactWriteItems", input) {
             Ok(_) => {
-                assert!(!fails, "the condition did not hold");
+                assert!(!fails, "a transaction with a false condition succeeded");
                 for table in tables {
-                    let incarnation = &mut self.incarnations[self.current[table]];
+                    let history = &mut self.histories[self.latest_by_name[table]];
                     let writes = writes.iter().filter(|((name, _), _)| name == table);
                     let writes = writes
                         .map(|((_, key), value)| (key.clone(), value.map(|v| item(key, v))))
                         .collect();
-                    incarnation.write(self.world.now_us, writes);
+                    history.write(self.world.now_us, writes);
                 }
                 self.tally.transactions += 1;
             }
@@ -110,12 +112,12 @@ impl Run {
     }
 
     /// Enables or disables TTL, and updates the oracle if the request is accepted.
-    pub(super) fn time_to_live(&mut self, name: &str, enabled: bool) {
+    pub(super) fn set_time_to_live(&mut self, name: &str, enabled: bool) {
         let specification = json!({"Enabled": enabled, "AttributeName": "ttl"});
         let input = json!({"TableName": name, "TimeToLiveSpecification": specification});
         if self.world.call("UpdateTimeToLive", input).is_ok() {
             let since_us = enabled.then_some(self.world.now_us);
-            self.incarnations[self.current[name]].ttl_enabled_us = since_us;
+            self.histories[self.latest_by_name[name]].ttl_enabled_us = since_us;
         }
     }
 }
