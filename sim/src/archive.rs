@@ -1,4 +1,5 @@
-//! The archive in the object store: each partition's change log in segments, and its snapshots.
+//! The archive in the object store: each partition's change log in segments, and its snapshots. A partition is
+//! identified by the id of its Raft group.
 //!
 //! ```text
 //! wal/<group>/<first record>-<last record>    records, one after the other

@@ -4,7 +4,8 @@
 //! (the fault-free end of a run) must catch each bug, and must find nothing when all are off.
 //!
 //! In the table, to *seal* a log up to a time is to guarantee that all its future records are later. An *incarnation* is
-//! one of several tables that had the same name.
+//! one of several tables that had the same name. The *archive* is the object store's copy of each partition's snapshots and
+//! change log; the log is uploaded in *segments*. A *map* is a router's cached list of a table's partitions.
 
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +33,7 @@ macro_rules! bugs {
                 match self { $(Self::$variant => $about.trim_ascii(),)* }
             }
 
-            /// The name of the profile that exposes it.
+            /// The name of the profile (cluster, load and fault settings) under which the bug is detected.
             pub fn shown_by(self) -> &'static str {
                 match self { $(Self::$variant => $profile,)* }
             }
@@ -192,7 +193,7 @@ impl From<Bug> for String {
 }
 
 impl Bug {
-    /// The profile that exposes it.
+    /// The profile under which the bug is detected, for this seed.
     pub fn profile(self, seed: u64) -> Profile {
         // A test checks that every profile in the table exists.
         Profile::named(self.shown_by(), seed).unwrap_or_else(|| Profile::swarm(seed))

@@ -1,8 +1,8 @@
 //! The simulated network. Each message has its own latency, so messages are reordered. Links can fail in one direction.
 //!
-//! Madsim's network has one latency and loss rate for all links, and immediately refuses connections to a node that is down. This
-//! one is a queue ordered by delivery time: links can differ, a failed link drops messages silently, and a message needs neither
-//! a timer nor a task.
+//! The network of madsim (the simulation runtime) has one latency and loss rate for all links, and immediately refuses connections
+//! to a node that is down. [`Bus`] is instead a queue ordered by delivery time: links can differ, a failed link drops messages
+//! silently, and a message needs neither a timer nor a task.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +17,7 @@ use crate::runtime::{self, Sleep};
 /// The network of a run.
 #[derive(Debug)]
 pub struct Bus {
-    /// By due time, then in the order of sending.
+    /// The messages in transit, keyed by delivery time and sequence number.
     queue: RefCell<BTreeMap<(i64, u64), Envelope>>,
     sent: Cell<u64>,
     /// Wakes the delivery task when a message becomes the earliest one.
@@ -44,9 +44,9 @@ pub struct Links {
 /// The result of sending a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendResult {
-    /// It is on its way.
+    /// The message is queued for delivery.
     Sent,
-    /// It is lost.
+    /// The message was dropped.
     Lost,
 }
 
@@ -114,7 +114,10 @@ impl Bus {
                 let Some(due_us) = self.due_us() else {
                     return Poll::Pending;
                 };
-                if alarm.as_ref().is_none_or(|(armed, _)| *armed != due_us) {
+                if alarm
+                    .as_ref()
+                    .is_none_or(|(alarm_us, _)| *alarm_us != due_us)
+                {
                     alarm = Some((due_us, Sleep::until(due_us)));
                 }
                 match alarm.as_mut() {

@@ -36,7 +36,8 @@ impl GroupClient {
         &self.host.world
     }
 
-    /// Proposes a command to a group. `None` if the outcome is unknown.
+    /// Proposes a command to a group whose replicas are on `nodes`. It is not retried after a timeout. `None` if the outcome
+    /// is unknown.
     pub async fn propose(
         &self,
         group: GroupId,
@@ -56,9 +57,9 @@ impl GroupClient {
         idempotent: bool,
     ) -> Option<Outcome> {
         let retries_writes = self.host.world.plan.has(Bug::WriteSentTwice);
-        let mut hint = self.host.leaders.borrow().get(&group).copied();
+        let mut leader_hint = self.host.leaders.borrow().get(&group).copied();
         for attempt in 0..ATTEMPTS_MAX {
-            let node = hint.or_else(|| nodes.get(attempt % nodes.len().max(1)).copied())?;
+            let node = leader_hint.or_else(|| nodes.get(attempt % nodes.len().max(1)).copied())?;
             match self.host.call(node, rpc.clone(), RPC_TIMEOUT_US).await {
                 Some(Answer::Applied(outcome)) => {
                     self.host.leaders.borrow_mut().insert(group, node);
@@ -66,16 +67,16 @@ impl GroupClient {
                 }
                 Some(Answer::Done) => return Some(Outcome::Done),
                 Some(Answer::NotLeader(leader)) => {
-                    hint = leader.filter(|leader| *leader != node);
-                    if hint.is_none() {
+                    leader_hint = leader.filter(|leader| *leader != node);
+                    if leader_hint.is_none() {
                         runtime::sleep_us(RETRY_US).await;
                     }
                 }
                 Some(Answer::NoGroup) => {
-                    hint = None;
+                    leader_hint = None;
                     runtime::sleep_us(RETRY_US).await;
                 }
-                None | Some(Answer::Unknown) if idempotent || retries_writes => hint = None,
+                None | Some(Answer::Unknown) if idempotent || retries_writes => leader_hint = None,
                 None | Some(Answer::Unknown | Answer::Client(_)) => {
                     self.host.leaders.borrow_mut().remove(&group);
                     return None;

@@ -17,7 +17,7 @@ pub const VERSION: u32 = 1;
 /// A campaign with at least this many seeds must reach every coverage point (rare situation).
 pub const REACHES_ALL_FROM: usize = 500;
 
-/// The profile and the planted bug that all seeds of a run share.
+/// The profile and the planted bug that all seeds of a campaign share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Kind {
@@ -60,7 +60,7 @@ pub struct SeedResult {
     pub calls: u64,
     /// The number of backups, restores and exports whose content was read.
     pub artefacts: u64,
-    /// Injected faults.
+    /// The number of injected faults.
     pub faults: usize,
 }
 
@@ -99,7 +99,8 @@ pub struct Campaign {
     pub seeds: BTreeMap<u64, SeedResult>,
     /// How often each coverage point (rare situation) was reached, by name.
     pub reached: BTreeMap<String, u64>,
-    /// The first seed that reached each pair of event kind and count, with counts bucketed by powers of two.
+    /// The lowest seed for each key `"<event kind> <bucket>"`. The bucket is the bit length of the number of such events in
+    /// one run.
     pub coverage: BTreeMap<String, u64>,
 }
 
@@ -160,7 +161,7 @@ impl Campaign {
         self.seeds.insert(seed, result);
     }
 
-    /// Joins the results of other seeds of the same campaign.
+    /// Merges in the results of other seeds of the same campaign.
     ///
     /// # Errors
     /// The configurations differ, or both contain the same seed.
@@ -182,7 +183,7 @@ impl Campaign {
         }
         for (seed, result) in other.seeds {
             match self.seeds.get(&seed) {
-                Some(known) if *known == result => {
+                Some(existing) if *existing == result => {
                     return Err(format!(
                         "seed {seed} is in two of the files: join each file once"
                     ));
@@ -230,7 +231,7 @@ impl Campaign {
     }
 
     /// The rare situations that the campaign had to reach and did not. This applies from [`REACHES_ALL_FROM`] seeds on,
-    /// without a planted bug, to `swarm` and `reference`: other profiles omit some faults by design.
+    /// without a planted bug, to the profiles `swarm` and `reference`: the others omit some faults by design.
     pub fn never_reached(&self) -> Vec<&str> {
         let required = self.seeds.len() >= REACHES_ALL_FROM
             && self.kind.mutant.is_none()
@@ -270,6 +271,7 @@ fn bucket(count: u64) -> u32 {
 mod tests {
     use super::*;
 
+    /// A campaign in which every seed panics, and seeds 4, 8, ... each add a coverage key.
     fn campaign(seeds: &[u64]) -> Campaign {
         let mut campaign = Campaign::new(Kind {
             profile: "quick".to_owned(),
@@ -345,7 +347,7 @@ mod tests {
     fn coverage_plateaus_when_the_last_seeds_add_none() {
         assert!(
             !campaign(&[1, 2, 3, 4, 5]).is_flat(2),
-            "crash 1 came with seed 4"
+            "seed 4, one of the last two, added the coverage key `crash 1`"
         );
         assert!(campaign(&[1, 2, 3, 4, 5, 6, 7]).is_flat(2));
         assert!(!campaign(&[1]).is_flat(2));

@@ -10,19 +10,19 @@ pub struct Clock {
     offset_us: Cell<i64>,
     drift_ppm: i64,
     /// The maximum error of offset and drift together, as a time service would enforce it.
-    bound_us: i64,
+    skew_us_max: i64,
     /// The highest hybrid timestamp that this node has issued or received.
     hybrid_us: Cell<i64>,
 }
 
 impl Clock {
     /// A clock that is off by `offset_us` when the run begins and gains `drift_ppm` microseconds a second, never more than
-    /// `bound_us` from the true time.
-    pub fn new(offset_us: i64, drift_ppm: i64, bound_us: i64) -> Self {
+    /// `skew_us_max` from the true time.
+    pub fn new(offset_us: i64, drift_ppm: i64, skew_us_max: i64) -> Self {
         Self {
             offset_us: Cell::new(offset_us),
             drift_ppm,
-            bound_us,
+            skew_us_max,
             hybrid_us: Cell::new(0),
         }
     }
@@ -31,7 +31,7 @@ impl Clock {
     pub fn ahead_us(&self) -> i64 {
         let drifted = runtime::elapsed_us().saturating_mul(self.drift_ppm) / 1_000_000;
         let ahead = self.offset_us.get().saturating_add(drifted);
-        ahead.clamp(-self.bound_us, self.bound_us)
+        ahead.clamp(-self.skew_us_max, self.skew_us_max)
     }
 
     /// The local time, in microseconds since the Unix epoch.
@@ -39,11 +39,11 @@ impl Clock {
         runtime::now_us().saturating_add(self.ahead_us())
     }
 
-    /// Adds to the offset, within the clock's bound.
+    /// Adds to the offset, up to the maximum skew.
     pub fn jump(&self, by_us: i64) {
         let offset = self.offset_us.get().saturating_add(by_us);
         self.offset_us
-            .set(offset.clamp(-self.bound_us, self.bound_us));
+            .set(offset.clamp(-self.skew_us_max, self.skew_us_max));
     }
 
     /// Issues a hybrid logical timestamp: the local time, but later than every timestamp issued or received so far.

@@ -1,6 +1,6 @@
 //! The contract (the guarantees that the checker verifies) of the built-in simulated store, for each profile.
 //!
-//! The store does not enforce DynamoDB's one-minute backup tolerance. It meets it because its clock skew is smaller.
+//! The store does not enforce DynamoDB's one-minute backup tolerance. It stays within it because its clock skew is smaller.
 
 use lookback_checker::Contract;
 use lookback_checker::contract::{Scope, TimeMargins};
@@ -10,6 +10,7 @@ use crate::plan::Profile;
 
 /// The contract that a run of this profile is judged by.
 pub fn contract(profile: &Profile) -> Contract {
+    // With hybrid logical clocks, every backup is a consistent snapshot.
     if profile.hybrid {
         return Contract {
             skew_us: profile.skew_us,
@@ -27,6 +28,7 @@ pub fn contract(profile: &Profile) -> Contract {
         if guarantees.band_us == TimeMargins::both(MINUTE_US) {
             guarantees.band_us = TimeMargins::both(MINUTE_US - skew_us);
         }
+        // `margin_us` is how far a time that the store reports may lie outside the call that it belongs to.
         if let Some(margin) = &mut guarantees.margin_us {
             *margin = TimeMargins::both(margin.before + skew_us);
         }

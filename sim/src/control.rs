@@ -1,7 +1,7 @@
 //! The control plane: the catalogue of tables, backups and exports.
 //!
 //! It is the state machine of its own Raft group, so it survives the crash of any node. Slow work (creating groups, closing
-//! partitions, building backups) happens elsewhere: [`Control::work`] lists the pending jobs, the group's leader runs them, and a
+//! partitions, building backups) runs in jobs: [`Control::work`] lists the pending jobs, the group's leader runs them, and a
 //! command records their completion. A new leader derives the same list.
 
 mod api;
@@ -74,7 +74,7 @@ pub struct Table {
     pub name: String,
     /// Its lifecycle state.
     pub state: TableState,
-    /// Its key.
+    /// Its primary key schema.
     pub key_schema: Vec<KeySchemaElement>,
     /// The types of the key attributes.
     pub definitions: Vec<AttributeDefinition>,
@@ -82,7 +82,7 @@ pub struct Table {
     pub created_us: i64,
     /// When point-in-time recovery was enabled; `None` while it is off.
     pub recovery_since_us: Option<i64>,
-    /// The recovery period.
+    /// The point-in-time recovery period, in days.
     pub recovery_days: i32,
     /// The TTL attribute.
     pub ttl_attribute: Option<String>,
@@ -92,20 +92,20 @@ pub struct Table {
     pub restored: Option<(Origin, i64)>,
     /// Whether its replicas have been removed.
     pub replicas_removed: bool,
-    /// Whether its archive has been deleted.
+    /// Whether its archive (snapshots and log segments in the object store) has been deleted.
     pub archive_deleted: bool,
     /// The time up to which its archive has been garbage-collected.
     pub collected_us: i64,
-    /// Its partitions, split ones too.
+    /// Its partitions, including those that have been split.
     pub partitions: Vec<PartitionInfo>,
 }
 
 /// Where a restored table's items come from.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Origin {
-    /// A backup.
+    /// The backup with this ARN.
     Backup(String),
-    /// Another table, by point-in-time recovery.
+    /// The table with this id, by point-in-time recovery.
     Table(u64),
 }
 
@@ -135,12 +135,12 @@ pub struct Backup {
     pub available: bool,
 }
 
-/// A command in the control plane's log.
+/// A command in the control plane's log. A `u64` is a table id; backups and exports are identified by ARN.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ControlCommand {
     /// A request of a client: operation and body.
     Api(String, String),
-    /// The groups of a table were created.
+    /// The Raft groups of a table were created.
     #[serde(rename = "Made")]
     GroupsCreated(u64),
     /// The items of a restored table were loaded.
@@ -193,14 +193,14 @@ pub enum ControlRead {
     Map(String),
     /// A read-only client request.
     Api(Request),
-    /// Whether there is a table of this name, or one that is still being deleted.
+    /// Whether a table of this name exists, even if it is being deleted: [`Outcome::Done`] if so, else [`Outcome::Gone`].
     TableExists(String),
 }
 
 /// A table's partition map.
 #[derive(Clone, Debug)]
 pub struct TableMap {
-    /// The table's key.
+    /// The table's primary key schema.
     pub key_schema: Vec<KeySchemaElement>,
     /// The types of the key attributes.
     pub definitions: Vec<AttributeDefinition>,
@@ -209,7 +209,7 @@ pub struct TableMap {
 }
 
 impl Control {
-    /// A control plane without tables over these storage nodes.
+    /// An empty control plane that manages these storage nodes.
     pub fn new(nodes: Vec<NodeId>, partitions: u32) -> Self {
         Self {
             nodes,
@@ -312,7 +312,7 @@ impl Control {
         if table.state != TableState::Active {
             return None;
         }
-        // A partition serves requests until its split is complete.
+        // A partition serves requests until its split is complete; only then are its children routed to.
         let live = table.partitions.iter().filter(|it| it.is_serving());
         let routable = live.filter(|it| {
             let parent = it.parent.and_then(|group| table.partition(group));

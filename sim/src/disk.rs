@@ -22,7 +22,7 @@ pub trait Encode: Debug {
     fn write_to(&self, out: &mut Vec<u8>);
 }
 
-/// A piece of a file.
+/// A piece of a file. `W` is the type of the written values.
 #[derive(Debug)]
 pub enum Piece<W> {
     /// An intact write.
@@ -62,8 +62,9 @@ struct File<W> {
     synced: Vec<Piece<W>>,
     /// The content that replaces the file at the next sync.
     replacement: Option<Piece<W>>,
+    /// The appends that are not synced yet.
     appended: Vec<Rc<W>>,
-    /// The content before the disk began to lie about syncs. A crash reverts to it.
+    /// The content before the disk began to acknowledge syncs without persisting them. A crash reverts to it.
     durable: Option<Vec<Piece<W>>>,
 }
 
@@ -90,7 +91,7 @@ impl<W: Encode> Disk<W> {
         self.full.set(full);
     }
 
-    /// Starts or stops lying about syncs. On stopping, everything synced so far becomes durable.
+    /// Starts or stops acknowledging syncs without persisting the data. On stopping, everything synced so far becomes durable.
     pub fn set_lying(&self, lying: bool) {
         self.lying.set(lying);
         if !lying {
@@ -150,6 +151,7 @@ impl<W: Encode> Disk<W> {
     /// Waits until all earlier writes are durable.
     pub async fn sync(&self, rng: &SeededRng) {
         // The sync does not cover writes made while it is in progress.
+        // For each dirty file: its name, the number of unsynced appends, and whether it was replaced.
         let pending: Vec<(String, usize, bool)> = {
             let files = self.files.borrow();
             let dirty = files
@@ -196,6 +198,7 @@ impl<W: Encode> Disk<W> {
             }
             let lost_rename = file.replacement.take().is_some();
             let appended = std::mem::take(&mut file.appended);
+            // Half of the time, a prefix of the unsynced appends survives.
             if !lost_rename && rng.chance(500) {
                 let mut bytes = Vec::new();
                 for value in appended {

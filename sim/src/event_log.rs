@@ -23,7 +23,7 @@ pub enum Level {
     /// Faults, elections, jobs, calls.
     #[default]
     Events,
-    /// Also every message, sync and object.
+    /// Also frequent, low-level events, such as uploads of log segments.
     Trace,
 }
 
@@ -113,10 +113,10 @@ impl EventLog {
     fn append_line(&self, line: fmt::Arguments<'_>) {
         self.lines.set(self.lines.get() + 1);
         let mut text = self.text.borrow_mut();
-        let from = text.len();
+        let line_start = text.len();
         // Writing to memory does not fail.
         let _written = writeln!(text, "{line}");
-        let added = text.as_bytes().get(from..).unwrap_or_default();
+        let added = text.as_bytes().get(line_start..).unwrap_or_default();
         self.digest.borrow_mut().update(added);
         if !self.keeps_text {
             text.clear();

@@ -52,9 +52,9 @@ pub enum Fault {
     SlowDisk(NodeId, i64),
     /// Object store calls fail at this rate per mille.
     Objects(u32),
-    /// A node's clock jumps permanently by this many microseconds, within its bound.
+    /// A node's clock jumps permanently by this many microseconds, up to the maximum clock skew.
     ClockJump(NodeId, i64),
-    /// A node's clock drifts by this many microseconds a second, within its bound.
+    /// A node's clock drifts by this many microseconds a second, up to the maximum clock skew.
     Drift(NodeId, i64),
     /// Messages from and to a node are slower by this factor.
     Delay(NodeId, i64),
@@ -140,28 +140,32 @@ impl fmt::Display for Fault {
 /// The fault-free time at the start, during which the tables are created.
 const FAULT_FREE_START_US: i64 = 2_000_000;
 
-/// The faults of a seed.
+/// Generates the faults of a run from its seed, in the order of time.
 pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     let rng = SeededRng::new(seed, Stream::Faults);
     let rates = &profile.rates;
     let nodes = i64::from(profile.nodes);
     let node = || NodeId::try_from(rng.between(1, nodes)).unwrap_or(1);
-    // Only one disk lies, so every group keeps two reliable replicas.
-    let faulty_node = node();
+    // Only one disk loses synced data, so every group keeps two reliable replicas.
+    let lying_disk_node = node();
     let mut planned = Vec::new();
-    let mut add_faults = |mean_us: Option<i64>, longest_us: i64, fault: &dyn Fn() -> Fault| {
-        let Some(mean_us) = mean_us else { return };
-        let mut at_us = FAULT_FREE_START_US + rng.between(0, 2 * mean_us);
-        while at_us < profile.load_us {
-            planned.push(ScheduledFault {
-                at_us,
-                lasts_us: rng.between(50_000, longest_us),
-                fault: fault(),
-            });
-            at_us += rng.between(1, 2 * mean_us);
-        }
-    };
+    let mut add_faults =
+        |mean_interval_us: Option<i64>, duration_us_max: i64, fault: &dyn Fn() -> Fault| {
+            let Some(mean_interval_us) = mean_interval_us else {
+                return;
+            };
+            let mut at_us = FAULT_FREE_START_US + rng.between(0, 2 * mean_interval_us);
+            while at_us < profile.load_us {
+                planned.push(ScheduledFault {
+                    at_us,
+                    lasts_us: rng.between(50_000, duration_us_max),
+                    fault: fault(),
+                });
+                at_us += rng.between(1, 2 * mean_interval_us);
+            }
+        };
     add_faults(rates.crash_us, 2_500_000, &|| {
+        // 15 % of the crashes hit a router. The node ids of routers start at 100.
         if rng.chance(150) {
             let routers = i64::from(profile.routers);
             let router = NodeId::try_from(rng.between(0, routers - 1)).unwrap_or(0);
@@ -197,7 +201,7 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     });
     add_faults(rates.full_disk_us, 3_000_000, &|| Fault::FullDisk(node()));
     add_faults(rates.lying_disk_us, 3_000_000, &|| {
-        Fault::LyingDisk(faulty_node)
+        Fault::LyingDisk(lying_disk_node)
     });
     add_faults(rates.torn_uploads_us, 5_000_000, &|| {
         Fault::TornUploads(u32::try_from(rng.between(50, 500)).unwrap_or(50))
@@ -210,6 +214,7 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     add_faults(rates.moment_us, 1_500_000, &|| {
         let moment = rng.pick(&Moment::ALL).copied().unwrap_or(Moment::Build);
         let selector = u64::try_from(rng.between(0, 1_000)).unwrap_or(0);
+        // 40 % of these crashes hit the leader of the control plane, which is group 0.
         Fault::LossAt(moment, if selector < 400 { 0 } else { selector })
     });
     planned.sort_by_key(|planned| planned.at_us);

@@ -13,12 +13,13 @@ use crate::run::Report;
 pub enum Finding {
     /// The checker found a violation of the contract.
     Violation {
-        /// The name of the broken rule or, under `dynamodb-exclusive`, the id of the broken clause.
+        /// The name of the checker rule that was violated. Under the contract `dynamodb-exclusive`, the id of the violated
+        /// requirement instead, such as PITR-CFG-008.
         rule: String,
         /// The strength of the evidence: whether the violated guarantee is documented or only inferred.
         grade: Grade,
     },
-    /// The workload itself, not the checker, detected a violation of this guarantee.
+    /// The workload itself, not the checker, detected a violation. The string describes the guarantee.
     Broken(String),
     /// An operation of this kind did not finish in time.
     Unfinished(String),
@@ -26,7 +27,7 @@ pub enum Finding {
     Panic,
 }
 
-/// A violation that the workload detected and that a history cannot express.
+/// A violation that the workload detected itself, because the checker cannot see it in the recorded history of calls.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BrokenPromise {
     /// A description of the violated guarantee with its requirement id, without details of the run.
@@ -48,7 +49,8 @@ impl Finding {
             return vec![Self::Panic];
         };
         let mut all: Vec<Self> = Vec::new();
-        // One rule covers several guarantees of this contract, and shrinking must not swap one for another.
+        // Under this contract one rule covers several requirements (clauses). Findings name the clause, so that shrinking
+        // cannot turn the violation of one clause into that of another.
         let by_clause = report.history.header.contract == Some(Contract::dynamodb_exclusive().name);
         let violations = report.verdict.violations.iter().map(|it| Self::Violation {
             rule: it
@@ -110,7 +112,7 @@ impl fmt::Display for Finding {
                 let grade = format!("{grade:?}").to_lowercase();
                 write!(f, "{rule} ({grade})")
             }
-            Self::Broken(promise) => write!(f, "broken ({promise})"),
+            Self::Broken(guarantee) => write!(f, "broken ({guarantee})"),
             Self::Unfinished(operation) => write!(f, "unfinished ({operation})"),
             Self::Panic => f.write_str("panic"),
         }
@@ -147,10 +149,10 @@ mod tests {
     #[test]
     fn workload_violations_on_different_tables_are_the_same_finding() {
         let plan = crate::Plan::new(1, crate::Profile::quick(1));
-        let run = |subject: &str| Report {
+        let run = |table: &str| Report {
             broken: vec![BrokenPromise {
                 promise: "the window reaches back too far (PITR-CFG-008)",
-                subject: subject.to_owned(),
+                subject: table.to_owned(),
             }],
             ..Report::empty(&plan)
         };

@@ -32,7 +32,7 @@ pub struct Host {
     pub world: Rc<World>,
     /// Its clock.
     pub clock: Rc<Clock>,
-    /// The last known leader of each group.
+    /// The last known leader of each Raft group.
     pub leaders: RefCell<BTreeMap<GroupId, NodeId>>,
     role: RefCell<Option<Rc<dyn Role>>>,
     next_rpc_id: Cell<u64>,
@@ -42,7 +42,7 @@ pub struct Host {
 }
 
 impl Host {
-    /// A process without a role.
+    /// A process that ignores RPCs and Raft messages until [`Self::serve`] is called.
     pub fn new(id: NodeId, world: &Rc<World>, clock: Rc<Clock>) -> Rc<Self> {
         Rc::new(Self {
             id,
@@ -57,7 +57,7 @@ impl Host {
         })
     }
 
-    /// Gives the node its role.
+    /// Installs the handlers for incoming RPCs and Raft messages.
     pub fn serve(&self, role: Rc<dyn Role>) {
         *self.role.borrow_mut() = Some(role);
     }

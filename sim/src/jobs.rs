@@ -112,7 +112,7 @@ impl Job {
         inspect_control_plane(&self.storage, |it| it.tables.get(&id).cloned())?
     }
 
-    /// Planted bug: the earliest table with the same name.
+    /// For planted bugs: the oldest table, deleted or not, with the same name as `table`.
     fn first_with_same_name(&self, table: &Table) -> Option<Table> {
         inspect_control_plane(&self.storage, |it| {
             it.tables.values().find(|it| it.name == table.name).cloned()
@@ -140,17 +140,17 @@ impl Job {
         }
     }
 
-    /// Commits or aborts the transaction that holds a lock, as its deciding partition says.
+    /// Commits or aborts the transaction that holds a lock, as the partition that records its commit decision says.
     async fn resolve_lock(&self, meta: &PartitionMeta, lock: &Lock) -> Option<()> {
         let coverage = &self.storage.host.world.coverage;
         coverage.count(Sometimes::CutWaitedForATransaction);
-        // Give its coordinator time to finish.
+        // Give the transaction's coordinator time to finish.
         runtime::sleep_us(RETRY_US).await;
         crate::router::resolve_lock(&self.group_client, meta, lock).await
     }
 
     /// A table's items at `at_us`, by storage key. First seals the logs (forbids further records up to that time) and
-    /// archives them.
+    /// archives them. `i64::MAX` reads the whole logs, without sealing them.
     async fn table_items_at(
         &self,
         table: &Table,
@@ -197,10 +197,10 @@ impl Job {
         let world = &self.storage.host.world;
         let plan = &world.plan;
         let _reading = world.coverage.begin_activity(Activity::Reading(meta.group));
-        let (split_since, has_ancestors) = (source.split, !source.ancestors.is_empty());
+        let (was_split_later, has_ancestors) = (source.split, !source.ancestors.is_empty());
         world
             .coverage
-            .count_if(split_since, Sometimes::RestoreBeforeASplit);
+            .count_if(was_split_later, Sometimes::RestoreBeforeASplit);
         world
             .coverage
             .count_if(has_ancestors, Sometimes::RestoreAcrossASplit);
@@ -239,7 +239,7 @@ impl Job {
         items_at(world, source, point, through_record).await.ok()
     }
 
-    /// Has a partition's leader archive its log up to `through_record`.
+    /// Has a partition's leader archive its log up to `through_record` (`u64::MAX` for all of it).
     async fn archive_log(&self, meta: &PartitionMeta, through_record: u64) -> Option<()> {
         let rpc = Rpc::Archive(meta.group, through_record);
         let done = self

@@ -1,4 +1,4 @@
-//! Deterministic simulation of a store under virtual time and faults, judged by the checker.
+//! Deterministic simulation of a store under virtual time and faults, with its history of calls verified by `lookback-checker`.
 //!
 //! Entry points: [`run()`] runs a [`Plan`] on the built-in distributed store, the [`Specimen`]; [`run_on`] runs it on
 //! any [`System`]; [`recovery`] runs weeks of backups and restores; [`search()`] finds and shrinks a failing seed.
@@ -6,7 +6,7 @@
 //! ```text
 //!  clients ──> routers ──> partitions: Raft over three storage nodes each ──> archive: log segments, snapshots
 //!     │           └──────> control plane: a Raft group of its own; its leader does the jobs (backups, restores, splits)
-//!     └── history ──> judge (lookback-checker)
+//!     └── history ──> lookback-checker
 //! ```
 //!
 //! The built-in store follows DynamoDB's published design: a backup request records a timestamp, and the backup is built
@@ -21,7 +21,7 @@
 //! state machines; `archive` and `jobs` implement backup and restore; `router` serves clients; `fault` injects faults;
 //! `bugs` lists the planted bugs.
 
-// The rest of the workspace is built without this flag, and the crate is empty then.
+// The rest of the workspace is built without `--cfg madsim`; this crate is then empty.
 #![cfg(madsim)]
 
 mod archive;

@@ -1,5 +1,7 @@
-//! The replicated state machines and their commands. Commands keep their serialized names: crashes truncate the encoding at a random
-//! byte, so another length would give a saved seed another run.
+//! The replicated state machines and their commands.
+//!
+//! The serialized names must not change. A simulated crash truncates the encoded log at a random byte, so a name of a different
+//! length would change what a saved seed does.
 
 use std::rc::Rc;
 
@@ -135,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_read_back_is_the_entry_that_was_written() {
+    fn entries_round_trip_and_truncated_ones_are_rejected() {
         for seed in 1..=8 {
             let traffic = Traffic::new(seed, &Profile::drawn(seed), "sim");
             let writes = traffic.client(0).filter_map(write).take(40);
@@ -147,8 +149,8 @@ mod tests {
                 let bytes = entry.to_bytes();
                 let read = Entry::from_bytes(&bytes).unwrap();
                 assert_eq!(format!("{read:?}"), format!("{entry:?}"));
-                let torn = bytes.len() - 1;
-                assert!(Entry::from_bytes(&bytes[..torn]).is_none());
+                let truncated_length = bytes.len() - 1;
+                assert!(Entry::from_bytes(&bytes[..truncated_length]).is_none());
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::partition::PartitionRead;
 /// A node: a storage node, a router or a client.
 pub type NodeId = u32;
 
-/// A group of replicas. The control plane is one, each partition another.
+/// The id of a Raft group. The control plane and each partition have their own group.
 pub type GroupId = u64;
 
 /// The group of the control plane.
@@ -43,7 +43,7 @@ pub enum Body {
 }
 
 impl Body {
-    /// Its kind, for the log.
+    /// The kind of message, for the event log.
     pub fn label(&self) -> &'static str {
         match self {
             Self::Raft(raft) => match &**raft {
@@ -63,7 +63,7 @@ pub enum RaftMessage {
     Protocol {
         /// The Raft group.
         group: GroupId,
-        /// The library's message, which holds only log positions.
+        /// The Raft library's message, which holds only log positions.
         message: noraft::Message,
         /// The payloads by log index.
         entries: Vec<(u64, EntryPayload)>,
@@ -74,7 +74,7 @@ pub enum RaftMessage {
         group: GroupId,
         /// The leader's term.
         term: u64,
-        /// The position.
+        /// The last log position that the state includes.
         position: noraft::LogPosition,
         /// The voting members.
         voters: Vec<NodeId>,
@@ -141,7 +141,7 @@ pub enum Answer {
     NoGroup,
     /// It is unknown whether the command will be applied.
     Unknown,
-    /// Done.
+    /// Success without data.
     Done,
 }
 
@@ -173,28 +173,28 @@ pub enum Outcome {
     Decided(Option<i64>),
     /// An earlier attempt with the same token committed: its id and commit time.
     AlreadyCommitted(String, i64),
-    /// The transaction's token is in use.
+    /// An earlier attempt with the same client token is still undecided.
     InProgress,
     /// A transaction has locked one of the items.
     Locked(Lock),
     /// The keys are elsewhere: the partition was split.
     Moved,
-    /// The table was deleted.
+    /// The table was deleted or does not exist.
     Gone,
     /// The log takes no more records up to the requested time (see [`Rpc::Seal`]); this is the number of its last record.
     Sealed(u64),
-    /// Items with their versions.
+    /// Items with their versions: the number of the log record that last changed each.
     Items(Rc<Vec<(Option<AnswerItem>, u64)>>),
     /// Items in the order of their keys, and whether there are more.
     Page(Rc<Vec<(String, AnswerItem)>>, bool),
-    /// The partitions of a table.
+    /// The partitions of a table; `None` unless it exists and is active.
     Map(Option<Rc<TableMap>>),
 }
 
 /// A transaction's lock on an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lock {
-    /// The transaction.
+    /// The transaction's id.
     pub transaction: String,
     /// The group that decides whether it commits.
     pub decider: GroupId,

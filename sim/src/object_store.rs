@@ -10,8 +10,7 @@ use std::rc::Rc;
 use crate::rng::SeededRng;
 use crate::runtime;
 
-/// Maximum number of attempts per upload.
-const UPLOADS_MAX: u32 = 5;
+const UPLOAD_ATTEMPTS_MAX: u32 = 5;
 
 /// The object store of the cluster.
 #[derive(Debug)]
@@ -74,7 +73,7 @@ impl ObjectStore {
     /// The call failed; the object may or may not exist.
     pub async fn put(&self, name: &str, bytes: Vec<u8>) -> Result<(), ObjectError> {
         let bytes: Rc<[u8]> = bytes.into();
-        for _ in 0..UPLOADS_MAX {
+        for _ in 0..UPLOAD_ATTEMPTS_MAX {
             let stored = self.upload(name, &bytes).await?;
             if stored == checksum(&bytes) || !self.verifies_checksums {
                 return Ok(());
@@ -97,6 +96,7 @@ impl ObjectStore {
             Rc::clone(bytes)
         };
         let checksum = checksum(&stored);
+        // Half of the failed calls still take effect.
         if !fails || self.rng.chance(500) {
             let mut objects = self.objects.borrow_mut();
             // A truncated upload never overwrites an object.
@@ -207,7 +207,7 @@ mod tests {
     fn an_upload_that_is_always_torn_fails() {
         assert_eq!(
             upload_with_tearing(3, 1_000, true),
-            (None, u64::from(UPLOADS_MAX))
+            (None, u64::from(UPLOAD_ATTEMPTS_MAX))
         );
     }
 

@@ -27,7 +27,7 @@ use crate::message::{GroupId, NodeId, Outcome};
 /// A partition's identity, hash range, replicas and schema.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PartitionMeta {
-    /// Its group.
+    /// Its Raft group.
     pub group: GroupId,
     /// Its table's id. A table that is recreated under the same name gets a new one.
     pub table: u64,
@@ -37,7 +37,7 @@ pub struct PartitionMeta {
     pub high: u32,
     /// The nodes that hold it.
     pub replicas: Vec<NodeId>,
-    /// The table's key.
+    /// The table's primary key schema.
     pub key_schema: Vec<KeySchemaElement>,
     /// The types of the key attributes.
     pub definitions: Vec<AttributeDefinition>,
@@ -83,11 +83,11 @@ pub struct Partition {
     pub meta: PartitionMeta,
     /// Its lifecycle state.
     pub status: PartitionStatus,
-    /// The latest time of a record or of a *seal*, which guarantees that all future records are later.
+    /// The latest time of a record or of a [`PartitionCommand::Seal`].
     pub timestamp_us: i64,
     /// The number of the last record.
     pub last: u64,
-    /// The number of its parent's last record.
+    /// The number of the last record of the partition that it was split from; 0 if there is none.
     pub parent_last: u64,
     /// The items by storage key.
     pub items: BTreeMap<String, Slot>,
@@ -101,9 +101,9 @@ pub struct Partition {
     pub locks: BTreeMap<String, String>,
     /// The prepared transactions by id.
     pub prepared: BTreeMap<String, transaction::Prepared>,
-    /// The states of the transactions that this partition decides.
+    /// The states of the transactions whose commit decision this partition records, by id.
     pub decisions: BTreeMap<String, Decision>,
-    /// The id of the latest attempt for each client token.
+    /// The transaction id of the latest attempt with each client request token.
     pub tokens: BTreeMap<String, String>,
 }
 
@@ -114,7 +114,7 @@ pub enum PartitionCommand {
     Write(Box<WriteRequest>),
     /// Lock a transaction's items if its conditions are met.
     Prepare(Box<Prepare>),
-    /// To the deciding partition: commit at this time, or abort (`None`). The first decision wins.
+    /// Record the decision on the transaction with this id: commit at this time, or abort (`None`). The first decision wins.
     Decide(String, Option<i64>),
     /// Apply a transaction at its commit time, or discard it (`None`), and release its locks.
     Finish(String, Option<i64>),
@@ -130,7 +130,7 @@ pub enum PartitionCommand {
     Load(Vec<AnswerItem>),
     /// Set the TTL attribute.
     SetTtl(Option<String>),
-    /// Delete those of these items that have expired by this time, in seconds.
+    /// A time in seconds, and storage keys: delete each of these items if it has expired by then.
     Expire(i64, Vec<String>),
 }
 
@@ -162,8 +162,8 @@ impl Partition {
         match command {
             PartitionCommand::Write(request) => self.write(at_us, request, bug).into(),
             PartitionCommand::Prepare(prepare) => self.prepare(at_us, prepare, bug).into(),
-            PartitionCommand::Decide(id, at) => self.decide(id, *at).into(),
-            PartitionCommand::Finish(id, at) => self.finish(id, *at, bug).into(),
+            PartitionCommand::Decide(id, commit_us) => self.decide(id, *commit_us).into(),
+            PartitionCommand::Finish(id, commit_us) => self.finish(id, *commit_us, bug).into(),
             PartitionCommand::Seal(until_us) => {
                 // A prepared transaction may still commit with a time before the seal.
                 let lock = self.any_lock();
@@ -317,7 +317,7 @@ impl Partition {
             return Vec::new();
         };
         let boundary = format!("{middle:08x}");
-        let child = |group, low, high, upper: bool| {
+        let child = |group, low, high, is_upper_half: bool| {
             let mut child = Self::new(
                 PartitionMeta {
                     group,
@@ -328,11 +328,13 @@ impl Partition {
                 self.timestamp_us,
             );
             let items = self.items.iter();
-            let items = items
-                .filter(|(storage_key, _)| (storage_key.as_str() >= boundary.as_str()) == upper);
-            let lost = usize::from(upper && bug == Some(Bug::SplitLosesTheBoundary));
+            let items = items.filter(|(storage_key, _)| {
+                (storage_key.as_str() >= boundary.as_str()) == is_upper_half
+            });
+            let lost_item_count =
+                usize::from(is_upper_half && bug == Some(Bug::SplitLosesTheBoundary));
             child.items = items
-                .skip(lost)
+                .skip(lost_item_count)
                 .map(|(storage_key, slot)| (storage_key.clone(), slot.clone()))
                 .collect();
             if bug == Some(Bug::ChildLogBeginsAnew) {

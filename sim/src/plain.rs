@@ -68,7 +68,7 @@ pub struct StoreAdapter<V> {
     tables: RefCell<BTreeMap<String, Vec<KeySchemaElement>>>,
     /// The description of each backup, and its table's key schema.
     backups: RefCell<BTreeMap<String, (BackupDetails, Vec<KeySchemaElement>)>>,
-    /// How many backups were asked for.
+    /// The number of backup requests so far, which numbers the ARNs.
     backup_count: Cell<u32>,
 }
 
@@ -122,7 +122,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
             Request::PutItem(input)
                 if input.condition_expression.is_none() && input.expected.is_none() =>
             {
-                let (key, item) = self.item(&input.table_name, input.item)?;
+                let (key, item) = self.key_and_item(&input.table_name, input.item)?;
                 let old = inner.write(&input.table_name, &key, Some(item)).await;
                 old.map(|old| {
                     PutItemOutput {
@@ -135,7 +135,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
             Request::DeleteItem(input)
                 if input.condition_expression.is_none() && input.expected.is_none() =>
             {
-                let (key, _) = self.item(&input.table_name, input.key)?;
+                let (key, _) = self.key_and_item(&input.table_name, input.key)?;
                 let old = inner.write(&input.table_name, &key, None).await;
                 old.map(|old| {
                     DeleteItemOutput {
@@ -146,7 +146,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
                 })
             }
             Request::GetItem(input) => {
-                let (key, _) = self.item(&input.table_name, input.key)?;
+                let (key, _) = self.key_and_item(&input.table_name, input.key)?;
                 let read = inner.read(&input.table_name, &key).await;
                 read.map(|item| {
                     GetItemOutput {
@@ -177,10 +177,10 @@ impl<V: KeyValueStore> StoreAdapter<V> {
                 Some(DescribeBackupOutput { backup_description }.into())
             }
             Request::RestoreTableFromBackup(input) => {
-                let (_, key) = self.backup(&input.backup_arn)?;
+                let (_, key_schema) = self.backup(&input.backup_arn)?;
                 let name = input.target_table_name;
                 let restored = inner.restore(&input.backup_arn, &name).await;
-                self.register_table(name, key);
+                self.register_table(name, key_schema);
                 restored.map(|()| RestoreTableFromBackupOutput::default().into())
             }
             _ => return Err(service_error(ErrorCode::UnknownOperationException)),
@@ -188,17 +188,21 @@ impl<V: KeyValueStore> StoreAdapter<V> {
         Ok(response)
     }
 
-    fn register_table(&self, table: String, key: Vec<KeySchemaElement>) {
-        self.tables.borrow_mut().insert(table, key);
+    fn register_table(&self, table: String, key_schema: Vec<KeySchemaElement>) {
+        self.tables.borrow_mut().insert(table, key_schema);
     }
 
     fn key_schema(&self, table: &str) -> Result<Vec<KeySchemaElement>, ServiceError> {
-        let key = self.tables.borrow().get(table).cloned();
-        key.ok_or_else(|| service_error(ErrorCode::ResourceNotFoundException))
+        let key_schema = self.tables.borrow().get(table).cloned();
+        key_schema.ok_or_else(|| service_error(ErrorCode::ResourceNotFoundException))
     }
 
     /// Validates an item, and returns it with its serialized key.
-    fn item(&self, table: &str, item: WireItem) -> Result<(String, AnswerItem), ServiceError> {
+    fn key_and_item(
+        &self,
+        table: &str,
+        item: WireItem,
+    ) -> Result<(String, AnswerItem), ServiceError> {
         let item = AnswerItem::from(item_from_wire(item)?);
         let key = key_attributes(&self.key_schema(table)?, &item);
         // Serializing to memory cannot fail.
@@ -207,7 +211,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
 
     /// A backup is available once the request returns. Its creation time is the time of the request.
     async fn back_up(&self, table: &str) -> Result<Option<Response>, ServiceError> {
-        let key = self.key_schema(table)?;
+        let key_schema = self.key_schema(table)?;
         self.backup_count.set(self.backup_count.get() + 1);
         let details = BackupDetails {
             backup_arn: format!("backup-{}", self.backup_count.get()),
@@ -217,7 +221,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
         };
         let arn = details.backup_arn.clone();
         let created = self.inner.back_up(table, &arn).await;
-        let entry = (details.clone(), key);
+        let entry = (details.clone(), key_schema);
         self.backups.borrow_mut().insert(arn, entry);
         let backup_details = Some(details);
         Ok(created.map(|()| CreateBackupOutput { backup_details }.into()))

@@ -1,4 +1,5 @@
-//! `lookback simulate --system reference`, as a user runs it.
+//! `lookback simulate --system reference`, as a user runs it. That system is the in-memory model of DynamoDB, not the
+//! simulated distributed store.
 #![cfg(madsim)]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
@@ -10,7 +11,8 @@ use serde_json::{Value, json};
 
 const FOLDER: &str = env!("CARGO_TARGET_TMPDIR");
 
-/// Asserts the exit status, and returns both output streams.
+/// Runs `lookback simulate`, asserts its exit status (0: no findings, 1: findings, 2: usage error), and returns stdout
+/// followed by stderr.
 fn simulate(arguments: &str, status: i32) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
     command
@@ -34,12 +36,14 @@ fn seeds_have_no_findings_and_cover_forty_virtual_days() {
     for seed in 1..=6 {
         let result = &results["seeds"][seed.to_string()];
         assert!(result["virtual_us"].as_i64() >= Some(40 * lookback_protocol::time::DAY_US));
+        // `artefacts` counts the backups, restores and exports whose content was read.
         assert!(result["artefacts"].as_u64() > Some(0));
     }
 }
 
 #[test]
 fn a_seed_gives_the_same_event_log_in_two_processes() {
+    // `--meta` runs each seed in two processes and compares the event logs.
     assert!(simulate("--system reference --meta --seeds 3", 0).contains("equal byte for byte"));
 }
 

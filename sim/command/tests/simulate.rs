@@ -56,7 +56,7 @@ impl TempDir {
 
 impl Drop for TempDir {
     fn drop(&mut self) {
-        let _gone = std::fs::remove_dir_all(&self.0);
+        let _removal_result = std::fs::remove_dir_all(&self.0);
     }
 }
 
@@ -74,11 +74,16 @@ fn read(path: impl AsRef<Path>) -> String {
 }
 
 #[test]
-fn four_merged_shards_equal_one_campaign() {
+fn four_merged_shards_equal_an_unsharded_run() {
     let folder = TempDir::new("shards");
     let whole = folder.file("whole.json");
-    let one = lookback(&["simulate", "--seeds", "6", "--json", &whole]);
-    assert_eq!(one.status.code(), Some(0), "{}", text(&one.stderr));
+    let unsharded = lookback(&["simulate", "--seeds", "6", "--json", &whole]);
+    assert_eq!(
+        unsharded.status.code(),
+        Some(0),
+        "{}",
+        text(&unsharded.stderr)
+    );
     let shard_files: Vec<String> = (0..4)
         .map(|k| folder.file(&format!("part-{k}.json")))
         .collect();
@@ -104,8 +109,8 @@ fn four_merged_shards_equal_one_campaign() {
     assert_eq!(merged.status.code(), Some(0), "{}", text(&merged.stderr));
     assert_eq!(read(&joined), read(&whole));
     assert!(!text(&merged.stdout).contains("is a part missing?"));
-    let some = lookback(&["report", "merge", &shard_files[0], &shard_files[2]]);
-    assert!(text(&some.stdout).contains("is a part missing?"));
+    let incomplete = lookback(&["report", "merge", &shard_files[0], &shard_files[2]]);
+    assert!(text(&incomplete.stdout).contains("is a part missing?"));
     // Merging a shard twice is an error.
     let twice = lookback(&["report", "merge", &shard_files[0], &shard_files[0]]);
     assert_eq!(twice.status.code(), Some(2));
@@ -143,12 +148,23 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
         .display()
         .to_string();
     let page = folder.file("page.html");
-    let again = lookback(&["simulate", "--plan", &plan, "--html", &page]);
-    assert_eq!(again.status.code(), Some(1), "{}", text(&again.stdout));
+    let replayed = lookback(&["simulate", "--plan", &plan, "--html", &page]);
+    assert_eq!(
+        replayed.status.code(),
+        Some(1),
+        "{}",
+        text(&replayed.stdout)
+    );
     assert!(read(&page).contains("deletions-lost-at-restore"));
-    let twice = lookback(&["simulate", "--plan", &plan, "--meta"]);
-    assert_eq!(twice.status.code(), Some(0), "{}", text(&twice.stderr));
-    assert!(text(&twice.stdout).contains("equal byte for byte"));
+    // `--meta` runs the plan in two processes and compares the event logs.
+    let compared = lookback(&["simulate", "--plan", &plan, "--meta"]);
+    assert_eq!(
+        compared.status.code(),
+        Some(0),
+        "{}",
+        text(&compared.stderr)
+    );
+    assert!(text(&compared.stdout).contains("equal byte for byte"));
     // Checking the saved history gives the saved verdict.
     let lines = std::fs::read(folder.file_with_extension("jsonl")).unwrap();
     let history = lookback_checker::history::read(&lines).unwrap();
@@ -166,7 +182,8 @@ fn trace_prints_only_the_log_in_fixed_columns() {
     let log = text(&printed.stdout);
     let mut lines = log.lines();
     assert_eq!(lines.next(), Some("lookback-sim events 1 seed 1"));
-    let columns = |line: &str| {
+    let assert_columns = |line: &str| {
+        // The time takes 14 characters; after a space, the actor takes 8.
         let (time, rest) = (&line[..14], &line[14..]);
         assert!(time.trim().parse::<f64>().is_ok(), "{line}");
         assert!(
@@ -174,7 +191,7 @@ fn trace_prints_only_the_log_in_fixed_columns() {
             "{line}"
         );
     };
-    assert!(lines.inspect(|line| columns(line)).count() > 10_000);
+    assert!(lines.inspect(|line| assert_columns(line)).count() > 10_000);
 }
 
 #[test]
@@ -200,10 +217,10 @@ fn run_and_interrupt(arguments: &[&str]) -> (Option<i32>, String) {
 
 #[cfg(unix)]
 #[test]
-fn an_interrupted_campaign_reports_partial_results() {
+fn an_interrupted_run_of_many_seeds_reports_partial_results() {
     let folder = TempDir::new("interrupted");
     let file = folder.file("part.json");
-    // Most seeds of this bug fail, so the first line comes quickly.
+    // `--mutant` plants a bug. Most seeds fail with this one, so the first line comes quickly.
     let (status, printed) = run_and_interrupt(&[
         "simulate",
         "--mutant",
@@ -234,18 +251,18 @@ fn an_interrupted_campaign_reports_partial_results() {
 }
 
 #[test]
-fn usage_errors_take_one_line() {
-    let printed = |arguments: &[&str]| {
+fn usage_errors_are_one_line_long() {
+    let usage_error = |arguments: &[&str]| {
         let output = lookback(arguments);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
         let text = text(&output.stderr);
         assert_eq!(text.lines().count(), 1, "{text}");
         text
     };
-    assert!(printed(&["simulate", "--profile", "none"]).contains("swarm"));
-    assert!(printed(&["simulate", "--mutant", "none"]).contains("no-sync"));
-    assert!(printed(&["simulate", "--shard", "4/4"]).contains("0/4"));
-    assert!(printed(&["simulate", "--plan", "no/such/file"]).contains("no/such/file"));
-    assert!(printed(&["simulate", "--trace"]).contains("--seed"));
-    assert!(printed(&["report", "merge", "Cargo.toml"]).contains("Cargo.toml"));
+    assert!(usage_error(&["simulate", "--profile", "none"]).contains("swarm"));
+    assert!(usage_error(&["simulate", "--mutant", "none"]).contains("no-sync"));
+    assert!(usage_error(&["simulate", "--shard", "4/4"]).contains("0/4"));
+    assert!(usage_error(&["simulate", "--plan", "no/such/file"]).contains("no/such/file"));
+    assert!(usage_error(&["simulate", "--trace"]).contains("--seed"));
+    assert!(usage_error(&["report", "merge", "Cargo.toml"]).contains("Cargo.toml"));
 }

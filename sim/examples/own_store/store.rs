@@ -106,6 +106,7 @@ impl System for BufferedSystem {
 
 fn find_bug() -> Option<SearchResult> {
     let plan = |seed| Plan::new(seed, plain::profile(seed));
+    // Tries seeds 1 to 19, and spends at most 500 runs on shrinking the first failure.
     search(&BufferedSystem, plan, 1..20, 500)
 }
 
@@ -120,7 +121,7 @@ fn the_incomplete_backup_is_found_and_shrunk() {
     let report = find_bug()
         .map(|found| found.to_string())
         .unwrap_or_default();
-    // A write, and a backup before it is merged.
+    // Two steps remain: a write, and a backup that is taken before the write is merged.
     let steps: Vec<&str> = report.lines().skip(2).collect();
     assert_eq!(steps.len(), 2, "{report}");
     assert!(steps.iter().any(|it| it.contains("PutItem")), "{report}");

@@ -45,7 +45,7 @@ pub struct Change {
 }
 
 impl Change {
-    /// Converts the line. `None` if it has neither an item nor keys.
+    /// Converts the line to an [`ExportRecord`]. `None` if it has neither an item nor keys.
     pub fn record(self) -> Option<ExportRecord> {
         let Some(keys) = self.keys else {
             return self.item.map(|item| ExportRecord::Item(item.0));

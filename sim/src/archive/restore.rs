@@ -36,19 +36,20 @@ impl From<i64> for RestorePoint {
 /// Why the archive cannot be read yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadError {
-    /// A call of the object store failed.
-    Object,
+    /// A call to the object store failed.
+    ObjectStore,
     /// Part of the log has not been archived yet.
-    Log,
+    IncompleteLog,
 }
 
 impl From<ObjectError> for ReadError {
     fn from(_: ObjectError) -> Self {
-        Self::Object
+        Self::ObjectStore
     }
 }
 
-/// The items of a partition at a point in time. The archive must hold its log up to `through_record`.
+/// The items of a partition at a point in time. The archive must hold its log up to `through_record`;
+/// `u64::MAX` accepts however much of the log is archived.
 ///
 /// # Errors
 /// The object store failed, or the archive is still incomplete.
@@ -84,7 +85,7 @@ pub async fn items_at(
     Ok(reader.replay(items, last_record).await?.0)
 }
 
-/// Whether there were records just before and just after the restore point.
+/// Whether there were records just before and just after the restore point, within the clock skew. For coverage only.
 #[derive(Default)]
 struct NearbyRecords {
     before: bool,
@@ -92,10 +93,10 @@ struct NearbyRecords {
 }
 
 impl NearbyRecords {
-    fn observe(&mut self, point_us: i64, at_us: i64, near_us: i64) {
-        if (point_us.saturating_sub(near_us)..=point_us).contains(&at_us) {
+    fn observe(&mut self, point_us: i64, at_us: i64, distance_us_max: i64) {
+        if (point_us.saturating_sub(distance_us_max)..=point_us).contains(&at_us) {
             self.before = true;
-        } else if (point_us..=point_us.saturating_add(near_us)).contains(&at_us) {
+        } else if (point_us..=point_us.saturating_add(distance_us_max)).contains(&at_us) {
             self.after = true;
         }
     }
@@ -154,7 +155,7 @@ impl PartitionReader<'_> {
                     continue;
                 }
                 if record.number != last_record + 1 {
-                    return Err(ReadError::Log);
+                    return Err(ReadError::IncompleteLog);
                 }
                 last_record = record.number;
                 let skipped =
@@ -169,10 +170,11 @@ impl PartitionReader<'_> {
             from_snapshot && last_record > start_record,
             Sometimes::SnapshotThenLog,
         );
+        // Of two records close to the restore point, one was restored and the other was not.
         coverage.count_if(nearby.before && nearby.after, Sometimes::OneInOneOut);
         let ignores_gaps = plan.has(Bug::LastSegmentNotRead);
         if last_record < self.through_record && self.through_record != u64::MAX && !ignores_gaps {
-            return Err(ReadError::Log);
+            return Err(ReadError::IncompleteLog);
         }
         Ok((items, last_record))
     }

@@ -17,10 +17,10 @@ use crate::storage::{Replica, Storage};
 const BATCH_DELAY_US: i64 = 300_000;
 /// Delay between retries.
 const RETRY_US: i64 = 100_000;
-/// Planted bug: how many times a leader polls for being deposed before it uploads its snapshot.
-const DEPOSED_POLLS_MAX: u32 = 60;
-/// Planted bug: how many of its successor's records the deposed leader waits for.
-const DEPOSED_RECORDS: u64 = 4;
+/// Planted bug: how many times a leader checks whether it has been replaced before it uploads its snapshot.
+const LEADER_CHANGE_POLLS_MAX: u32 = 60;
+/// Planted bug: a replaced leader waits until its successor has written more than this many records.
+const SUCCESSOR_RECORDS: u64 = 4;
 
 /// The data of one upload.
 struct Batch {
@@ -48,7 +48,7 @@ impl Storage {
         }
     }
 
-    /// Returns once the records up to `through_record` are archived.
+    /// Archives the records up to `through_record` (`u64::MAX` for all). Any answer but `Done` says why this node cannot.
     pub(crate) async fn archive_through(&self, group: GroupId, through_record: u64) -> Answer {
         loop {
             // A split partition gets no more records, so any replica that has applied the split has them all.
@@ -166,11 +166,11 @@ impl Storage {
     /// Planted bug: waits until a new leader has written some records, and returns the last one's number. Returns
     /// `own_last_record` if no new leader appears.
     async fn last_record_of_next_leader(&self, group: GroupId, own_last_record: u64) -> u64 {
-        for _ in 0..DEPOSED_POLLS_MAX {
+        for _ in 0..LEADER_CHANGE_POLLS_MAX {
             let last = self.inspect_partition(group, |it| it.last);
-            let follows = self.inspect(group, Replica::is_leader) == Some(false);
+            let is_follower = self.inspect(group, Replica::is_leader) == Some(false);
             if let Some(last) =
-                last.filter(|last| follows && *last > own_last_record + DEPOSED_RECORDS)
+                last.filter(|last| is_follower && *last > own_last_record + SUCCESSOR_RECORDS)
             {
                 return last;
             }

@@ -22,7 +22,7 @@ use super::{Backup, Control, Origin, Table, TableState};
 use crate::bugs::Bug;
 use crate::partition::rules;
 
-/// The default recovery period (PITR-CONFIG).
+/// The default point-in-time recovery period (PITR-CONFIG).
 const RECOVERY_DAYS: i32 = 35;
 /// Planted bug: how far ahead an unsynchronised clock is.
 const FAST_CLOCK_AHEAD_US: i64 = 20_000_000;
@@ -97,7 +97,7 @@ impl Control {
         id
     }
 
-    /// An active table of this name.
+    /// The table of this name and its id; an error unless it is active.
     fn active_table(
         &mut self,
         name: &str,
@@ -335,7 +335,7 @@ impl Backup {
     }
 }
 
-/// Command timestamps are unique, so these ARNs are too.
+/// A backup's ARN. It is unique because the timestamps of commands are.
 fn backup_arn(table: &str, at_us: i64) -> String {
     format!("arn:aws:dynamodb:us-east-1:000000000000:table/{table}/backup/{at_us:017}-00000000")
 }

@@ -112,7 +112,7 @@ impl Export {
         } else {
             "IN_PROGRESS"
         };
-        let (at, changes) = match self.span {
+        let (full_export_time, incremental_specification) = match self.span {
             Span::Full(at_us) => (Some(Timestamp(at_us)), None),
             Span::Changes(from_us, to_us) => {
                 let changes = IncrementalExportSpecification {
@@ -126,8 +126,8 @@ impl Export {
         ExportDescription {
             export_arn: Some(arn.to_owned()),
             export_status: Some(status.to_owned()),
-            export_time: at,
-            incremental_export_specification: changes,
+            export_time: full_export_time,
+            incremental_export_specification: incremental_specification,
             export_manifest: Some(crate::archive::manifest(self.table, arn)),
             ..ExportDescription::default()
         }

@@ -12,6 +12,7 @@ impl Control {
             .tables
             .get(&id)
             .and_then(|it| it.recovery_window_us(self.timestamp_us));
+        // An incremental export from the start of the window reads the items one microsecond earlier.
         let window = window.map(|(earliest_us, _)| earliest_us - 1);
         let backups = self.backups.values();
         let backups = backups.filter(|it| it.table == id && !it.available && !it.system);
@@ -91,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_table_keeps_its_archive_until_its_backup_is_built() {
+    fn a_deleted_table_keeps_its_archive_until_its_system_backup_is_built() {
         let mut control = control_with_recovery(10);
         call(&mut control, 20, "DeleteTable", r#"{"TableName":"orders"}"#);
         assert_eq!(control.work(), [Work::Close(1)]);
@@ -101,9 +102,9 @@ mod tests {
             panic!("{work:?}");
         };
         control.apply(40, &ControlCommand::Built(arn.clone()), None);
-        assert_eq!(control.work(), [Work::Retire(1)]);
+        assert_eq!(control.work(), [Work::Retire(1)]); // Remove the replicas.
         control.apply(50, &ControlCommand::ReplicasRemoved(1), None);
-        assert_eq!(control.work(), [Work::Forget(1)]);
+        assert_eq!(control.work(), [Work::Forget(1)]); // Delete the archive.
         control.apply(60, &ControlCommand::ArchiveDeleted(1), None);
         assert_eq!(control.work(), []);
     }

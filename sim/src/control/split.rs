@@ -5,8 +5,9 @@ use crate::message::GroupId;
 use crate::partition::PartitionMeta;
 
 impl Control {
+    /// Reserves the Raft group ids of two children, unless the partition cannot be split or a split is already planned.
     pub(super) fn plan_split(&mut self, table: u64, group: GroupId) {
-        let next = self.next_group;
+        let first_child_group = self.next_group;
         let Some(table) = self.tables.get_mut(&table) else {
             return;
         };
@@ -21,11 +22,12 @@ impl Control {
             && partition.split.is_none()
             && partition.meta.high > partition.meta.low
         {
-            partition.split = Some((next, next + 1, None));
+            partition.split = Some((first_child_group, first_child_group + 1, None));
             self.next_group += 2;
         }
     }
 
+    /// Records the time of a planned split, and adds the two children, each with half of the parent's hash range.
     pub(super) fn complete_split(&mut self, table: u64, group: GroupId, at_us: i64) {
         let Some(table) = self.tables.get_mut(&table) else {
             return;

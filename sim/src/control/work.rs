@@ -3,7 +3,7 @@
 use super::{Control, TableState};
 use crate::message::GroupId;
 
-/// A background job. The variants' names appear in the event log.
+/// A background job. A `u64` is a table id, a `String` an ARN. The variants' names appear in the event log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
     /// Create the Raft groups of a table.
@@ -50,6 +50,7 @@ impl Control {
                 TableState::Active | TableState::Deleted => {}
             }
             let splitting = table.partitions.iter();
+            // A split without a completion time is planned but not done.
             let splitting = splitting.filter(|it| matches!(it.split, Some((_, _, None))));
             if table.state == TableState::Active && self.needs_garbage_collection(*id, table) {
                 work.push(Work::Collect(*id));
@@ -62,9 +63,10 @@ impl Control {
             }
         }
         for (arn, backup) in self.backups.iter().filter(|(_, it)| !it.available) {
-            let closed = self.tables.get(&backup.table);
-            let closed = closed.is_some_and(|table| table.state == TableState::Deleted);
-            if !backup.system || closed {
+            let table = self.tables.get(&backup.table);
+            let is_table_deleted = table.is_some_and(|table| table.state == TableState::Deleted);
+            // A SYSTEM backup holds the table's final items, so it waits until the deletion is complete.
+            if !backup.system || is_table_deleted {
                 work.push(Work::Build(arn.clone()));
             }
         }

@@ -10,6 +10,7 @@ use crate::world::{World, node_name};
 /// Interval between clock adjustments.
 const STEP_US: i64 = 50_000;
 
+/// Makes a node's clock gain `ppm` microseconds per second, in small jumps.
 pub(super) async fn drift(world: &Rc<World>, node: NodeId, ppm: i64, lasts_us: i64) {
     let Some(clock) = world.clock(node) else {
         return;

@@ -31,7 +31,7 @@ const POLL_INTERVAL_US: i64 = 3_000;
 /// The fault is skipped after this many polls.
 const POLLS_MAX: i64 = 2_000;
 
-/// Waits for the operation, then crashes the leader of the control plane (0) or of the group that `selector` picks.
+/// Waits for the operation, then crashes the leader of the control plane if `selector` is 0, else that of the group it picks.
 pub(super) async fn crash_leader_during(
     world: &Rc<World>,
     moment: Moment,

@@ -1,4 +1,4 @@
-//! Calls of the object store fail for a while.
+//! Calls to the object store fail for a while.
 
 use std::rc::Rc;
 

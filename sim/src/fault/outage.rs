@@ -36,9 +36,10 @@ async fn crash_all(world: &Rc<World>, nodes: Vec<NodeId>, lasts_us: i64) {
 
 /// Crashes a node repeatedly, each time soon after its restart.
 pub(super) async fn crash_loop(world: &Rc<World>, node: NodeId, times: u32, lasts_us: i64) {
-    let each_us = lasts_us / i64::from(2 * times.max(1));
+    // Downtime and uptime alternate, and are equally long.
+    let phase_us = lasts_us / i64::from(2 * times.max(1));
     for _ in 0..times {
-        crash::crash(world, node, each_us).await;
-        runtime::sleep_us(each_us).await;
+        crash::crash(world, node, phase_us).await;
+        runtime::sleep_us(phase_us).await;
     }
 }

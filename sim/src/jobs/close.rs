@@ -19,7 +19,7 @@ impl Job {
                 .await?
             {
                 Outcome::Sealed(_) => {}
-                // It was split before the deletion. Record the split, so that the retry closes its children.
+                // The partition was split before the deletion. Record the split, so that the job's retry closes its children.
                 Outcome::Moved => {
                     self.ensure_split(id, partition.meta.group).await?;
                     return None;

@@ -56,23 +56,23 @@ impl Job {
         let world = &self.storage.host.world;
         let objects = &world.objects;
         let snapshots = objects.list(&archive::snapshot_prefix(group)).await.ok()?;
-        let mut kept = None;
+        let mut oldest_kept_snapshot = None;
         for name in snapshots.iter().rev() {
             let bytes = objects.get(name).await.ok()?;
             let Ok(snapshot) = serde_json::from_slice::<Snapshot>(&bytes?) else {
                 continue;
             };
             if snapshot.timestamp_us <= oldest_us {
-                kept = Some((name.clone(), snapshot.last));
+                oldest_kept_snapshot = Some((name.clone(), snapshot.last));
                 break;
             }
         }
-        let Some((kept, last)) = kept else {
+        let Some((kept_name, last)) = oldest_kept_snapshot else {
             return Some(());
         };
         let mut obsolete = segments_through(world, group, last).await?;
         let segment_count = obsolete.len();
-        obsolete.extend(snapshots.into_iter().filter(|name| *name < kept));
+        obsolete.extend(snapshots.into_iter().filter(|name| *name < kept_name));
         if obsolete.is_empty() {
             return Some(());
         }

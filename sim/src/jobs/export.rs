@@ -154,7 +154,8 @@ impl Job {
         Some(changes)
     }
 
-    /// The items in a partition's hash range just before a time. An ancestor may have held them then.
+    /// The items in a partition's hash range just before a time. A partition that it was split from may have held
+    /// them then.
     async fn items_before(
         &self,
         table: &Table,
@@ -162,11 +163,11 @@ impl Job {
         before_us: i64,
     ) -> Option<BTreeMap<String, AnswerItem>> {
         let mut items = BTreeMap::new();
-        for earlier in table.sources(before_us - 1) {
+        for earlier_source in table.sources(before_us - 1) {
             let (low, high) = (source.meta.low, source.meta.high);
-            if earlier.meta.low <= high && low <= earlier.meta.high {
+            if earlier_source.meta.low <= high && low <= earlier_source.meta.high {
                 let point = (before_us - 1).into();
-                items.extend(self.items_of_partition(&earlier, point).await?);
+                items.extend(self.items_of_partition(&earlier_source, point).await?);
             }
         }
         items.retain(|storage_key, _| source.meta.holds(storage_key));

@@ -11,8 +11,7 @@ use crate::message::Outcome;
 use crate::partition::PartitionCommand;
 use crate::sometimes::Activity;
 
-/// How many items are loaded by one command.
-const ITEMS_MAX: usize = 50;
+const ITEMS_PER_COMMAND_MAX: usize = 50;
 
 impl Job {
     pub(super) async fn load_restored_items(&self, id: u64) -> Option<()> {
@@ -32,7 +31,7 @@ impl Job {
                 .filter(|(storage_key, _)| **storage_key >= low && **storage_key < high);
             let partition_items: Vec<AnswerItem> =
                 partition_items.map(|(_, item)| item.clone()).collect();
-            for items in partition_items.chunks(ITEMS_MAX) {
+            for items in partition_items.chunks(ITEMS_PER_COMMAND_MAX) {
                 let command = PartitionCommand::Load(items.to_vec());
                 if !matches!(self.propose(&partition.meta, command).await?, Outcome::Done) {
                     return None;

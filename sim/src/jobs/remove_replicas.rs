@@ -13,7 +13,7 @@ impl Job {
         for partition in &table.partitions {
             self.archive_log(&partition.meta, u64::MAX).await?;
         }
-        // Parents go first: a parent that survived a restart would recreate its children.
+        // A split partition is removed before its children: if its node restarted, it would recreate them.
         for partition in &table.partitions {
             for node in &partition.meta.replicas {
                 let rpc = Rpc::DropGroup(partition.meta.group);

@@ -17,11 +17,13 @@ impl Job {
         let _splitting = coverage.begin_activity(Activity::Split(id));
         let table = self.table(id)?;
         let partition = table.partition(group)?;
+        // The third field is the completion time, which is set once the split is recorded.
         let (left, right, None) = partition.split? else {
             return Some(());
         };
         let command = PartitionCommand::Split(left, right);
         match self.propose(&partition.meta, command).await? {
+            // For a split, this outcome carries the time at which it happened.
             Outcome::Prepared(at_us) => {
                 self.record_done(ControlCommand::WasSplit(id, group, at_us))
                     .await

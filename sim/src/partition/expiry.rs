@@ -6,11 +6,11 @@ use super::{Partition, PartitionStatus};
 use crate::bugs::Bug;
 use crate::message::Outcome;
 
-/// Planted bug: how much too early items expire.
+/// Planted bug: items expire this many seconds early.
 const PREMATURE_EXPIRY_S: i64 = 5;
 
 impl Partition {
-    /// Deletes those of these items that are still expired at `now_s`: a later write may have renewed one.
+    /// Deletes each of these items if it is still expired at `now_s`: a write may have extended its TTL since it was listed.
     pub(super) fn expire(
         &mut self,
         at_us: i64,
@@ -54,7 +54,7 @@ impl Partition {
         unlocked.map(|(_, at_s)| at_s).min()
     }
 
-    /// How much too early items expire; 0 without the planted bug.
+    /// How many seconds early items expire; 0 without the planted bug.
     pub fn premature_expiry_s(bug: Option<Bug>) -> i64 {
         match bug {
             Some(Bug::ExpiresTooEarly) => PREMATURE_EXPIRY_S,

@@ -17,7 +17,7 @@ use crate::message::{GroupId, Lock, NodeId, Outcome};
 /// The actions of a transaction that concern one partition.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Prepare {
-    /// The id of this attempt.
+    /// The transaction id. Each attempt has its own.
     pub id: String,
     /// The client token. Only the partition that records the commit decision receives it.
     pub token: Option<String>,
@@ -158,7 +158,8 @@ impl Partition {
         Outcome::Prepared(self.next_timestamp(at_us))
     }
 
-    /// The first decision wins. An unknown transaction is aborted.
+    /// Records the decision to commit at `commit_us` or to abort (`None`), and returns the decision in force: the first one
+    /// wins. An unknown transaction is aborted.
     pub(super) fn decide(&mut self, id: &str, commit_us: Option<i64>) -> Outcome {
         let decision = self
             .decisions

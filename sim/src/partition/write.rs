@@ -35,7 +35,7 @@ pub enum WriteRequest {
 pub struct Evaluated {
     /// `None`: no change. `Some(None)`: the item is deleted.
     pub change: Option<Option<Item>>,
-    /// The answer.
+    /// The response to the client.
     pub response: Response,
 }
 
@@ -96,7 +96,8 @@ impl Partition {
     }
 }
 
-/// Planted bug: evaluates a write against the current item and turns it into an unconditional one. `None` if that is impossible.
+/// Planted bug: evaluates a write against the current item before the write is in the Raft log, and makes it unconditional.
+/// `None` if that is impossible.
 pub fn evaluate_early(
     partition: &Partition,
     write: &WriteRequest,

@@ -27,7 +27,7 @@ pub struct Profile {
     pub load: lookback_traffic::Profile,
     /// Whether there is a table whose items expire.
     pub expiry: bool,
-    /// How long clients and faults run (the safety phase), in microseconds.
+    /// How long clients send requests and faults are injected, in microseconds.
     pub load_us: i64,
     /// The time within which pending operations must finish. It starts after the last fault, and restarts whenever an
     /// admin operation finishes.
@@ -36,7 +36,7 @@ pub struct Profile {
     pub hybrid: bool,
     /// How far any clock may be from the true time, in microseconds.
     pub skew_us: i64,
-    /// How much a clock gains or loses at most, in microseconds per second.
+    /// The maximum drift of a clock, in microseconds per second.
     pub drift_ppm: i64,
     /// How long a message takes.
     pub latency_us: (i64, i64),
@@ -44,7 +44,7 @@ pub struct Profile {
     pub loss_per_mille: u32,
     /// How many messages between replicas in a thousand arrive twice.
     pub duplicates_per_mille: u32,
-    /// How long a sync takes.
+    /// How long a disk sync takes.
     pub sync_us: (i64, i64),
     /// How long a call of the object store takes.
     pub object_us: (i64, i64),
@@ -72,7 +72,7 @@ pub struct Rates {
     pub objects_us: Option<i64>,
     /// A clock jumps.
     pub clock_jump_us: Option<i64>,
-    /// A clock gains or loses for a while.
+    /// A clock drifts for a while.
     pub drift_us: Option<i64>,
     /// The links of a node are slow for a while.
     pub delay_us: Option<i64>,
@@ -80,7 +80,7 @@ pub struct Rates {
     pub full_disk_us: Option<i64>,
     /// A disk acknowledges syncs without persisting the data, until its node crashes.
     pub lying_disk_us: Option<i64>,
-    /// Uploads to the object store are torn for a while.
+    /// Uploads to the object store are truncated for a while.
     pub torn_uploads_us: Option<i64>,
     /// A rack or the control plane loses its power, or a node crashes again and again.
     pub outage_us: Option<i64>,
@@ -108,7 +108,7 @@ impl Profile {
         Self::ALL.iter().map(|it| it.name).collect()
     }
 
-    /// The profile of this name for a seed.
+    /// Builds the profile of this name from a seed; `None` if the name is unknown.
     pub fn named(name: &str, seed: u64) -> Option<Self> {
         if let Some(name) = name.strip_suffix(HYBRID) {
             return Self::named(name, seed).map(Self::hybrid);
@@ -117,7 +117,7 @@ impl Profile {
         Some((entry.build)(seed))
     }
 
-    /// A small run: half a minute of load over two or three tables, crashes and lost leaders.
+    /// A small run: half a minute of load over two or three tables, with crashes of random nodes and of leaders.
     pub fn quick(seed: u64) -> Self {
         let mut load = lookback_traffic::Profile::drawn(seed);
         for table in &mut load.tables {
@@ -203,13 +203,13 @@ impl Profile {
         Self {
             name: format!("{}{HYBRID}", self.name),
             hybrid: true,
-            // Each response waits out the clock uncertainty, so that has to be small.
+            // Each response is delayed until the clock uncertainty has passed, so the skew must be small.
             skew_us: self.skew_us.min(5_000),
             ..self
         }
     }
 
-    /// Sets the maximum clock skew.
+    /// Sets the maximum clock skew, allows operations more time to finish, and renames the profile to `skew`.
     pub fn skewed(self, skew_us: i64) -> Self {
         Self {
             name: "skew".to_owned(),

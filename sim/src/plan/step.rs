@@ -26,7 +26,7 @@ pub struct StepList {
     pub tables: Vec<String>,
     /// The steps, in the order of time.
     pub steps: Vec<Step>,
-    /// Whether the tables are scanned after the liveness phase.
+    /// Whether the tables are scanned at the end of the run, after all faults have ended.
     pub read_at_end: bool,
 }
 
@@ -48,7 +48,7 @@ pub struct Step {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Lane {
-    /// A client of the load.
+    /// The workload client with this number.
     Client(u32),
     /// The client of the table whose items expire.
     Expiring,
@@ -110,7 +110,7 @@ pub struct Call {
         deserialize_with = "read_request"
     )]
     pub request: Request,
-    /// The TTL of the item that is put, relative to the step.
+    /// For a put: the item expires this many seconds after the step runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_in_s: Option<i64>,
 }
@@ -123,7 +123,8 @@ pub struct AdminStep {
     pub kind: AdminOperationKind,
     /// The table.
     pub table: String,
-    /// A random number for its parameters. For a restore, the position in the recovery window as a fraction of 2^64.
+    /// A random number from which the operation's parameters are derived. For a restore, it is the position in the recovery
+    /// window as a fraction of 2^64.
     pub draw: u64,
 }
 
@@ -178,12 +179,12 @@ mod tests {
     #[test]
     fn invalid_steps_are_rejected() {
         let error = |text: &str| serde_json::from_str::<Step>(text).unwrap_err().to_string();
-        let lane = error(
+        let actor_error = error(
             r#"{"at_us":5,"by":"nobody","do":{"deed":{"kind":"backup","table":"t","draw":7}}}"#,
         );
         assert!(
-            lane.contains("nobody") && lane.contains("client-0"),
-            "{lane}"
+            actor_error.contains("nobody") && actor_error.contains("client-0"),
+            "{actor_error}"
         );
         let operation = error(r#"{"at_us":5,"by":"deeds","do":{"call":{"op":"Nothing","in":{}}}}"#);
         assert!(operation.contains("Nothing"), "{operation}");

@@ -1,6 +1,6 @@
 //! The profile catalogue: `quick`, `swarm`, and variants that provoke rare situations.
 //!
-//! To add a profile, add a function and an entry in `ALL`. It may depend only on the seed, so that name and seed
+//! To add a profile, add a function and an entry in `ALL`. The function may use only the seed, so that name and seed
 //! reproduce a run.
 
 use lookback_traffic::{AdminOperationKind, Family, Mix};
@@ -95,7 +95,7 @@ pub(super) const ALL: &[Named] = &[
 ];
 
 impl Profile {
-    /// Frequent events: small snapshots, early splits, many backups and restores, recovery toggled, tables deleted.
+    /// Frequent events: snapshots, early splits, many backups and restores, recovery toggled, tables deleted.
     pub fn busy(seed: u64) -> Self {
         let mut profile = Self::swarm(seed);
         let load = &mut profile.load;
@@ -126,8 +126,8 @@ impl Profile {
         }
     }
 
-    /// Slow load with archiving stalled for over a minute. Only then does a backup of the wrong time violate
-    /// DynamoDB's contract.
+    /// Slow load with an object store outage of over a minute. DynamoDB allows a backup's contents to be a minute off, so
+    /// only such a delay exposes a backup that captures the wrong time.
     fn stalled(seed: u64) -> Self {
         let mut profile = Self::quick(seed);
         let load = &mut profile.load;
@@ -174,7 +174,8 @@ impl Profile {
         }
     }
 
-    /// The outage of `stalled`. The faults that [`Rates`] describes last only seconds.
+    /// The object store outage of the profile `stalled`; `None` for other profiles. It is scheduled separately because the
+    /// faults that [`Rates`] describes last only seconds.
     pub(crate) fn long_outage(&self) -> Option<ScheduledFault> {
         self.name.starts_with(STALLED).then_some(ScheduledFault {
             at_us: 20 * SECOND_US,
@@ -231,7 +232,7 @@ impl Profile {
         }
     }
 
-    /// Clocks that are seconds off and jump, within the documented minute.
+    /// Clocks that are seconds off and jump, within DynamoDB's one-minute tolerance for backups.
     pub fn skew(seed: u64) -> Self {
         let rng = crate::rng::SeededRng::new(seed, crate::rng::Stream::Swarm);
         let skew_us = rng.between(2 * SECOND_US, 25 * SECOND_US);
@@ -240,7 +241,7 @@ impl Profile {
         profile
     }
 
-    /// Slow disks, an object store that fails and is slow, small segments and snapshots, splits early.
+    /// Slow disks, an object store that fails and is slow, frequent snapshots and early splits.
     pub fn storage(seed: u64) -> Self {
         Self {
             name: "storage".to_owned(),
@@ -305,7 +306,7 @@ impl Profile {
         }
     }
 
-    /// Uploads that are torn.
+    /// Like `swarm`, with frequent truncated uploads to the object store.
     pub fn torn(seed: u64) -> Self {
         let profile = Self::swarm(seed).with_rates(|rates| {
             rates.torn_uploads_us = Some(3 * SECOND_US);
